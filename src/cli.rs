@@ -187,7 +187,7 @@ fn mask(error: &mut clap::Error) {
         let Some(ContextValue::String(text)) = error.get(kind) else { continue };
         if let Cow::Owned(masked) = masked(text) {
             error.insert(kind, ContextValue::String(masked));
-            // The suggestion repeats the refused argument.
+            // Drop clap's suggestion, which would repeat the refused argument unmasked.
             error.insert(ContextKind::Suggested, ContextValue::None);
         }
     }
@@ -202,7 +202,7 @@ fn explain_dash(error: &mut clap::Error, line: &[OsString]) {
     }
     let words = line.iter().map_while(|word| word.to_str()).take_while(|word| *word != "--");
     let words: Vec<&str> = words.collect();
-    // If one word has several short flags, clap names only the unknown flag.
+    // Match a short flag by prefix: for a word such as `-abc`, clap's error names only `-a`.
     let is_refused = |word: &str| word == refused || !refused.starts_with("--") && word.starts_with(refused);
     let Some([flag, value]) = words.array_windows().find(|[_, value]| is_refused(value)) else { return };
     if takes_value(words.get(1), flag) {
@@ -316,7 +316,8 @@ fn campaigning(
     supervision: Supervision,
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
-    // The elector runs the same command line again, and must find the same text in the pipe.
+    // If the configuration comes from a pipe, refill the pipe after reading it. A child process runs the same
+    // command line again, and must read the same text.
     let pipe = if supervision.is_alone() { flags.pipe() } else { None };
     let text = pipe.as_deref().map(files::read_once).transpose()?;
     let put_back = || match (&pipe, &text) {

@@ -37,8 +37,8 @@ pub(super) fn execute(arguments: &CompletionArguments, command: clap::Command) -
     Ok(Exit::Success)
 }
 
-/// Lets shells complete the values of a key. The parser itself accepts any text, because the configuration's
-/// error message for a wrong value is better.
+/// Lets shells complete the values of a configuration key. The parser itself accepts any text, because the
+/// configuration's error message for a wrong value is better.
 fn with_values(argument: clap::Arg) -> clap::Arg {
     let words = keys::find(argument.get_id().as_str()).and_then(keys::Key::words);
     match words {

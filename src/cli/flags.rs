@@ -97,7 +97,7 @@ pub(super) fn election_name(rival: &'static str) -> Arg {
     Arg::new(NAME).value_name("ELECTION").conflicts_with_all([ELECTION, rival]).help("The same as --election")
 }
 
-/// Hides a candidate's flags from the help of a command that only polls voters. The flags are still accepted.
+/// Hides the flags that only candidates need from the help of a command that only polls voters. The flags are still accepted.
 pub(super) fn of_asking(argument: Arg) -> Arg {
     let is_for_candidates = find(argument.get_id().as_str()).is_some_and(|key| key.is_for_candidates);
     if is_for_candidates { argument.hide(true) } else { argument }

@@ -289,7 +289,8 @@ impl InjectArguments {
         if self.wrapping.once && !settings.is_once() {
             settings.options.push("--once".into());
         }
-        // An image before 0.4.0 needs this flag, and a tag need not show the version.
+        // Add `--allow-single-voter` for any custom image: Quorate before 0.4.0 needs the flag, and a tag need not
+        // show the version.
         if self.voter.len() == 1
             && !self.wrapping.has_default_image()
             && !settings.has_option("--allow-single-voter")

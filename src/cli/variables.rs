@@ -35,8 +35,8 @@ impl Variables {
             words.any(|word| word.to_string_lossy().split('=').next() == Some(flag))
         };
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
-            // A job may start in a service's container, whose `QUORATE_LIMIT` or `QUORATE_ON_EXIT` would run
-            // the job more than once.
+            // A job ignores the variables: it may start in a service's container, whose `QUORATE_LIMIT` or
+            // `QUORATE_ON_EXIT` would run the job more than once.
             Some("exec") => !is_given("--once") && !is_given("--acquire-timeout"),
             Some("run") => flag.starts_with("--health-"),
             _ => false,

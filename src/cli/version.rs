@@ -50,7 +50,7 @@ pub(super) fn execute(arguments: &VersionArguments) -> anyhow::Result<Exit> {
     };
     output::print(&match arguments.output {
         VersionOutput::Text => {
-            // One line, because scripts cut the version out of it.
+            // Print a single line, because scripts extract the version from it.
             let Build { name, version, os, arch, record_format } = build;
             format!("{name} {version} ({os} {arch}), record format {record_format}\n")
         }

@@ -45,7 +45,7 @@ pub(super) fn event(event: ChangeEvent<'_>, names_election: bool) -> String {
 }
 
 fn plan(stage: ListStage, wait: Option<Duration>) -> String {
-    // Without a known wait, the following line about the assumed TTL gives the duration.
+    // If the duration is unknown, omit it here: the next message, about the TTL that voters assume, gives it.
     let Some(wait) = wait.map(seconds) else { return "the change has not begun".to_owned() };
     match stage {
         ListStage::Former => {

@@ -21,7 +21,7 @@ pub(super) fn image(text: &str) -> Result<String, String> {
 pub(super) fn secret(text: &str) -> Result<(String, String), String> {
     let (purpose, secret) = text.split_once('=').unwrap_or(("auth", text));
     let (kind, voter) = purpose.split_once('-').unwrap_or((purpose, "0"));
-    // Current and former voters together number at most 18.
+    // The suffix is a voter's index, below 18: the maximum number of current and former voters together.
     let is_number = (0..18).any(|number: u8| number.to_string() == voter);
     if !["auth", "sentinel", "tls"].contains(&kind) || !is_number {
         return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
@@ -46,7 +46,7 @@ pub(super) fn words(line: &str) -> Result<Words, String> {
     if words.is_empty() { Err("it is empty".into()) } else { Ok(Words(words)) }
 }
 
-/// Adds the default name to a single unnamed voter, because images before 0.4.0 require a name.
+/// Adds the default name to a single unnamed voter, because Quorate images before 0.4.0 require a name.
 pub(super) fn named(voters: &[String]) -> Vec<String> {
     match voters {
         [url] if url.split('=').next().is_some_and(|start| start.contains("://")) => {

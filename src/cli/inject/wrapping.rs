@@ -27,7 +27,7 @@ const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
 const OPTIONS_SINCE_0_3: [&str; 5] =
     ["--once", "--trials", "--termination-log", "--children-timeout", "--health-probe"];
 
-/// The earlier versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
+/// The earlier Quorate versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
 const VERSIONS: [(Wrapping, &str); 3] =
     [(Wrapping::Version01, "0.1"), (Wrapping::Version02, "0.2"), (Wrapping::Version03, "0.3")];
 
@@ -95,7 +95,7 @@ impl WrappingFlags {
         ))
     }
 
-    /// Rejects options that the selected earlier version lacks, and that would therefore fail in every pod.
+    /// Rejects options that the selected earlier Quorate version lacks, and that would therefore fail in every pod.
     pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
         if let Some(cause) = self.cause_of_0_1()
             && settings.traffic == Traffic::Leader
@@ -116,7 +116,8 @@ impl WrappingFlags {
                 "{flag} needs Quorate {since}.0, and the image has the tag {tag}.0: give a newer --image"
             ));
         }
-        // `--wrapping 0.1` also serves to keep the old manifests with a new image, so it gets only a warning.
+        // Do not refuse `--wrapping 0.1` here: it also serves to keep the old manifests with a new image, so it
+        // gets only a warning.
         if (Wrapping::Version02..needed).contains(&self.of_flag()) {
             return Err(format!(
                 "{flag} needs Quorate {since}.0, and does not go with --wrapping {wrapping}: remove one of the two"
@@ -165,7 +166,7 @@ impl WrappingFlags {
     }
 }
 
-/// The wrapping for one of [`VERSIONS`]. Any other version counts as current.
+/// Maps one of [`VERSIONS`] to its manifest format. Any other version counts as current.
 fn parse(version: Option<&str>) -> Wrapping {
     VERSIONS
         .into_iter()

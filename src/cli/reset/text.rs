@@ -111,7 +111,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     text + &listening_elsewhere(listening)
 }
 
-/// A line for each voter whose listeners may be candidates of another database.
+/// A line for each voter whose subscribers to release notifications may be candidates that use another Redis database.
 fn listening_elsewhere(listening: &[Response<Listeners>]) -> String {
     let line = |voter: &Response<Listeners>| {
         let databases: Vec<String> =

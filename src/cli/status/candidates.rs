@@ -53,7 +53,7 @@ pub(super) fn revision_lines(
         };
         fact("rollout", &revision.message(), mark);
     }
-    // Only a warning, because the revision may have been rolled back.
+    // A failed revision without pods is only a warning, because it may have been rolled back.
     for revision in absent {
         fact("rollout", &format!("{}. No pod of it runs now", revision.message()), Mark::Warn);
     }

@@ -208,7 +208,7 @@ fn row(voter: &VoterReport) -> [String; 9] {
     ]
 }
 
-/// The MEMORY column: whether the voter's data is old enough to grant a name that has no holder.
+/// The MEMORY column: whether the voter's data is old enough to grant a lease that nobody holds.
 fn memory(memory: &MemoryReport) -> String {
     if !memory.has_floor {
         "no floor".to_owned()

@@ -1,8 +1,8 @@
 //! Moves all elections and locks of a key prefix from `formerVoters` to `voters`.
 //!
-//! Promise: nothing is written before the operator has agreed, and the change does not begin while it is known to cost a
-//! holder its lease. Safety rests on the core's [`VoterChange`](quorate_proto::VoterChange) alone. All state is at the
-//! voters, so the process may be killed anywhere.
+//! Promise: nothing is written before the operator has agreed, and the change does not begin while it is known to
+//! cost a holder its lease. Safety rests on the state machine [`VoterChange`](quorate_proto::VoterChange) alone.
+//! All state is at the voters, so the process may be killed anywhere.
 
 mod client;
 mod companion;
@@ -48,7 +48,7 @@ pub enum ChangeOutcome {
     Done,
     /// The change was already complete before this run.
     DoneBefore,
-    /// Nothing forbids the change, and nothing was written.
+    /// A dry run found nothing that forbids the change, and wrote nothing.
     DryRun,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Change<'a> {
     ///
     /// # Errors
     ///
-    /// If no former voters are configured, or `gone` does not fit the lists.
+    /// If no former voters are configured, or `gone` is not a valid choice of former voters.
     pub fn new(config: &'a Config, gone: &[String], max_ttl: Option<Duration>) -> Result<Self, ChangeError> {
         Ok(Self { config, client: ChangeClient::new(config, gone, max_ttl)? })
     }
@@ -112,7 +112,8 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Reports the checks that the Redis user lacks permissions for, and the standbys that will become inert.
+/// Reports the checks that the Redis user lacks permissions for, and the standbys that will become inert (unable to
+/// be elected).
 async fn report_risks(
     config: &Config,
     client: &ChangeClient,

@@ -1,7 +1,7 @@
 //! Checks whether an election would work from this host, with the configured voters and settings.
 //!
-//! Promise: a check changes none of the voters' stored data and no valid lease. The check polls as a
-//! candidate would, but proposes nothing, and tests permissions by commands that write nothing.
+//! Promise: a check changes none of the voters' stored data and no valid lease. The check polls as a candidate
+//! would, but requests no lease, and tests permissions by commands that write nothing.
 
 mod access;
 mod address;

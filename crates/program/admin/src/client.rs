@@ -21,7 +21,7 @@ const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// How long an operation waits before it reports what it is waiting for.
 pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
-/// The longest name of a user or a host in a note, in characters.
+/// The maximum length, in characters, of the user name and the host name that are stored as the author of a request.
 const MAX_NAME_LENGTH: usize = 60;
 
 /// A voter at which a request has failed.
@@ -40,14 +40,14 @@ pub enum QuorumError {
     /// Too few voters can be read.
     #[error("{}fewer than a quorum of voters answer", lines(.0))]
     Unreadable(Vec<VoterFailure>),
-    /// The servers are voters of another list, so candidates do not read their notes. Holds one message per
-    /// server.
+    /// The servers belong to another list of voters, so the candidates would not see a request stored there. Holds
+    /// one message per server.
     #[error(
         "{}\nthese servers are not the voters of this configuration: give the names, addresses and settings of the candidates",
         .0.join("\n")
     )]
     OtherVoters(Vec<String>),
-    /// Fewer than a quorum of voters have stored a note. The successful writes are not rolled back.
+    /// Fewer than a quorum of voters have stored the operator's request. The successful writes are not rolled back.
     #[error("{}fewer than a quorum of voters have taken it: it may still take effect, but some candidates may not hear of it; try again", lines(.0))]
     PartlyWritten(Vec<VoterFailure>),
 }
@@ -79,7 +79,7 @@ impl AdminClient {
         voters.connect().await;
         voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         if config.voters.iter().any(|voter| voter.listed != Listed::Present) {
-            // Only a poll shows which of the two lists decides.
+            // During a change of voters, poll first to learn whether the former or the new voters form the quorum.
             voters.poll().await;
         }
         Self { election: config.election.clone(), note_store: voters.note_store(), voters }
@@ -90,12 +90,12 @@ impl AdminClient {
         Report::new(&self.election, &self.voters.poll().await)
     }
 
-    /// Polls like [`Self::poll`], and checks that the servers are the configured voters. Call this before
-    /// relying on notes, because any server stores and returns notes, even a retired voter.
+    /// Polls like [`Self::poll`], and checks that the servers are the configured voters. Call this before relying
+    /// on stored pauses, switchovers or history, because any server stores and returns those, even a retired voter.
     ///
     /// # Errors
     ///
-    /// If voters belong to another list or are the same server, and the others are not a quorum of members.
+    /// If some servers belong to another list of voters or are duplicates, and fewer than a quorum of the rest can vote.
     pub(crate) async fn verify_voters(&self) -> Result<Report, QuorumError> {
         let report = self.poll().await;
         let wrong =
@@ -108,12 +108,12 @@ impl AdminClient {
         Err(QuorumError::OtherVoters(report.notes.into_iter().filter(is_about_one).collect()))
     }
 
-    /// The names of all possible slots of the configured name. The voters do not know its `--limit`.
+    /// The election names of all slots that `exec --limit` could use, because the voters do not know the actual limit.
     pub(crate) fn slots(&self) -> impl Iterator<Item = String> {
         (0..MAX_SLOTS).map(|slot| slot_name(&self.election, slot))
     }
 
-    /// Polls every slot of the configured name, in their order.
+    /// Polls every possible `--limit` slot of the configured election, in slot order.
     pub(crate) async fn poll_slots(&self) -> Vec<Report> {
         let slots: Vec<_> = self.slots().collect();
         self.voters.reports(&slots.iter().map(String::as_str).collect::<Vec<_>>()).await
@@ -133,8 +133,8 @@ impl AdminClient {
         QuorumError::Unreadable(failures(unreadable_voters(&self.note_store).await))
     }
 
-    /// Checks that a write has reached a quorum despite the `failed` voters, and returns their failures.
-    /// Candidates later copy the note to those voters.
+    /// Checks that a write has reached a quorum despite the `failed` voters, and returns their failures. Candidates
+    /// later copy the written data to those voters.
     pub(crate) fn require_quorum(
         &self,
         failed: Vec<(String, VoterError)>,
@@ -157,8 +157,8 @@ pub(crate) fn may_be_led(report: &Report) -> bool {
     matches!(report.state, State::Leading | State::Unclear | State::NoQuorum)
 }
 
-/// `user@host` of the operator who runs this command, taken from the environment. Notes carry this as their
-/// author.
+/// `user@host` of the operator who runs this command, taken from the environment. Stored as the author of the
+/// operator's requests.
 pub(crate) fn myself() -> String {
     let user = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| env::var(name).ok());
     let user = user.filter(|user| !user.is_empty()).unwrap_or_else(|| format!("uid {}", geteuid().as_raw()));

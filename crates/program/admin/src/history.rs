@@ -18,11 +18,11 @@ pub struct History {
 }
 
 impl History {
-    /// Reads the history of all slots of the configured name, or of `all` elections of its key prefix.
+    /// Reads the history of the configured election and its `--limit` slots, or of `all` elections of its key prefix.
     ///
     /// # Errors
     ///
-    /// If fewer than a quorum of voters can be read, or they belong to another list.
+    /// If fewer than a quorum of voters can be read, or they belong to another list of voters.
     pub async fn read(config: &Config, all: bool) -> Result<Self, QuorumError> {
         let client = AdminClient::new(config).await;
         client.verify_voters().await?;
@@ -33,8 +33,8 @@ impl History {
         Ok(Self { tenures, client })
     }
 
-    /// Polls the elections with an open history entry, and returns the terms of their current leaders. An
-    /// open entry may also belong to a leader that crashed without a successor.
+    /// Polls the elections with a history entry that is still open (has no end), and returns the terms of their
+    /// current leaders. An open entry may also belong to a leader that crashed without a successor.
     pub async fn leading_terms(&self) -> Vec<Term> {
         let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
         let polling = self.tenures.iter().filter(is_open).map(async |tenure| {

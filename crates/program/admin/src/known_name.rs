@@ -9,7 +9,7 @@ use crate::client::AdminClient;
 /// The minimum similarity, from 0 to 1, for a name to be suggested.
 const MIN_LIKENESS: f64 = 0.6;
 
-/// A name without candidates and without history.
+/// An election name without candidates and without history.
 pub(crate) struct UnknownName {
     /// The most similar name that has had a leader.
     pub(crate) likely: Option<String>,
@@ -24,7 +24,7 @@ pub(crate) async fn find_unknown(client: &AdminClient) -> Option<UnknownName> {
     (likely != Some(&client.election)).then(|| UnknownName { likely: likely.map(str::to_owned) })
 }
 
-/// Whether the election may have candidates. The candidate list of a set does not name its elections, so
+/// Whether the election may have candidates. Candidates for a set of elections are not listed per election, so
 /// subscribers to release notifications count too.
 pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
     let roster = RosterStore::new(&client.note_store);

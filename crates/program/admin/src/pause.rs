@@ -50,11 +50,11 @@ pub enum PauseEvent<'a> {
     VoterMissed(&'a VoterFailure),
     /// All elections are paused already. The pause of a single election is independent of that pause.
     AllPaused(&'a Pause),
-    /// There is a pause already.
+    /// An earlier pause is already in force.
     Found {
         /// The earlier pause.
         pause: &'a Pause,
-        /// The earlier pause ends later, and cannot be shortened.
+        /// Whether the earlier pause is kept because it ends later. A new pause cannot shorten it.
         is_kept: bool,
     },
     /// The pause is in force, or would be if this were not a dry run.
@@ -82,7 +82,7 @@ pub struct PauseReport {
     pub election: Option<String>,
     /// Whether this was a dry run, which changes nothing.
     pub is_dry_run: bool,
-    /// The pause that begins or ends; null: there was none to end.
+    /// The pause that the command began or ended; null if `resume` found no pause.
     pub pause: Option<Pause>,
     /// The leader before `pause`, or after `resume`. With several slots, the leader of the lowest held slot.
     pub leader: Option<Leader>,
@@ -92,7 +92,7 @@ pub struct PauseReport {
     /// The time from the request until the last leader had stopped (`pause`) or a new leader was seen
     /// (`resume`).
     pub took_ms: Option<u64>,
-    /// Whether the new pause suspends the trials of revisions that candidates rely on. No work runs during a
+    /// Whether the new pause suspends the trials in which new revisions must get ready. No work runs during a
     /// pause, so a broken revision goes undetected.
     #[serde(skip)]
     pub suspends_trials: bool,
@@ -118,13 +118,13 @@ pub enum PauseError {
          earlier version, which knows no pause, stop it there"
     )]
     TimeUp {
-        /// The elections and their leaders.
+        /// The elections that still have a leader, and those leaders, as text.
         led: String,
     },
     /// Another operator ended the pause before all leaders had stopped.
     #[error("somebody has ended the pause before the work had stopped: {led}")]
     Resumed {
-        /// The elections and their leaders.
+        /// The elections that still have a leader, and those leaders, as text.
         led: String,
     },
     /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
@@ -133,7 +133,7 @@ pub enum PauseError {
          stop it there. For all others the pause has begun"
     )]
     StillLed {
-        /// The elections and their leaders.
+        /// The elections that still have a leader, and those leaders, as text.
         led: String,
     },
     /// The pause is stored, but the voters do not show who leads.
@@ -147,13 +147,13 @@ pub enum PauseError {
          only after a ttl. Let `--for` be longer"
     )]
     Unproven,
-    /// The pause is stored, but the user may not list the elections.
+    /// The pause is stored, but the Redis user may not list the elections.
     #[error(
         "the pause has begun, but work may still be stopping: the voters do not list the elections. Give the user +hscan, \
          and repeat the command"
     )]
     Unlisted,
-    /// The caller could not handle an event.
+    /// The caller's progress callback has failed.
     #[error(transparent)]
     Progress(#[from] io::Error),
 }
@@ -226,8 +226,9 @@ pub async fn pause(
     })
 }
 
-/// Merges the `wanted` pause with the pause in force, and stores the result unless this is a dry run. Repeats
-/// that if another pause has arrived since `requests` were read. Returns the result and its note.
+/// Merges the `wanted` pause with the pause in force, and stores the result unless this is a dry run. Repeats that
+/// if another pause has arrived since `requests` were read. Returns the merged pause, and the form in which voters
+/// store it.
 async fn store(
     client: &AdminClient,
     mut requests: OperatorRequests,
@@ -255,7 +256,7 @@ async fn store(
             RequestStore(&client.note_store).replace(&note, Audience::Prefix).await;
         let now = clock::now().at;
         for replaced in before.chunks(1) {
-            // A voter that has missed a `resume` still has an older pause, which must not come back.
+            // Compare with the first read, so that an ended pause is not revived by a voter that missed the `resume`.
             let mut since_read = first_read.clone();
             since_read.learn(now, replaced);
             found.extend(
@@ -270,7 +271,7 @@ async fn store(
             }
             return Ok((wanted, note));
         }
-        // Record the notes seen so far, because the next note needs a larger number than any of them.
+        // Remember the stored requests seen so far, because the next write needs a higher sequence number than all of them.
         requests.learn(now, &[before, vec![note]].concat());
     }
 }

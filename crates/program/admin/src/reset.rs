@@ -39,19 +39,20 @@ pub struct Reset {
 pub enum ResetEvent<'a> {
     /// The remaining time for which the data must stay unchanged. Sent before each poll.
     Watching(Duration),
-    /// The watch has ended, whether the data has changed or not.
+    /// The wait for changes to the voters' data has ended, whether or not the data has changed.
     WatchEnded,
     /// These voters have removed their data.
     Removed(&'a [&'a str]),
 }
 
 impl Reset {
-    /// Reads the voters, and plans the removal. `gone` names the voters of stored lists that are permanently
-    /// off. `max_ttl` is the longest TTL in use, and replaces the TTL that voters assume after data loss.
+    /// Reads the voters, and plans the removal. `gone` names the voters that the stored data mentions but that are
+    /// permanently off. `max_ttl` is the longest TTL in use, and replaces the TTL that voters assume after data
+    /// loss.
     ///
     /// # Errors
     ///
-    /// If too few voters can be read, a candidate runs or may lead, or this version does not understand the data.
+    /// If too few voters can be read, a candidate runs or may lead, or this Quorate version does not understand the data.
     pub async fn prepare(
         config: &Config,
         gone: &[String],
@@ -97,7 +98,7 @@ impl Reset {
         (!voters.is_empty()).then_some(Leftover::Unread(voters))
     }
 
-    /// Watches the data for [`Plan::wait`], and removes it. Returns the leftovers, which are empty after a
+    /// Watches the data for [`Plan::wait`], and removes it. Returns the reasons why any data is left; none after a
     /// complete reset.
     ///
     /// # Errors

@@ -34,7 +34,7 @@ pub enum ResignEvent<'a> {
     Stopping(&'a str),
     /// The agent does not lead any more.
     Resigned {
-        /// The agent's election, unless it takes part in a set.
+        /// The agent's election, unless it takes part in a set of elections.
         election: Option<&'a str>,
         /// The agent's description of what it has done.
         explanation: &'a str,
@@ -47,7 +47,7 @@ pub enum ResignEvent<'a> {
 pub enum ResignReport {
     /// The agent takes part in a single election.
     One(SingleResignReport),
-    /// The agent takes part in a set.
+    /// The agent takes part in a set of elections.
     Several(SetResignReport),
 }
 

@@ -78,7 +78,7 @@ pub enum SwitchoverFailure {
     /// The switchover has not begun, or was undone.
     #[error(transparent)]
     Refused(SwitchoverError),
-    /// The leader has stayed, or nobody leads.
+    /// The previous leader still leads, or nobody has taken over.
     #[error("nobody has taken over from {from}: {to} has dropped out, or `quorate status` says why")]
     NotTakenOver {
         /// The identity of the previous leader.
@@ -180,7 +180,8 @@ async fn outcome(
         let Some(next) = &next_leader(client, last_term, progress).await else { break };
         let work = work_outcome(client, &plan.to, next, true, ready_timeout, progress).await;
         let history = settled_history(client, next, work).await;
-        // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
+        // Poll again, because the new leader's work may have failed at once. If the poll is inconclusive, assume
+        // that it still leads.
         let report = client.poll().await;
         let present = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
         let election = &client.election;
@@ -238,8 +239,8 @@ async fn next_leader(
         let now = clock::now().at;
         match leader(&report) {
             Some(next) if next.term > last_term => return Some(next),
-            // The request is gone and the old leader remains, so the switchover was dropped. A successor also
-            // removes the request, but only after it leads.
+            // The switchover request is gone and the old leader remains, so the switchover was dropped. A successor
+            // also removes the request, but only after it leads.
             Some(_) if is_over => return None,
             _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
         }

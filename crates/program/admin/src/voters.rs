@@ -146,8 +146,8 @@ impl VoterClients {
         surveys.await.into_iter().flatten().collect()
     }
 
-    /// Polls all voters about the election, and connects first if need be. The poll proposes nothing, so a voter that lost
-    /// its data stays as it is.
+    /// Polls all voters about the election, and connects first if need be. The poll requests no lease and re-admits
+    /// no voter, so a voter that lost its data stays as it is.
     pub(crate) async fn poll(&self) -> Vec<PollResult> {
         if self.is_fresh.get() {
             self.connect().await;
@@ -219,8 +219,8 @@ fn unanswered(ScopedVoter { voter, scope }: &ScopedVoter, failure: VoterError) -
     poll_result(voter, scope, clock::now(), Reply { error: Some(failure), ..Reply::unsent() })
 }
 
-/// Adjusts a response to the view of a candidate with this `ttl`, which attributes TTLs above twice its own
-/// to other elections.
+/// Adjusts a response to what a candidate with this `ttl` would conclude. After a voter's data loss, a candidate
+/// waits out at most twice its own TTL, because longer leases belong to other elections.
 fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse {
     let VoterResponse::Observed(observation) = response else { return response };
     let Observation { mut memory, location: place, standing, .. } = observation;

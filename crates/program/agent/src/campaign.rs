@@ -1,9 +1,10 @@
 //! The lifecycle that `quorate run` and `quorate exec` share, for one election or a set: bind the port,
 //! connect, campaign and serve HTTP, then hand over and exit.
 //!
-//! The elections and their voters run on one thread, HTTP and each gate on threads with a runtime of their own. So a
-//! thousand HTTP requests do not queue before a renewal: the host's scheduler shares the processor. If a part ends
-//! unexpectedly, the process releases its leases and exits with that part's error.
+//! The elections and their voters run on one thread, HTTP and each gate (a part that follows the leadership, such
+//! as the command or the status file) on threads with a runtime of their own. So a thousand HTTP requests do not
+//! queue before a renewal: the host's scheduler shares the processor. If a part ends unexpectedly, the process
+//! releases its leases and exits with that part's error.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -100,13 +101,13 @@ pub struct AgentContext {
 /// handover on `Ok`, and at once on an error.
 pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 
-/// Creates the gates of an election, on the main thread. The gates must close before the election's lease is
-/// released.
+/// Creates an election's gates, on the main thread. A gate starts and stops something with the leadership, such as
+/// the command. All gates must close before the lease is released.
 pub type GateMaker<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
-/// The gates and the task that a subcommand (`run` or `exec`) adds to the agent.
+/// What `run` or `exec` adds to the agent: the parts that start and stop with a leadership (gates), and a background task.
 pub struct AgentExtension<'a> {
-    /// Called once per election to create its gates.
+    /// Called once per election to create the parts that start and stop with its leadership.
     pub gates: GateMaker<'a>,
     /// The task that runs alongside the elections.
     pub companion: CompanionTask,
@@ -137,13 +138,14 @@ pub fn campaign<'a>(
 ) -> anyhow::Result<Exit> {
     let port = Port::bind(config, taken_port)?;
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
-    // The main thread of a set starts commands, so its elections get a thread of their own, with a higher priority.
+    // With a set of elections, the main thread is busy starting commands. So the elections get their own thread,
+    // with a higher priority.
     let separate = config.election_set.as_ref().map(|_| {
         runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("quorate-renew")
             .on_thread_start(|| {
-                // The previous nice value is needed only to start commands.
+                // Discard the previous nice value: only a thread that starts commands needs it.
                 let _ = processes::raise_priority();
             })
             .enable_all()
@@ -224,7 +226,7 @@ struct Agent<'a> {
 }
 
 impl Agent<'_> {
-    /// Runs an election with its gates until `removed` is cancelled.
+    /// Runs an election, and the work that follows its leadership, until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
         planted::let_standby_give_up(&joined);
         let handle = joined.task.work_handle();
@@ -249,7 +251,8 @@ impl Agent<'_> {
         Ok(())
     }
 
-    /// Starts and ends elections as the names change, until the process has to end. Then hands all of them over.
+    /// Starts and ends elections as the configured list of election names changes, until the process has to end.
+    /// Then hands all of them over.
     async fn run(
         mut self,
         mut set: ElectionSet,
@@ -304,7 +307,8 @@ impl Agent<'_> {
         if outlasts && exit.is_none() {
             exit = Some(companion.await?);
         }
-        // This wait has its own timeout. The process does not fail if the last notes cannot be written.
+        // Wait for this candidate's last writes to the voters. The wait has its own timeout, and a failed write is
+        // not an error.
         has_left.await;
         http.end().await?;
         file_removed.await;

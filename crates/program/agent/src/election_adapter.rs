@@ -1,7 +1,7 @@
 //! Connects the supervisor with elections of the runtime. Neither crate knows the other.
 //!
-//! Promise: each call goes straight to the election's shared state, on the caller's thread. The supervisor reads the very
-//! claim that the election publishes, and never waits for the election's task.
+//! Promise: each call goes straight to the election's shared state, on the caller's thread. The supervisor reads
+//! the same term and deadlines that the election publishes, and never waits for the election's task.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub struct LocalElection {
     pub(crate) metrics_sink: Arc<dyn MetricsSink>,
 }
 
-/// The claim of a [`LocalElection`], as the supervisor's [`Leadership`].
+/// The term and lease deadlines of a [`LocalElection`], as the supervisor's [`Leadership`].
 pub(crate) struct LocalLeadership {
     pub(crate) handle: WorkHandle,
     /// The index of the slot; 0 without `--limit`.
@@ -66,7 +66,7 @@ impl Election for LocalElection {
         Arc::new(LocalLeadership { handle: self.handle.clone(), slot: 0 })
     }
 
-    /// Applies the report to the election, its readiness, its metrics and its history.
+    /// Passes the supervisor's report about the command on to the election's status, readiness, metrics and history.
     fn report(&self, report: Report) {
         let Self { handle, resigner, control, metrics_sink, node: _, runtime: _ } = self;
         match report {

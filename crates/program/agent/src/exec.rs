@@ -1,6 +1,7 @@
 //! Puts `quorate exec` together: an agent whose elections run a command through the supervisor.
 //!
-//! [`run`] is called twice. The first process becomes the guardian, and starts the same command line as its elector.
+//! [`run`] is called twice. The first process becomes the guardian (a watchdog). It runs the same command line
+//! again in a child process, the elector, which campaigns.
 
 pub(crate) mod acquire;
 mod child;
@@ -60,7 +61,8 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         policy: if settings.gives_up() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
-    // Nobody checks the port of a job, and cron would mail the warning after each run.
+    // A job falls back to a free port without a warning: nobody probes its port, and cron would mail the warning
+    // after each run.
     let is_job = settings.gives_up();
     let taken_port = if is_job { TakenPort::Replace } else { TakenPort::ReplaceAndWarn };
     let mut elections = None;
@@ -97,7 +99,8 @@ fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec
     /// The stop signals of common images: SIGQUIT for nginx and php-fpm, SIGUSR1 for haproxy, SIGWINCH for
     /// httpd.
     const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
-    // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
+    // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches the
+    // command only by forwarding. So it must not be caught as a request to shut down.
     let gets_its_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
     let is_in_pod = settings.state_dir.is_some();
     if is_in_pod && gets_its_signal || settings.lifecycle.pre_stop.is_some() {

@@ -1,4 +1,5 @@
-//! Opens and closes all gates of an election, and limits how long they can hold a lease.
+//! Opens and closes all gates of an election, and limits how long they can delay the release of the lease. A gate
+//! starts and stops something with the leadership: the command, the status file, or the Kubernetes objects.
 //!
 //! Promise: once the work has ended or was killed, no gate holds the lease for longer than the drain timeout. A gate
 //! that is still open then is *stuck*: the lease is neither renewed nor released, so it expires (protocol.md rule 10).
@@ -18,12 +19,12 @@ use quorate_supervisor::gate::{Gate, GateKind, SETTLE_TIME};
 use quorate_supervisor::processes;
 use tokio::time::timeout;
 
-/// All gates of a candidate, as the work of its election.
+/// Everything that starts and stops with a candidate's leadership: its command, status file and Kubernetes objects.
 pub(crate) struct Gates {
     pub(crate) all: Vec<Box<dyn Gate>>,
-    /// The leadership that the gates follow.
+    /// The election's handle for the leadership that the command and the published state follow.
     pub(crate) handle: WorkHandle,
-    /// How long the gates may take to close.
+    /// How long stopping the command and withdrawing the published leadership may take.
     pub(crate) drain_timeout: Duration,
 }
 
@@ -38,11 +39,13 @@ impl Work for Gates {
     }
 }
 
-/// Gates that have begun to close, each with the future that completes when it has closed.
+/// The gates (command, status file, Kubernetes objects) that are stopping, each with a future that completes when
+/// it has stopped.
 struct Closing(Vec<(GateKind, BoxFuture<()>)>);
 
 impl Closing {
-    /// Returns when all gates have closed. Marks the leadership as stuck for as long as a gate is overdue.
+    /// Returns when all gates have closed, that is, stopped acting as leader. Marks the leadership as stuck for as
+    /// long as a gate is overdue.
     async fn wait(mut self, handle: WorkHandle, reason: EndReason, drain_timeout: Duration) {
         let begun = clock::now().at;
         let info = handle.candidate_info();
@@ -55,8 +58,8 @@ impl Closing {
         loop {
             let left = drain_timeout.saturating_sub(waited()).max(SETTLE_TIME);
             if timeout(left, self.closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
-                // A status file whose deadline has passed gets no drain timeout: its worker has stopped
-                // already.
+                // If the deadline in the status file has passed, the worker that reads the file has stopped. So
+                // wait only briefly.
                 if timeout(SETTLE_TIME, self.closed(|_| true)).await.is_ok() {
                     return;
                 }
@@ -79,7 +82,8 @@ impl Closing {
         tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
     }
 
-    /// Polls all gates, and returns when those of the awaited kinds have closed.
+    /// Drives the shutdown of all gates (command, status file, Kubernetes objects). Returns once every gate that
+    /// `is_awaited` selects has closed.
     async fn closed(&mut self, is_awaited: fn(GateKind) -> bool) {
         poll_fn(|context| {
             self.0.retain_mut(|(_, closed)| closed.as_mut().poll(context).is_pending());

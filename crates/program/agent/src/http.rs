@@ -95,8 +95,8 @@ pub struct BindError {
 }
 
 impl BindError {
-    /// Returns the underlying I/O error. Use this if the address does not come from `http.listen`, which the
-    /// full message names.
+    /// Returns the underlying I/O error. This error's own message blames `http.listen`, so use this method if the
+    /// address was configured elsewhere.
     #[must_use]
     pub fn into_source(self) -> io::Error {
         self.source

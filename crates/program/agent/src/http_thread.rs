@@ -101,7 +101,8 @@ impl HttpServer {
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
         let choice = if has_moved { PortChoice::Moved } else { PortChoice::Configured };
         let shown = agent_discovery::show(address, choice);
-        // Logged only now, because a reader of this line may send a signal at once.
+        // Log "listening" only after the signal handlers are installed, because a reader of that line may send a
+        // signal at once.
         let path = if socket.is_some() {
             config.http.socket.as_ref().map(|socket| socket.path.display().to_string())
         } else {

@@ -1,10 +1,10 @@
 //! Shows the leader in a Kubernetes cluster: by the pod's label, an endpoint slice, the deletion cost, Events, and a
 //! Lease for people to look at. The only module of a candidate that uses kube.
 //!
-//! Promise: these objects are hints for routing and for people, never fences. They are written after
-//! leadership has begun, and withdrawn at the soft deadline and before the lease is released; failed writes
-//! are repeated. An object of a newer term is left alone. The election waits for the API server only to close
-//! this gate, and not for long (ADR 0011).
+//! Promise: these objects only guide routing and inform people; mutual exclusion never depends on them. They are
+//! written after leadership has begun, and withdrawn at the soft deadline and before the lease is released; failed
+//! writes are repeated. An object of a newer term is left alone. The election waits for the API server only to
+//! close this gate, and not for long (ADR 0011).
 //!
 //! A set of elections has only Events. Assumes that no two candidates of one election share a pod.
 
@@ -37,8 +37,8 @@ use events::{EventRecorder, write_events};
 use publishers::publish;
 use server::ApiClient;
 
-/// Closing the gate waits for the API server for `ttl / CLOSE_SHARE`, and at most [`MAX_CLOSE_TIME`]. The
-/// wait is ten times what a healthy API server needs, and short compared with a TTL.
+/// Withdrawing the published leadership waits for the API server for `ttl / CLOSE_SHARE`, and at most
+/// [`MAX_CLOSE_TIME`]. The wait is ten times what a healthy API server needs, and short compared with a TTL.
 const CLOSE_SHARE: u32 = 10;
 const MAX_CLOSE_TIME: Duration = Duration::from_secs(1);
 /// How long shutdown waits for the last Events.
@@ -47,7 +47,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 /// The thread that writes to the Kubernetes API server. Dropping this value stops the thread.
 pub struct Cluster {
     recorder: EventRecorder,
-    /// All publishers as one gate, until the single election has taken it.
+    /// The gate that publishes and withdraws the leadership in all Kubernetes objects. `None` once the election has taken it.
     gate: Option<Box<dyn Gate>>,
     end: DropGuard,
     /// Completes when the thread has ended, in whatever way.
@@ -66,7 +66,8 @@ struct GateContext {
 }
 
 impl Cluster {
-    /// Starts the thread, if a gate is configured. A single election must be in the directory already.
+    /// Starts the thread that writes to Kubernetes, if anything under `gates` is configured. A single election must
+    /// already be registered in the directory.
     ///
     /// # Errors
     ///
@@ -86,7 +87,8 @@ impl Cluster {
         };
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        // The objects are hints: an outdated object is not a reason to keep the lease.
+        // Limit the wait for the withdrawal. Safety does not depend on the Kubernetes objects, so they must not
+        // hold up a handover.
         let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
@@ -108,7 +110,7 @@ impl Cluster {
             });
             // Do not wait for a file read that hangs.
             runtime.shutdown_background();
-            // The receiver may be gone.
+            // Ignore a failed send: nobody may be waiting for this thread any more.
             let _ = has_ended.send(());
         })?;
         Ok(Some(cluster))
@@ -124,7 +126,8 @@ impl Cluster {
         self.recorder.observe(election, metrics_sink)
     }
 
-    /// Takes the gate of a single election. Returns `None` on later calls, and for a set.
+    /// Takes the gate that publishes a single election's leadership in Kubernetes. Returns `None` on later calls,
+    /// and for a set.
     pub fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
         self.gate.take()
     }

@@ -44,7 +44,7 @@ const MIN_LEASES: u16 = 100;
 /// If the port or the socket cannot be bound, or the HTTP server cannot start or ends unexpectedly.
 pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyhow::Result<Exit> {
     let (limits, max_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
-    // Without a socket, clients expect the agent on its port.
+    // Fall back to a free port only if there is a Unix socket. Otherwise clients rely on the default port.
     let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
     let port = Port::bind(config, taken_port)?;
     let (socket, _file) = config.http.socket.as_ref().map(socket::bind).transpose()?.unzip();
@@ -125,7 +125,8 @@ fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
 /// Lowers `--max-leases` to fit the file descriptor limit, and returns the connection limit per listener.
 /// Each lease may keep a connection open, and a process without free descriptors cannot respond to probes.
 fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, usize) {
-    // The agent starts no command that would need the former limit.
+    // Raise the limit on open files. The previous limit is discarded, because the agent starts no command that
+    // should inherit it.
     let _ = replace_open_files_limit(None);
     let descriptors = getrlimit(Resource::Nofile).current.and_then(|max| usize::try_from(max).ok());
     let descriptors = descriptors.unwrap_or(usize::MAX);

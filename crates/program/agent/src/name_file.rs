@@ -1,4 +1,4 @@
-//! The file with the names of a set, which is read again while the process runs.
+//! The file with the election names of a set, which is read again while the process runs.
 
 use std::collections::BTreeSet;
 use std::future::pending;

@@ -1,5 +1,5 @@
-//! Stands in for `kubernetes::Cluster` in a build without the `kubernetes` feature, whose configuration
-//! refuses all gates.
+//! Stands in for `kubernetes::Cluster` in a build without the `kubernetes` feature, whose configuration refuses all
+//! keys under `gates`.
 #![expect(
     clippy::unnecessary_wraps,
     clippy::unused_async,

@@ -1,4 +1,4 @@
-//! Bugs that the chaos test has to notice. Without the feature `planted-bugs`, no variable turns them on.
+//! Deliberate bugs that the chaos test has to notice. Without the feature `planted-bugs`, no variable turns them on.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ fn is_planted(variable: &str) -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os(variable).is_some()
 }
 
-/// The time that `/leaderz` reports beyond the true validity.
+/// Deliberate bug for tests: the time that `/leaderz` wrongly adds to the lease's validity. Zero unless the bug is enabled.
 pub(crate) fn excess_validity(handle: &ElectionHandle) -> Duration {
     if is_planted("PLANTED_VALIDITY_TOO_LONG") { handle.candidate_info().ttl } else { Duration::ZERO }
 }
 
-/// Whether `/readyz` fails without a cause, which it then does for a fifth of each second.
+/// Deliberate bug for tests: whether `/readyz` should wrongly fail now. If enabled, true for a fifth of each second.
 pub(crate) fn drops_readiness() -> bool {
     is_planted("PLANTED_READINESS_FLAPS")
         && Duration::from_nanos(clock::now().at.boot_ns()).subsec_millis() < 200
 }
 
-/// Makes a candidate stop campaigning once it has seen another leader.
+/// Deliberate bug for tests: if enabled, a candidate wrongly stops campaigning once it has seen another leader.
 pub(crate) fn let_standby_give_up(joined: &JoinedElection) {
     if !is_planted("PLANTED_STANDBY_GIVES_UP") {
         return;

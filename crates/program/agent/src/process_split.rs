@@ -1,4 +1,5 @@
-//! The split of a process that campaigns into guardian and elector, and the signals that end it.
+//! Splits a candidate into two processes: the elector, which campaigns, and its parent, the guardian, which acts as
+//! a watchdog. Also chooses the signals that stop them.
 
 use std::fs;
 use std::path::Path;
@@ -16,14 +17,14 @@ use crate::{Exit, telemetry};
 /// The role in which this process runs its command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Supervision {
-    /// Started by a user or a service manager, without a guardian.
+    /// Started by a user or a service manager, without a guardian (a parent process that acts as watchdog).
     Alone,
-    /// Started by a guardian, as its child.
+    /// Started as the child of a guardian, the `quorate` process that acts as its watchdog.
     Guarded(Guarded),
 }
 
 impl Supervision {
-    /// Whether no guardian watches this process.
+    /// Whether no guardian (watchdog parent process) watches this process.
     #[must_use]
     pub fn is_alone(self) -> bool {
         self == Self::Alone
@@ -65,7 +66,7 @@ pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<E
     Ok(ended.unwrap_or(Exit::NotElected))
 }
 
-/// Like [`guard`], without a configuration. `None`: the elector was killed.
+/// Like [`guard`], without a configuration. Returns `None` if the child process was killed by SIGKILL.
 pub(crate) fn guard_elector(
     log: Log,
     election: &str,
@@ -85,8 +86,8 @@ pub(crate) fn guard_elector(
     Ok(None)
 }
 
-/// Removes the status file of a killed elector, which would say "leader" for ever. The file of another
-/// process stays.
+/// Removes the status file of the killed child process, because the file would say "leader" for ever. The file of
+/// another process stays.
 fn take_back(path: &Path, config: &Config) {
     let document: Value =
         files::read(path).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();

@@ -22,7 +22,7 @@ pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
 
 /// Logs the risky settings of [`log_for_voters`], and those specific to `exec`.
 pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
-    // Cron would mail a warning after each healthy run.
+    // With `--once`, log at info level, because cron would mail a warning after each healthy run.
     let log = if settings.is_once { inform } else { warn };
     log_for_voters(config, log);
     if let Some(kind @ (Watchdog::None | Watchdog::Exit)) = config.watchdog {
@@ -30,7 +30,8 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
         log(config.watchdog_name, kind.word(), risk);
     }
     let is_job = settings.gives_up();
-    // A cron job needs the host's processes, and cron would mail the warning after each run.
+    // Do not warn a job about `--pid-namespace never`: a cron job needs to see the host's processes, and cron would
+    // mail the warning after each run.
     if settings.pid_namespace == PidNamespace::Never && !is_job {
         let risk = "if both processes of exec are killed, the children of the command run on";
         log("--pid-namespace", "never", risk);

@@ -101,8 +101,8 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
                     }
                 }
             });
-            // No gates are needed: a worker that checks leadership before each action stops by itself when
-            // the leadership ends.
+            // There is no work to start or stop: a worker that checks leadership before each action stops by itself
+            // when the leadership ends.
             Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
         },
     )

@@ -1,9 +1,10 @@
 //! A file that says who leads, for workers that can read files and nothing else.
 //!
-//! Promise: a reader always sees a whole document. While `role` is `leader`, nobody else leads before `bootDeadlineNs`
-//! of `CLOCK_BOOTTIME`. A lease is released only after the file no longer says `leader`. The file of a killed process
-//! says so for ever: only the deadline shows that its lease is over. A failed write is repeated until it succeeds, and a
-//! file that somebody removed is written again. A leader whose file lapses hands over (`lapse`).
+//! Promise: a reader always sees a whole document. While `role` is `leader`, nobody else leads before
+//! `bootDeadlineNs` of `CLOCK_BOOTTIME`. A lease is released only after the file no longer says `leader`. The file
+//! of a killed process says so for ever: only the deadline shows that its lease is over. A failed write is repeated
+//! until it succeeds, and a file that somebody removed is written again. A leader hands over if it cannot update
+//! the file before the deadline in it passes (see `lapse`).
 
 mod lapse;
 
@@ -70,7 +71,8 @@ impl StatusFile {
     ///
     /// If the file cannot be written, or the thread cannot be started.
     pub fn start(path: PathBuf, directory: Directory) -> io::Result<(Self, oneshot::Receiver<()>)> {
-        // Each election waits for "closed" before it opens again, so at most two commands of each are queued.
+        // The channel needs no bound: an election sends `Open` only after its last `Close` was acknowledged, so it
+        // has at most two commands queued.
         let (gate_commands, receiver) = mpsc::unbounded_channel();
         let (removed, is_removed) = oneshot::channel();
         let changes = directory.follow(changes).boxed();
@@ -82,13 +84,14 @@ impl StatusFile {
                 return;
             }
             runtime.block_on(writer.keep(receiver, changes, alarm));
-            // The receiver may be gone.
+            // Ignore a failed send: nobody may be waiting for the file's removal any more.
             let _ = removed.send(());
         })?;
         Ok((Self { gate_commands, directory, shown }, is_removed))
     }
 
-    /// The gate that shows the leadership of this election. The gate must be opened within a runtime.
+    /// Returns the gate through which this election shows and withdraws its leadership in the file. The gate must
+    /// be opened within a runtime.
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
         let name = election.to_owned();
@@ -172,7 +175,7 @@ impl Writer {
                     self.take_back(closing, &mut alarm).await;
                 }
                 () = tokio::time::sleep(pause), if has_changed => {}
-                // This thread has a handle of the directory, so the stream does not end.
+                // The stream cannot end, because this thread keeps the `Directory` of elections alive.
                 _ = changes.next(), if !has_changed => {
                     has_changed = true;
                     if !pause.is_zero() {
@@ -202,8 +205,8 @@ impl Writer {
         PAUSE_PER_ELECTION.saturating_mul(elections).min(longest)
     }
 
-    /// Applies a gate command. For `Close`, returns the latest published deadline and the sender that
-    /// acknowledges the close.
+    /// Applies an election's `Open` or `Close` command. For `Close`, returns the latest published deadline and the
+    /// sender that acknowledges the close.
     fn apply_command(
         &mut self,
         (election, order): (String, GateCommand),
@@ -225,7 +228,7 @@ impl Writer {
                 }
             }
             Err(error) => {
-                // The folder may be gone, and the file with it.
+                // Forget the cached text so that the file is rewritten: it may have been removed with its folder.
                 self.written.clear();
                 if self.set_broken(true) {
                     tracing::error!(file = %self.path.display(), %error, "the status file cannot be written");
@@ -251,7 +254,7 @@ impl Writer {
             }
         }
         for (_, done) in closing {
-            // The election may have ended.
+            // Ignore a failed send: the election that waited for this acknowledgement may have ended.
             let _ = done.send(());
         }
     }

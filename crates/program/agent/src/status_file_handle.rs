@@ -40,13 +40,13 @@ impl StatusFileHandle {
     /// Cancel-safe.
     pub(crate) async fn broken(&mut self) {
         let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
-        // A thread that has panicked sends nothing.
+        // Ignore the result: an error only means that the thread ended by a panic.
         let _ = ended.await;
         self.0 = None;
     }
 
-    /// Waits until the file is removed, which happens when its last gate is dropped. No gate can be added any
-    /// more.
+    /// Waits until the status file is removed, which happens when no election uses it any more. No election can be
+    /// added afterwards.
     pub(crate) fn leave(self) -> impl Future<Output = ()> {
         let removed = self.0.map(|(_, removed)| removed);
         async move {

@@ -127,7 +127,7 @@ where
     let lines = tracing_subscriber::fmt::layer()
         .with_writer(Priorities { writer, is_journal: is_stderr_the_journal() });
     let lines = if is_json(log.format, is_terminal) {
-        // Only the lines of the debug log have a span.
+        // Include the current span. Only debug logging has spans, so ordinary lines do not grow.
         lines.json().flatten_event(true).with_current_span(true).with_span_list(false).boxed()
     } else {
         lines.with_ansi(is_coloured(is_terminal)).with_target(false).boxed()

@@ -42,7 +42,7 @@ impl Candidate {
         let child = Command::new(program)
             .args(["run", "--identity", name, "--log-format", "plain", "--log-level", "info", "--config"])
             .arg(config)
-            // `QUORATE_*` variables would take precedence over the file.
+            // Clear the environment, because `QUORATE_*` variables would override the demo's configuration file.
             .env_clear()
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -22,7 +22,7 @@ pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io
     let whole = end.saturating_sub(begun).max(Duration::from_millis(1));
     let cell = |at: Duration| {
         let share = at.saturating_sub(begun).as_secs_f64() / whole.as_secs_f64();
-        // A share is between 0 and 1, so only the fraction is cut off.
+        // `share` is between 0 and 1, so the cast cannot overflow or lose a sign.
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 to BAR_WIDTH")]
         let cell = (share * bar_width()) as usize;
         cell.min(BAR_WIDTH - 1)

@@ -51,7 +51,7 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicB
         // a second signal.
         if reported.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
             stop_signal();
-            // Servers and candidates are killed by their watchers.
+            // No cleanup is needed: each server and candidate has a watcher shell that kills it when this process exits.
             std::process::exit(128 + number);
         }
     }

@@ -29,8 +29,8 @@ pub(super) struct ObservedTerm {
     asked: Duration,
     /// When the first response with a valid lease arrived. The leadership had begun by then.
     pub(super) begun: Duration,
-    /// The send time of the last request whose response showed a valid lease. The leadership had not ended
-    /// then.
+    /// The latest time at which this leadership certainly still lasted: when the last request that found a valid
+    /// lease was sent.
     claimed: Duration,
     /// When the last request with the response "I lead" (200) was sent, and when the response was received.
     pub(super) last_yes: (Duration, Duration),
@@ -116,8 +116,8 @@ impl LeadershipLog {
         self.reigns.iter().find(is_leading).copied()
     }
 
-    /// Returns the updated record of `reign`, and whether its candidate's latest response still claimed that
-    /// term.
+    /// Returns what is now known about the leadership `reign`, and whether its candidate's latest response still
+    /// claimed that term.
     pub(super) fn again(&self, reign: ObservedTerm) -> (ObservedTerm, bool) {
         let is_it = |known: &&ObservedTerm| known.candidate == reign.candidate && known.term == reign.term;
         let known = self.reigns.iter().find(is_it).copied().unwrap_or(reign);

@@ -18,7 +18,7 @@ pub(super) struct Poller {
 }
 
 impl Poller {
-    /// Calls `poll` again and again, with a pause after each call.
+    /// Calls `poll` again and again, with a delay after each call.
     ///
     /// # Errors
     ///

@@ -111,8 +111,7 @@ fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, Stop>
     calm(demo, old)?;
     let killed = demo.candidate(old.candidate, Act::Kill)?;
     let (old, _) = demo.leaderships().again(old);
-    // The send time of the renewal behind the old leader's last response. The leader may have renewed once
-    // more since.
+    // Compute when the old leader sent its last observed renewal. It may have renewed once more since.
     let renewed = old.until.saturating_sub(times.validity);
     let limit = (times.election_limit + times.renew).saturating_sub(now().saturating_sub(renewed));
     let new = demo.next_leader(old.term, limit)?;
@@ -167,7 +166,7 @@ fn third_voter_down(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<Step
     demo.until(&format!("{} stops", name(reign)), times.validity + times.head_start, is_over)?;
     let (reign, _) = demo.leaderships().again(reign);
     let (asked, answered) = reign.last_yes;
-    // No renewal that was sent after the third voter froze can have counted.
+    // With three voters frozen there is no quorum, so the lease must end within one validity period of the freeze.
     if reign.until > frozen + times.validity || asked > reign.until {
         return broken(format!("{} said \"I lead\" when its validity had ended", name(reign)));
     }
@@ -254,7 +253,7 @@ fn one_dead_one_without_data(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Re
     Ok((reign, same_leader("one dead, one restarted empty")))
 }
 
-/// Restarts a voter without its data. Within two renewals it must be a member again, with the lease.
+/// Restarts a voter without its data. Within two renewals it must vote again, and store the leader's lease.
 fn rejoins(demo: &mut ScriptedDemo, reign: ObservedTerm, voter: usize) -> Result<Duration, Stop> {
     demo.voter(voter, Act::StartEmpty)?;
     let up = now();

@@ -35,7 +35,7 @@ pub(super) struct ScriptedDemo {
 
 impl SharedLog {
     fn lock(&self) -> MutexGuard<'_, LeadershipLog> {
-        // Entries are complete even if a writer panicked.
+        // Ignore a poisoned lock: the entries are complete even if a writer panicked.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -111,7 +111,7 @@ impl ScriptedDemo {
         let begun = now();
         self.printer.wait_for(&format!("{what}, within {}", shown(limit)));
         loop {
-            // The time is read first, so that a late check does not fail what happened in time.
+            // Read the time before the check, so that a slow check cannot turn a timely event into a timeout.
             let waited = now().saturating_sub(begun);
             if let Some(found) = seen(self) {
                 return Ok(found);

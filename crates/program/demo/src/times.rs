@@ -1,4 +1,4 @@
-//! The clock of the demo and its limits, all derived from the TTL.
+//! The clock of the demo and its time limits, all derived from the TTL.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use quorate_proto::{leader_validity, observer_wait};
 
 use super::printer::UNBROKEN;
 
-/// The shortest TTL in whole seconds that was stable on two cores with four busy loops next to the demo. At
-/// 2 s one run of four lost a leader because no voter got CPU time in time.
+/// The demo's TTL: the shortest in whole seconds that was stable on two cores with four busy loops next to the
+/// demo. At 2 s one run of four lost a leader because no voter got CPU time in time.
 pub(super) const TTL: Duration = Duration::from_secs(3);
-/// A tenth of the TTL instead of the default twentieth, because all voters and candidates may share one or
-/// two CPUs.
+/// The timeout of a request to a voter. A tenth of the TTL instead of the default twentieth, because all voters and
+/// candidates may share one or two CPUs.
 pub(super) const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 /// Time between two requests to one candidate's `/leaderz`: about as long as a clean handover, so that the measured
 /// time is not mostly the wait for the next request. More requests would disturb what they measure.
@@ -35,9 +35,9 @@ pub(super) fn now() -> Duration {
 /// The protocol's time limits for [`TTL`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Times {
-    /// D: how long a leader may rely on a renewal after sending it.
+    /// How long a leader may rely on a renewal after sending it (D in docs/protocol.md).
     pub(super) validity: Duration,
-    /// O: how long others must see a record unchanged before they may take the lease.
+    /// How long standbys must see no renewal before they may take the lease (O in docs/protocol.md).
     pub(super) watch: Duration,
     /// The interval between renewals: a fifth of the TTL.
     pub(super) renew: Duration,
@@ -50,7 +50,7 @@ pub(super) struct Times {
     /// The time limit from SIGTERM at the leader until the next leader. Shorter than an expiry of the lease,
     /// which takes `watch` from the last renewal, at most `renew` before the signal.
     pub(super) hand_over_limit: Duration,
-    /// The limit from a restarted voter's first response until it is a member with the lease: two renewals.
+    /// The time limit from a restarted voter's first response until it votes and stores the lease again: two renewals.
     pub(super) rejoin_limit: Duration,
     /// How long a leader runs undisturbed before a step signals it, so that it has renewed its lease.
     pub(super) calm: Duration,

@@ -47,7 +47,7 @@ pub fn show(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
 ///
 /// If [`SOCKET_TABLE`] cannot be read.
 pub fn agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
-    // The names of other sockets may be any bytes.
+    // Read bytes instead of a string, because other programs' socket names need not be valid UTF-8.
     let table = fs::read(SOCKET_TABLE)?;
     let table = String::from_utf8_lossy(&table);
     let prefix = format!(" @{}", choice.prefix());
@@ -66,7 +66,7 @@ fn is_of_this_host(mut address: SocketAddr) -> bool {
 pub fn reachable(bound: SocketAddr) -> SocketAddr {
     let ip = match bound.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        // The socket also accepts IPv4, and more hosts have an IPv4 loopback than an IPv6 loopback.
+        // Use IPv4 loopback: a socket on `[::]` also accepts IPv4, and some hosts have no IPv6 loopback.
         IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
         ip => ip,
     };

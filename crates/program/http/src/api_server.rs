@@ -13,8 +13,8 @@ use kube::config::KubeConfigOptions;
 pub const REQUEST_LIMIT: Duration = Duration::from_secs(2);
 /// The variable that names a file with the address and the credentials, for a process outside of a pod.
 const KUBECONFIG: &str = "KUBECONFIG";
-/// The length at which a cause is truncated. A cause may quote a file, and a message should fit in three
-/// lines of a terminal.
+/// The length at which the text of an underlying error is truncated. That text may quote a file, and a message
+/// should fit in three lines of a terminal.
 const MAX_CAUSE_CHARS: usize = 253;
 
 /// No request can be sent to the API server.
@@ -47,7 +47,7 @@ pub async fn config() -> Result<Config, ConfigError> {
     check_proxy(&mut config, |name| std::env::var(name).ok())?;
     config.connect_timeout = Some(REQUEST_LIMIT);
     config.write_timeout = Some(REQUEST_LIMIT);
-    // kube would retry for minutes, even if that is pointless.
+    // Turn off kube's own retries, which would go on for minutes even if they are pointless.
     config.default_retry = false;
     Ok(config)
 }

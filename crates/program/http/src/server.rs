@@ -138,7 +138,7 @@ where
 
 async fn accept_tcp(listener: &tokio::net::TcpListener) -> io::Result<(TcpStream, Peer)> {
     let (stream, peer) = listener.accept().await?;
-    // Responses are single small segments, which the kernel might delay. An error is harmless.
+    // Turn off Nagle's algorithm, which could delay the small responses. A failure to do so is harmless.
     let _ = stream.set_nodelay(true);
     Ok((stream, Peer::Tcp(peer)))
 }
@@ -183,7 +183,7 @@ impl Connections {
 
     fn open<S: Stream>(&mut self, handshake: impl Handshake<S>, peer: Peer) {
         while self.tasks.try_join_next().is_some() {}
-        // A connection's task holds one of the two references while it lives.
+        // Forget closed connections. An open connection has a second reference, held by its task.
         self.oldest_first.retain(|connection| Arc::strong_count(connection) > 1);
         if self.oldest_first.len() >= self.limit {
             let Some(idle) = self.oldest_first.iter().position(|open| !open.is_busy.load(Ordering::Relaxed))

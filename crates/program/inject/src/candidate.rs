@@ -211,8 +211,8 @@ fn choose_container<'a>(template: &'a Value, settings: &Settings) -> Result<&'a 
             Err("its pod template needs a list of containers, each with a name".into())
         }
         ([only], ..) | (_, &[only], _) => Ok(only),
-        // An agent serves several containers. The first container only decides whether the agent gets a CPU
-        // limit.
+        // An agent serves several containers, so any will do here. The choice only decides whether the agent gets a
+        // CPU limit.
         ([first, ..], ..) if settings.mode == Mode::Agent => Ok(first),
         (_, [], Some(default)) => Ok(default),
         _ => Err(format!(

@@ -1,4 +1,4 @@
-//! Recovers the settings of an earlier injection from the injected manifest, whichever version wrote it.
+//! Recovers the settings of an earlier injection from the injected manifest, whichever Quorate version wrote it.
 //!
 //! The settings are not stored. Each argument of the candidate that an injection would not derive counts as
 //! an option of the user.
@@ -33,7 +33,8 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     let free_port = candidate::choose_port(&workload.template(&original)["spec"], None).ok();
     settings.port = settings.port.filter(|port| Some(*port) != free_port);
 
-    // The container's image may have changed since the injection.
+    // File the recorded image configuration under the container's current image name, which may have changed since
+    // the injection.
     if let Some(noted) = &record.image {
         let image = candidate::needed_image(workload.template(&original), &settings);
         settings.images.extend(image.map(|name| (name, Ok(noted.config.clone()))));
@@ -42,11 +43,12 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     settings.wrapping = wrapping(workload, &original, &settings, &words);
     let mut derived = derived_options(workload, &original, &settings)?;
     if settings.mode == Mode::Sidecar {
-        // --probe-host is also derived if the user gives --health-probe.
+        // Do not mistake `--probe-host` for a user's option: the injection adds it if the user gives `--health-probe`.
         derived.push("--probe-host=$(POD_IP)".into());
     }
     let later_words = words[surely_derived(&words)..].iter();
-    // The workload may have been renamed since the injection.
+    // `--workload` with the recorded name is not a user's option either: the workload may have been renamed since
+    // the injection.
     let former_name = format!("--workload={}", record.election);
     settings.options =
         later_words.filter(|word| !derived.contains(word) && **word != former_name).cloned().collect();
@@ -61,13 +63,14 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     if settings.has_option("--trust-servers") {
         settings.trust_servers = None;
     }
-    // Detect the wrapping again: under `exec`, a probe becomes a health check only with the user's options,
-    // which are known now.
+    // Detect the manifest's Quorate version again: under `exec`, a probe becomes a health check only with the
+    // user's options, which are known now.
     settings.wrapping = wrapping(workload, &original, &settings, &words);
     Some(settings)
 }
 
-/// Recognises version 0.2.0 by the health check that it wrote in place of `--health-probe`, which its image would refuse.
+/// Detects the Quorate version that the manifest was written for. Version 0.2.0 lacks `--health-probe`, so its
+/// manifests have another health check in that place.
 fn wrapping(workload: &Workload, original: &Value, settings: &Settings, words: &[String]) -> Wrapping {
     let first_word = |wrapping| {
         derived_options(workload, original, &Settings { wrapping, ..settings.clone() })?.into_iter().next()
@@ -86,8 +89,9 @@ fn derived_options(workload: &Workload, original: &Value, settings: &Settings) -
     Some(Injected { workload, template: workload.template(&object), record: &record }.options())
 }
 
-/// The number of leading arguments that were certainly derived, even if the workload has changed since. They
-/// include all arguments for probes and hooks, which even the API server modifies.
+/// How many of the candidate's first arguments certainly came from the injection and not from the user, even if the
+/// workload has changed since. These include all arguments for probes and hooks, because the API server alone may
+/// change those fields.
 fn surely_derived(words: &[String]) -> usize {
     const AFTER_THE_CHECK: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
     let state_directory = format!("--state-dir={}", candidate::STATE_DIRECTORY);

@@ -44,7 +44,7 @@ pub(crate) fn hooks(
     let mut hooks = HOOKS.to_vec();
     for (key, value) in lifecycle.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
         let stays = match key.as_str() {
-            // A postStart that fails on a standby would end its container.
+            // Never leave `postStart` to the kubelet: if the hook failed on a standby, the container would be killed.
             "postStart" | "stopSignal" => false,
             "preStop" => !settings.has_option("--pre-stop") && is_unknown_hook(value),
             _ => true,

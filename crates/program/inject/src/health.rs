@@ -1,5 +1,5 @@
 //! Turns a probe of the work into options for Quorate's health checks: for a sidecar, with `--promote` or a
-//! `--health-*` flag, and in the wrapping of version 0.1.0.
+//! `--health-*` flag, and in manifests for Quorate 0.1.0.
 //!
 //! The liveness probe is preferred, because it defines when the work has failed. A startup probe is not meant
 //! to be repeated, so it only sets how long the work may take to start.
@@ -39,7 +39,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
         .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
         .collect();
     let exact = checks.iter().find_map(|(key, check)| Some((*key, check.clone().ok()?)));
-    // A check of the port at least notices work that has crashed.
+    // The fallback is a TCP check of the probe's port, which at least notices work that has crashed.
     let weaker = || {
         let (key, address) =
             checks.iter().find_map(|(key, _)| Some((*key, address(&work[key], work, host).ok()?)))?;
@@ -186,7 +186,7 @@ fn url(probe: &Value, work: &Value, host: &str) -> Result<String, &'static str> 
     }
     let path = http["path"].as_str().unwrap_or_default();
     let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), NOT_IN_URL).to_string();
-    // Kubernetes replaces $(NAME) in a command, and not in the path of a probe.
+    // Escape `$`: the path moves from a probe, where Kubernetes does not expand $(NAME), into a command, where it does.
     Ok(format!("http://{}/{}", address(probe, work, host)?, path.replace('$', "$$")))
 }
 

@@ -41,7 +41,7 @@ impl ImageConfig {
         // `ENTRYPOINT [""]` clears the entrypoint of the base image.
         let entrypoint = if self.entrypoint == [""] { &[] } else { self.entrypoint.as_slice() };
         let cmd = if has_args { &[] } else { self.cmd.as_slice() };
-        // The kubelet replaces $(NAME) and $$ in a container's command, and not in an image's.
+        // Escape `$`, because the kubelet expands $(NAME) and $$ in a container's command, but not in an image's command.
         entrypoint.iter().chain(cmd).map(|word| word.replace('$', "$$").into()).collect()
     }
 

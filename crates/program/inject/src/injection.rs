@@ -85,7 +85,7 @@ impl<'a> Injection<'a> {
         let is_continued = |former: &Record| {
             (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
         };
-        // With former voters, new pods take part in the election of the old ones.
+        // Skip the check of old pods during a change of voters: with `--former-voter`, old and new pods share one election.
         if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
             rollout::check_old_pods(workload, &before, &settings, former.as_ref(), &record, report)?;
         }
@@ -148,7 +148,7 @@ impl<'a> Injection<'a> {
 /// candidate.
 fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Settings, report: &mut Report) {
     if report.advice.contains(&Advice::ReuseValues) {
-        // Any other advice rests on settings that --reuse-values would change.
+        // Advise only `--reuse-values`, because any other advice rests on settings that this flag would change.
         report.advice = [Advice::ReuseValues].into();
     } else if report.advice.contains(&Advice::TrafficToLeader) {
         let advised = Settings { traffic: Traffic::Leader, ..settings.clone() };

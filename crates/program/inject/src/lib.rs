@@ -225,7 +225,7 @@ fn is_chosen(workload: &Workload, only: &[String]) -> bool {
 /// injected.
 fn why_left_alone(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
     if let Some(why) = workload.borrows_template(object) {
-        // A name without a kind may mean the Rollout's Deployment, which often has the same name.
+        // Fail only for `KIND/NAME`. A bare name may mean the Rollout's Deployment, which often has the same name.
         let is_meant = only.iter().any(|name| name.contains('/') && workload.is_called(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };
     }

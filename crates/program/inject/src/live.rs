@@ -119,7 +119,7 @@ fn add_nulls(before: &Value, after: &mut Value, is_for_all: bool) {
     for (key, former) in before {
         match after.get_mut(key) {
             None if is_for_all || former.is_null() => _ = after.insert(key.clone(), Value::Null),
-            // In labels and annotations, `kubectl replace` would read null as an empty string.
+            // Add no nulls to labels and annotations, where `kubectl replace` would read null as an empty string.
             Some(_) if key == "labels" || key == "annotations" => {}
             Some(Value::Array(containers)) if key == "containers" => {
                 for (former, container) in items(former).iter().zip(containers) {

@@ -10,7 +10,7 @@ use crate::{Error, PodGroup, manifests};
 
 const AUTOSCALER: &str = "HorizontalPodAutoscaler";
 
-/// The Services, monitors, claims, network policies and autoscalers of an input, or of a namespace.
+/// The Services, monitors, volume claims, network policies and autoscalers of an input, or of a namespace.
 #[derive(Debug, Default)]
 pub struct Neighbours {
     /// The objects, each reduced by [`Self::outline`].
@@ -128,7 +128,7 @@ pub(crate) fn selects(
     ignored: &[Option<&str>],
 ) -> bool {
     let added = service["metadata"]["annotations"][ANNOTATION].as_str();
-    // Controllers add the revision labels to pods, so the template lacks them.
+    // Ignore revision labels in the selector: controllers add them to pods, so the template lacks them.
     let is_of_revision = |key: &str| key.ends_with("pod-template-hash");
     let counts = |key: &str| added != Some(key) && !ignored.contains(&Some(key)) && !is_of_revision(key);
     let selector = service["spec"]["selector"].as_object().into_iter().flatten();

@@ -96,8 +96,8 @@ impl<'a> Pod<'a> {
             Kind::CronJob => json!({"spec": {"jobTemplate": {"spec": spec}}}),
             _ => json!({"spec": spec}),
         };
-        // Applying the original manifest may have restored the command, but left the other changes of
-        // `quorate inject` in place.
+        // Undo what is left of an earlier `quorate inject`. Applying the original manifest may have restored only
+        // the command.
         if let Some(record) = Record::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent()) {
             let work =
                 items(&pod["spec"]["containers"]).iter().find(|work| fields::name(work) == record.container);

@@ -25,7 +25,7 @@ pub(crate) struct Record {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) clients: Vec<String>,
     pub(crate) election: String,
-    /// Describes the release or the list of voters. Two injections share an election if this field and
+    /// Describes the voters, by their Helm release or as a list. Two injections share an election if this field and
     /// `election` are equal.
     pub(crate) voters: String,
     /// Variables that were added to the container of the work.
@@ -42,7 +42,7 @@ pub(crate) struct Record {
     /// Names that were added to `imagePullSecrets`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pull_secrets: Vec<String>,
-    /// Whether the program's volume was added to the annotation for cluster-autoscaler.
+    /// Whether the volume with the `quorate` binary was added to the annotation that lets cluster-autoscaler evict the pod.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_evictable: bool,
     /// The work's image, if the command was read from the registry.

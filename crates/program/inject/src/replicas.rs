@@ -12,8 +12,8 @@ use crate::workload::Workload;
 use crate::{Report, Settings, fields};
 
 const KEY: &str = "replicas";
-/// The workload annotation that marks an injection at 0 replicas. A field in the [`Record`] would change the
-/// pod templates for released images.
+/// The workload annotation that marks an injection at 0 replicas. It is not part of the [`Record`], because the pod
+/// templates written for released Quorate versions must stay the same.
 const FROM_ZERO: &str = "quorate.dev/injected-from-zero";
 
 /// Applies `--replicas`, or keeps the count of `before`, the workload as it was read. In `object`, undoing

@@ -9,10 +9,10 @@ use crate::{Mode, Readiness, Report, Settings, Wrapping, fields, live, replicas}
 
 /// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
-/// Without this annotation Argo CD shows the application as Progressing for ever.
+/// The annotation that makes Argo CD ignore the workload's health. With unready standbys it would show Progressing for ever.
 const IGNORE_HEALTH: &str = "argocd.argoproj.io/ignore-healthcheck";
-/// Marks that the injection added [`IGNORE_HEALTH`]. A field in the [`Record`] would change the pod template,
-/// and so replace the pods.
+/// The annotation that shows that the injection added [`IGNORE_HEALTH`]. A field in the [`Record`] would change the
+/// pod template, and so replace the pods.
 const ADDED_ANNOTATION: &str = "quorate.dev/injected-annotation";
 
 pub(crate) fn allow_unready_pods(
@@ -37,8 +37,8 @@ pub(crate) fn allow_unready_pods(
             changes
                 .push(("updateStrategy", all_at_once(&spec["updateStrategy"], &0.into(), settings, report)));
         }
-        // A StatefulSet's rolling update waits for each new pod to be Ready, and its maxUnavailable needs a
-        // feature gate.
+        // A StatefulSet's rolling update would hang on the first unready standby, and its maxUnavailable needs a
+        // feature gate. So use OnDelete.
         Kind::StatefulSet => {
             changes.push(("podManagementPolicy", "Parallel".into()));
             changes.push(("updateStrategy", json!({"type": "OnDelete"})));
@@ -179,7 +179,7 @@ pub(crate) fn check_old_pods(
     report: &mut Report,
 ) -> Result<(), String> {
     let old = match former {
-        // With an agent, the application itself decides what to do without a lease.
+        // No warning when an agent is first added: the application itself decides what to do without a lease.
         None if record.is_agent() => return Ok(()),
         None => "pods that run already have no candidate",
         Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => {
@@ -192,7 +192,7 @@ pub(crate) fn check_old_pods(
     let named = workload.for_kubectl();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
     let wanted = if workload.has_replicas() { settings.replicas.map(u64::from) } else { None };
-    // A Deployment scales its old pods first, whatever its strategy.
+    // More replicas mean more old pods, because a Deployment scales up its old revision first, whatever its strategy.
     let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),

@@ -92,7 +92,7 @@ pub enum Wrapping {
 pub enum Voters {
     /// The voters of a chart release, whose configuration is in the workload's namespace.
     Release {
-        /// The name of the release.
+        /// The name of the Helm release.
         name: String,
         /// The name prefix of the release's objects, if the chart's values override the default.
         fullname: Option<String>,
@@ -181,7 +181,7 @@ impl Settings {
         self.wrapping >= Wrapping::Version02
     }
 
-    /// Whether the candidate starts the work, with the options that version 0.1.0 lacks.
+    /// Whether the candidate starts the work, and may use the `exec` options that were added after Quorate 0.1.0.
     pub(crate) fn is_supervised(&self) -> bool {
         self.mode == Mode::Exec && self.is_at_least_0_2()
     }

@@ -52,7 +52,7 @@ impl Standbys<'_> {
         if self.record.is_agent() || self.workload.is_job() {
             return;
         }
-        // In a shared election, the standbys may be in another workload or cluster.
+        // A single replica is fine in a shared election, whose standbys may be in another workload or cluster.
         if !settings.is_election_shared {
             self.warn_of_one_replica(tool, report);
         }
@@ -169,7 +169,7 @@ impl Standbys<'_> {
             let ports = items(&service["spec"]["ports"]);
             !ports.is_empty() && ports.iter().all(|port| self.is_candidates_port(target_port(port)))
         };
-        // The injector reads live Services, whose selector may already have the leader label.
+        // Skip Services that already select the leader label, as Services that the injector reads from the cluster may.
         let is_narrowed = |service: &Value| has_label && service["spec"]["selector"][key] == LEADER;
         let Self { services, .. } = self;
         for service in

@@ -18,7 +18,8 @@ const MAX_DRAIN_SECONDS: u64 = 3600;
 
 /// The work's time to stop: the pod's grace period, less the time to release the lease.
 pub(crate) fn drain_seconds(pod: &Value, work: &Value, settings: &Settings) -> u64 {
-    // With --promote the kubelet still runs preStop, before the candidate gets its signal.
+    // With `--promote` the kubelet runs preStop before it signals the candidate, so the hook's sleep uses up part
+    // of the grace period.
     let is_hook_first = settings.mode == Mode::Exec && settings.is_at_least_0_2() && settings.promotes();
     let grace = grace_seconds(pod).saturating_sub(if is_hook_first { sleep_seconds(work) } else { 0 });
     grace.saturating_sub(RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)

@@ -16,7 +16,7 @@ use crate::record::Record;
 use crate::workload::Workload;
 use crate::{Error, PodGroup, Report, live, manifests};
 
-/// The workloads and marked objects that the first pass over the input has collected.
+/// The workloads, and the objects of earlier injections, that the first pass over the input has collected.
 #[derive(Default)]
 pub(crate) struct Surroundings {
     backends: Vec<Backend>,
@@ -28,13 +28,13 @@ pub(crate) struct Surroundings {
 /// A workload, with the facts needed to update its Services, monitors and RBAC objects.
 struct Backend {
     workload: Workload,
-    /// The workload after the first pass.
+    /// The workload as this run has edited it.
     object: Value,
-    /// The workload's injection record after the first pass.
+    /// The description of the workload's injection after this run has edited the workload; `None` if it is not injected.
     record: Option<Record>,
-    /// The workload's injection record before the first pass.
+    /// The description of the workload's injection as found in the input; `None` if it was not injected.
     former_record: Option<Record>,
-    /// Whether the workload had 0 replicas before the first pass.
+    /// Whether the workload had 0 replicas in the input.
     was_scaled_down: bool,
     /// Whether the workload was read from a cluster.
     is_live: bool,
@@ -70,8 +70,8 @@ impl Surroundings {
         self.has_marked_object |= services::is_marked(object) || monitors::is_marked(object);
     }
 
-    /// Runs the second pass over `text`. With `removes_all`, marked objects are restored even if their
-    /// workload is not in the input.
+    /// Updates the Services, monitors and RBAC objects in `text`. With `removes_all`, objects that an injection has
+    /// changed are restored even if their workload is not in the input.
     pub(crate) fn apply(
         mut self,
         text: String,
@@ -116,12 +116,12 @@ impl Backend {
         self.workload.template(&self.object)
     }
 
-    /// The key of the leader label after the first pass, if the workload uses that label.
+    /// The key of the leader label after this run's edit, if the workload uses that label.
     fn label(&self) -> Option<&str> {
         self.record.as_ref()?.leader_label.as_deref()
     }
 
-    /// The key of the leader label before the first pass.
+    /// The key of the leader label that the workload had in the input.
     fn former_label(&self) -> Option<&str> {
         self.former_record.as_ref()?.leader_label.as_deref()
     }

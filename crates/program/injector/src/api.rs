@@ -33,7 +33,7 @@ pub(crate) async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> R
     let (code, message) = match tokio::time::timeout(REQUEST_TIMEOUT, request).await {
         Ok(Ok(response)) => return Ok(response),
         Ok(Err(kube::Error::Api(status))) => (Some(status.code), status.message),
-        // The parser's message could quote a Secret.
+        // Omit the parser's message, which could quote a Secret.
         Ok(Err(kube::Error::SerdeError(_))) => (None, "the API server's response cannot be read".into()),
         Ok(Err(error)) => (None, format!("{:#}", anyhow::Error::from(error))),
         Err(_) => (None, format!("the API server has not answered within {REQUEST_TIMEOUT:?}")),

@@ -119,7 +119,7 @@ impl CertificateKeeper {
 
     async fn refresh_own(&self, signing: &SelfSigning) -> anyhow::Result<()> {
         // Read the webhook before the Secret. A replica with an outdated Secret then also has an outdated
-        // webhook version, and cannot overwrite a newer bundle.
+        // `resourceVersion` of the webhook, and cannot overwrite a newer `caBundle`.
         let name = &signing.webhook_configuration;
         let webhook = api::send(self.webhooks.get(name)).await.map_err(|error| anyhow!(error.message))?;
         let secret = self.read_secret().await?;
@@ -170,7 +170,7 @@ impl CertificateKeeper {
 
     /// Uses this certificate chain and key, both in PEM, for new connections.
     fn serve(&self, chain: &[u8], key: &[u8]) -> anyhow::Result<()> {
-        // The parser's message could quote the key.
+        // Omit the parser's message, which could quote the private key.
         let unreadable =
             || format!("the Secret {} needs a certificate and its key, in PEM", self.settings.secret);
         let chain: Option<Vec<_>> = CertificateDer::pem_slice_iter(chain).map(Result::ok).collect();

@@ -52,9 +52,9 @@ pub struct Injector {
     pub namespaces: Vec<String>,
     /// The service accounts that may label pods, each as `NAMESPACE/NAME`.
     pub traffic_accounts: Vec<String>,
-    /// The release's `trustServers`, if it is known.
+    /// The Helm release's `trustServers`, if it is known.
     pub trust_servers: Option<String>,
-    /// Combines the release's flags with a pod's flags, and parses them.
+    /// Combines the Helm release's flags with a pod's flags, and parses them.
     pub parse_settings: SettingsParser,
     /// The registry client. `None` if registry lookups are disabled.
     pub registries: Option<CachedRegistries>,

@@ -33,7 +33,7 @@ impl Default for Turns {
 }
 
 impl Turns {
-    /// Waits until there is capacity for a review. `announced` is the request's content length, if known.
+    /// Waits until the memory budget allows another admission review. `announced` is the request's content length, if known.
     pub(crate) async fn take(&self, announced: Option<u64>) -> Turn<'_> {
         let bytes =
             announced.and_then(|bytes| u32::try_from(bytes).ok()).unwrap_or(u32::MAX).min(MAX_REQUEST_BYTES);

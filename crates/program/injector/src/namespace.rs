@@ -14,7 +14,7 @@ use crate::recent::Recent;
 
 /// The number of objects per page of a list request. Only the needed fields of each page are kept.
 const PAGE_SIZE: u32 = 100;
-/// The timeout for lists that are needed only for warnings, and so must not delay a pod for long.
+/// The timeout for API list requests that are needed only for warnings, and so must not delay a pod for long.
 const NEIGHBOURS_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Namespace {
@@ -114,7 +114,7 @@ impl Namespace {
         loop {
             let page = api::send(objects.list(&parameters)).await?;
             for object in page.items {
-                // The items of a list response lack apiVersion and kind.
+                // Fill in apiVersion and kind, which the items of a list response lack.
                 let mut object = json!(object);
                 object["apiVersion"] =
                     if kind.0.is_empty() { kind.1.into() } else { format!("{}/{}", kind.0, kind.1).into() };

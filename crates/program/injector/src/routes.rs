@@ -64,7 +64,7 @@ async fn read_request(body: Body) -> Result<AdmissionRequest<DynamicObject>, Ref
         .await
         .map_err(|_| (StatusCode::REQUEST_TIMEOUT, format!("no request within {BODY_TIMEOUT:?}\n")))?
         .map_err(|_| (StatusCode::PAYLOAD_TOO_LARGE, too_large()))?;
-    // The parser's message could quote a secret of the pod.
+    // Omit the parser's message, which could quote a secret of the pod.
     let review = serde_json::from_slice::<AdmissionReview<DynamicObject>>(&bytes).ok();
     let request = review.and_then(|review| review.try_into().ok());
     request.ok_or((StatusCode::BAD_REQUEST, "this is not an AdmissionReview with a request\n".into()))

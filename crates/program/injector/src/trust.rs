@@ -13,7 +13,7 @@ pub(crate) fn warning(of_release: &str, pod: &Value, settings: &Settings) -> Opt
         settings.option_values(flag).last().or_else(|| named(&candidate["env"], variable)?["value"].as_str())
     };
     let own = given("--trust-servers", "QUORATE_TRUST_SERVERS").filter(|own| !own.is_empty())?;
-    // The release's prefix is not known here, but most releases have the default.
+    // The Helm release's key prefix is not known here, so assume the default, which most releases have.
     let shares_prefix = given("--key-prefix", "QUORATE_KEY_PREFIX").is_none_or(|prefix| prefix == "quorate");
     (own != of_release && shares_prefix).then(|| {
         format!(

@@ -1,7 +1,7 @@
 //! All leases of the agent: takes them within the limits, finds them by their ids, and releases them when they end.
 //!
-//! Promise: two clients of this agent never have one name at a time, whatever the voters grant. A request that is
-//! dropped before its response, or whose id is deleted, leaves nothing behind.
+//! Promise: two clients of this agent never hold the same lock or election at the same time, whatever the voters
+//! grant. A request that is dropped before its response, or whose id is deleted, leaves nothing behind.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -32,7 +32,8 @@ use super::{LeaseContext, LeaseLimits};
 /// How long shutdown waits for a cancelled lock request to leave its queue at the voters. A fixed time,
 /// because there is no task to await.
 const LEAVING_TIME: Duration = Duration::from_millis(50);
-/// How many slots the voters are polled for at a time, to find holders. More would delay renewals. At least `MAX_SLOTS`.
+/// The maximum number of lock slots whose holders are polled at once. More would delay renewals. Must be at least
+/// `MAX_SLOTS`.
 const MAX_POLLED_SLOTS: usize = 256;
 
 /// All leases of the agent. Clones share the same state.
@@ -155,8 +156,8 @@ impl Leases {
     /// Ends the lease with this ID, or cancels the pending request for it. Waits until the name is released,
     /// unless `holdAtLeastMs` still keeps the name.
     pub(super) async fn delete(&self, id: LeaseId, ends_hold: bool) {
-        // Mark the ID as deleted before the lookup. A concurrent request registers its lease first and then
-        // checks the mark, so one side sees the other.
+        // Mark the ID as deleted before the lookup. A concurrent request registers its lease first and then checks
+        // for a deletion, so one side sees the other.
         self.0.chosen_ids.delete(id);
         let Some(held) = self.find(id) else { return };
         if ends_hold {
@@ -241,8 +242,8 @@ impl Shared {
         let mut wait = wanted.wait;
         loop {
             let won = self.win_or_warn(wanted, ttl, wait).await?;
-            // The voters may have lost an earlier lease on this name, whose client may still work until its
-            // promised deadline.
+            // Do not grant the lease while another client of this agent has it. The voters may have lost that
+            // client's lease, but the client may still work until its promised deadline.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
             if let Some((held, promise)) = self.begin(id, &won, wanted, received)
                 && earlier.is_none()
@@ -270,7 +271,7 @@ impl Shared {
         wanted.ttl.unwrap_or(self.ttl)
     }
 
-    /// Waits as [`Self::win`] does, and warns if another namespace holds the name.
+    /// Waits as [`Self::win`] does, and warns if a pod of another Kubernetes namespace holds the lease.
     async fn win_or_warn(
         &self,
         wanted: &Wanted,
@@ -339,8 +340,8 @@ impl Shared {
             shared.report(&held, &lease, kind);
             held.release(leadership).await;
             drop(turn);
-            // Keep a stopping agent alive through a short outage of the voters. Otherwise the name stays
-            // blocked for a TTL.
+            // Wait until the release has finished, so that a stopping agent outlasts a short outage of the voters.
+            // Otherwise the lock would stay blocked for a TTL.
             if kind == LeaseKind::Lock {
                 held.ended().await;
             }

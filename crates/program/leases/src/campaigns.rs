@@ -36,10 +36,10 @@ pub(super) struct Campaigns {
     away: Mutex<HashMap<String, Moment>>,
 }
 
-/// The candidate of a name, behind a fair mutex by which the name's clients take turns.
+/// The candidate for one election, behind a fair mutex by which the election's clients take turns.
 type Room = tokio::sync::Mutex<Option<Candidate>>;
 
-/// A guard that keeps the other clients of the name waiting.
+/// A guard that keeps the other clients of the same election waiting.
 pub(super) type Turn = OwnedMutexGuard<Option<Candidate>>;
 
 pub(super) struct Candidate {
@@ -64,7 +64,7 @@ impl Campaigns {
         Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms, away })
     }
 
-    /// Waits for the earlier clients of this name, and then until the agent is elected. `wait` limits both together.
+    /// Waits for the earlier clients of this election, and then until the agent is elected. `wait` limits both together.
     pub(super) async fn campaign(
         self: &Arc<Self>,
         host: &Host,

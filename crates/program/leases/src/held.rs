@@ -40,7 +40,7 @@ pub(super) struct Held {
     /// The sequence number of the latest `keep` request. Also notified whenever the lease's state may have
     /// changed.
     keeps: watch::Sender<u64>,
-    /// Cancelled when other clients can take the name.
+    /// Cancelled once the lease is released, so that other clients can take it.
     released: CancellationToken,
 }
 
@@ -121,12 +121,12 @@ impl Held {
         self.deleted.notify_one();
     }
 
-    /// Returns when other clients can take the name.
+    /// Returns once the lease is released, so that other clients can take it.
     pub(super) async fn released(&self) {
         self.released.cancelled().await;
     }
 
-    /// Holds the lease until the name may be released, and returns the lease's final state.
+    /// Holds the lease until it is safe to release, and returns the lease's final state.
     pub(super) async fn hold(&self, leadership: &Leadership, shutdown: &CancellationToken) -> Lease {
         let mut renewals = self.view.deadline_changes();
         let mut is_given_up = false;
@@ -148,8 +148,7 @@ impl Held {
                 self.view.give_up(reason == StopReason::Shutdown);
                 is_given_up = true;
             }
-            // Of the two clocks, the faster one decides when work must stop, and the slower one when the name
-            // is released.
+            // Of the two clocks, the faster one decides when work must stop, and the slower one when the lease is released.
             let deadline = lease.next_deadline();
             let left =
                 if is_given_up { deadline.leader_elapsed(now) } else { deadline.observer_elapsed(now) };
@@ -164,7 +163,8 @@ impl Held {
         }
     }
 
-    /// Releases the name, once [`hold`](Self::hold) has returned. Returns when every voter has responded or timed out.
+    /// Releases the lease at the voters, once [`hold`](Self::hold) has returned. Returns when every voter has
+    /// responded or timed out.
     pub(super) async fn release(&self, leadership: Leadership) {
         hosting::hand_over(leadership).await;
         self.released.cancel();
@@ -179,7 +179,7 @@ impl Held {
         ended.await;
     }
 
-    /// Brings the lease up to date, and calls `act` with it, the time and the claim.
+    /// Brings the lease up to date, and calls `act` with the lease, the time, and the leadership's term and deadlines.
     fn decide<T>(&self, act: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
         let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);
         let claim = self.view.deadlines();

@@ -36,7 +36,8 @@ pub struct LeaseLimits {
 }
 
 impl LeaseLimits {
-    /// How many requests may wait for one name. A quarter of the capacity is reserved for other names.
+    /// How many requests may wait for one lock or election. A quarter of the limit on waiting requests is reserved
+    /// for others.
     fn waiting_for_name(self) -> u16 {
         let places = self.waiting.min(self.leases);
         places - places / 4
@@ -49,9 +50,9 @@ pub struct LeaseContext {
     pub node: Node,
     /// The voters that `node` uses.
     pub voters: Arc<[Voter]>,
-    /// The key prefix of the node.
+    /// The prefix of all Redis keys that `node` uses.
     pub key_prefix: String,
-    /// The configured election settings, used as the template for every name.
+    /// The configured election settings, used as the template for every lock and election.
     pub settings: ElectionSettings,
     /// The agent's priority in the elections for which clients campaign.
     pub preference: Preference,

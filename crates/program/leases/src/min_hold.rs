@@ -1,4 +1,4 @@
-//! Keeps a name for a while after its work has ended, so that a host whose clock is behind does not do a short job again.
+//! Keeps a lease for a while after its work has ended, so that a host whose clock is behind does not do a short job again.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(super) struct MinHold {
 }
 
 impl MinHold {
-    /// Starts a hold of `duration`, which `shutdown` ends early.
+    /// Starts the minimum time `duration` for which the lease is kept. `shutdown` ends that time early.
     pub(super) fn begin(duration: Duration, shutdown: &CancellationToken) -> Self {
         Self { until: clock::now().at.plus(duration), ended: shutdown.child_token() }
     }
@@ -26,7 +26,7 @@ impl MinHold {
         !self.ended.is_cancelled() && !self.left().is_zero()
     }
 
-    /// Returns when the hold is over, or the leadership has to end.
+    /// Returns when the minimum time to keep the lease is over, or the leadership has to end.
     pub(super) async fn wait(&self, leadership: &Leadership) {
         if !self.lasts() {
             return;

@@ -1,4 +1,4 @@
-//! Warns if a pod of another Kubernetes namespace holds a name that a client asks for.
+//! Warns if a pod of another Kubernetes namespace holds a lock or election that a client asks for.
 //!
 //! Each namespace has its own Kubernetes Leases, but all share the names at the voters. So the copy of a
 //! program in `staging` can keep the production copy waiting, which then looks like any standby.
@@ -41,7 +41,7 @@ impl OtherNamespaces {
         loop {
             let turn = self.poll_turn.lock().await;
             sleep(POLL_SPACING).await;
-            // Boxed, so that a request needs the memory for a poll only in its turn.
+            // Box the future, so that a waiting request takes the memory for a poll only while it polls.
             let holders = Box::pin(async { lock().holders().await }).await;
             drop(turn);
             self.check(name, &holders.unwrap_or_default());

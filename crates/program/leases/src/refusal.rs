@@ -15,7 +15,7 @@ pub(super) struct Refusal {
     status: StatusCode,
     /// The kind of failure to count in the metrics, if any.
     pub(super) failure: Option<LeaseFailure>,
-    /// The holder of each slot, if the name is taken.
+    /// The holder of each slot, if the request was refused because others hold the lease.
     pub(super) holders: Vec<Option<Leader>>,
     body: Map<String, Value>,
 }

@@ -38,7 +38,7 @@ pub(super) struct Wanted {
     pub(super) hold_at_least: Duration,
 }
 
-/// The name whose holders a client asks for.
+/// The lock or election whose holders a client asks for.
 pub(super) struct Named {
     /// The lease's name, normalized to Unicode NFC.
     pub(super) name: String,
@@ -48,8 +48,8 @@ pub(super) struct Named {
 /// The fields of a JSON object or of a query. An empty body or query has no fields.
 pub(super) struct Fields(Map<String, Value>);
 
-/// The id that the client has chosen for its lease. The id travels in a header, because earlier agents refuse
-/// unknown fields.
+/// The id that the client has chosen for its lease. The id travels in a header, because agents of earlier Quorate
+/// versions refuse unknown fields.
 pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal> {
     let Some(text) = headers.get("quorate-lease-id") else { return Ok(None) };
     text.to_str().ok().and_then(LeaseId::parse).map(Some).ok_or_else(|| {
@@ -57,7 +57,7 @@ pub(super) fn chosen_id(headers: &HeaderMap) -> Result<Option<LeaseId>, Refusal>
     })
 }
 
-/// Whether a `DELETE` also ends the hold of `holdAtLeastMs`. `None`: its query is not understood.
+/// Whether a `DELETE` asks to release the lease before `holdAtLeastMs` has passed. `None` if its query is invalid.
 pub(super) fn ends_hold(uri: &Uri) -> Option<bool> {
     let query = uri.query().unwrap_or_default().to_ascii_lowercase();
     let ends = query.split('&').any(|pair| matches!(pair, "hold=false" | "hold=0" | "hold=no"));
@@ -183,7 +183,7 @@ impl Fields {
 
     fn number(&self, field: &str, allowed: RangeInclusive<u64>) -> Result<Option<u64>, Refusal> {
         let Some(value) = self.get(field) else { return Ok(None) };
-        // Many languages write 5 × 1000.0 as 5000.0.
+        // Accept a whole number written as a float, such as 5000.0, which many languages produce.
         let number = value.as_u64().or_else(|| value.as_f64()?.to_string().parse().ok());
         number.filter(|number| allowed.contains(number)).map(Some).ok_or_else(|| {
             let (min, max) = allowed.into_inner();

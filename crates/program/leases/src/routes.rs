@@ -1,7 +1,7 @@
 //! `POST /leases`, `POST /leases/ID/keep`, `DELETE /leases/ID` and `GET /holder`. The caller provides the
 //! access control.
 //!
-//! A handler that promises time reads the clock first: the durations of its response count from that instant.
+//! A handler that returns a lease's validity reads the clock first: the durations of its response count from that instant.
 
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
@@ -96,7 +96,8 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
     let Some(id) = parse(id) else { return Ok(StatusCode::NO_CONTENT) };
     let ends_hold = ends_hold(&uri);
     leases.delete(id, ends_hold == Some(true)).await;
-    // Version 0.2.0 ignores the query and has no holds, so a query is refused only during a hold.
+    // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Quorate 0.2.0 ignored all queries, and
+    // its clients must keep working.
     if ends_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.lasts()) {
         return Err(Refusal::bad_request(
             "the query must be hold=false or hold=true. The work counts as ended, but its hold goes on",

@@ -305,9 +305,10 @@ impl LocalServer {
             "save \"\"".to_owned(),
             "appendonly no".to_owned(),
             "daemonize no".to_owned(),
-            // Else a voter counts as having lost its data an hour after its last replica or backup.
+            // Never expire the replication backlog. Otherwise a voter would seem to have lost its data an hour
+            // after its last replica or backup.
             "repl-backlog-ttl 0".to_owned(),
-            // By default, a server waits five seconds before it sends a full copy to a replica.
+            // Sync replicas at once. By default, a server waits five seconds before it sends a full copy to a replica.
             "repl-diskless-sync-delay 0".to_owned(),
         ];
         if self.options.is_tls {

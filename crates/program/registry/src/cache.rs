@@ -18,7 +18,7 @@ use crate::{Credentials, Error, Registries};
 /// How long a result is reused: long enough for the pods that a rollout creates at once. Later, a tag may
 /// have moved or a login may have been revoked.
 const FRESHNESS: Duration = Duration::from_secs(10);
-/// The capacity of the cache. With commands of at most 32 KiB, the entries take at most 32 MiB.
+/// The maximum number of cached images. With commands of at most 32 KiB, the entries take at most 32 MiB.
 const MAX_ENTRIES: usize = 1024;
 
 /// [`Registries`] with a bounded cache.

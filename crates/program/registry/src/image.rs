@@ -54,7 +54,7 @@ impl Descriptor {
         let is_among = |given: Option<&str>, known: &[&str]| {
             given.is_none_or(|given| given.is_empty() || known.contains(&given))
         };
-        // Attestations have the platform unknown/unknown, or the type of an artifact.
+        // Skip attestations, which have the platform unknown/unknown or an artifact type.
         is_among(self.media_type.as_deref(), &MANIFEST_TYPES)
             && is_among(self.artifact_type.as_deref(), &CONFIGURATION_TYPES)
             && self.platform.as_ref().is_none_or(|platform| is_linux(platform.os.as_deref()))
@@ -140,7 +140,8 @@ pub(crate) async fn resolve(
 async fn listed(repository: &Repository<'_>, digest: String) -> Result<Content, Error> {
     match repository.fetch("manifests", &digest).await {
         Ok(manifest) => content(repository, &manifest).await,
-        // A mirror may have or allow only some platforms, and no node can pull the others from it.
+        // Tolerate a missing or forbidden platform. A mirror may serve only some platforms, and no node can pull
+        // the others from it.
         Err(error @ (Error::NotFound | Error::Status { status: 403, .. })) => Ok(Content::Unavailable(error)),
         Err(error) => Err(error),
     }

@@ -62,7 +62,7 @@ impl FromStr for Reference {
 
     fn from_str(text: &str) -> Result<Self, Error> {
         let (tagged, digest) = split_off(text, '@');
-        // A colon before a slash begins a port.
+        // The last colon begins the tag, unless a slash follows: then the colon begins the registry's port.
         let (name, tag) =
             tagged.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((tagged, "latest"));
         let (registry, path) = match name.split_once('/') {

@@ -91,7 +91,7 @@ impl<'a> Repository<'a> {
             }
             response => response?,
         };
-        // A host to which the registry has redirected cannot ask for the registry's login.
+        // Log in only if the registry itself asks. The target of a redirect must not get the registry's credentials.
         if repository.has_sent(&response)
             && let Some(challenge) = repository.challenge(&response)?
         {
@@ -191,7 +191,7 @@ impl<'a> Repository<'a> {
         let realm =
             parameter("realm").ok_or(Error::Response("wants a token, and does not say from where"))?;
         let realm = self.transport.follow(response.url(), &realm)?;
-        // After a redirect the repository may have another name.
+        // After a redirect, use the scope that the target asks for, because the repository may have another name there.
         let scope = match parameter("scope") {
             Some(scope) if !self.has_sent(response) => scope,
             _ => self.scope.clone(),
@@ -225,7 +225,7 @@ impl<'a> Repository<'a> {
             };
             let response = self.request(method, &manifest_path(image)).await?;
             if response.status() == StatusCode::NOT_FOUND {
-                // Some registries hide an image from a login that may not see it.
+                // Try the next login: some registries respond "not found" to a login that may not see the image.
                 refusal = Error::NotFound;
             } else if !is_refusal(&response) {
                 return Ok(response);
@@ -265,7 +265,7 @@ impl<'a> Repository<'a> {
                 .request(&Method::GET, &url, "application/json", |request| authorization.apply(request))
                 .await?
         };
-        // OAuth refuses a grant with 400.
+        // Status 400 also counts as a refused login, because OAuth uses it for an invalid refresh token.
         if is_refusal(&response) || response.status() == StatusCode::BAD_REQUEST {
             return Ok(None);
         }

@@ -39,7 +39,7 @@ impl FromStr for Mirror {
         };
         let (host, path) =
             place.split_once('/').map_or((place, String::new()), |(host, path)| (host, format!("{path}/")));
-        // Paths copied from containerd's `override_path` configuration begin with the API version.
+        // Strip the API version, with which paths copied from containerd's `override_path` configuration begin.
         let path = path.strip_prefix("v2/").unwrap_or(&path).to_owned();
         let is_at = |host: &str, path: &str| {
             let image = format!("{host}/{path}a/b").parse::<Reference>();

@@ -19,8 +19,8 @@ use crate::format_1::LegacyRecords;
 use crate::voters::VoterClients;
 use crate::wording::owned;
 
-/// The election name used in requests if none is configured. Its lease is never requested, so no record is
-/// created.
+/// The election name used in requests if none is configured. Its lease is never requested, so the voters store
+/// nothing for this name.
 const ELECTION: &str = "quorate-change-voters";
 /// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -42,13 +42,13 @@ pub(super) struct ChangeClient {
 /// The latest responses of one voter.
 #[derive(Default)]
 pub(super) struct SeenVoter {
-    /// The reply to the last request of the core's state machine.
+    /// The voter's reply to the last request of the `VoterChange` state machine.
     pub(super) reply: Option<Reply>,
     /// The voter's stored data, as of the last poll.
     pub(super) survey: Option<Result<Survey, VoterError>>,
-    /// The records of format 1, listed once at the first successful poll.
+    /// The election records in the storage format of Quorate 0.1.0-pre1, listed once at the first successful poll.
     legacy: Option<LegacyRecords>,
-    /// Whether the Redis user lacks the permission to list the records of format 1.
+    /// Whether the Redis user lacks the permission to list keys, which is needed to find records in the old storage format 1.
     pub(super) hides_keys: bool,
 }
 
@@ -57,7 +57,7 @@ impl ChangeClient {
     ///
     /// # Errors
     ///
-    /// If no former voters are configured, or `gone` does not fit the lists.
+    /// If no former voters are configured, or `gone` is not a valid choice of former voters.
     pub(super) fn new(
         config: &Config,
         gone: &[String],
@@ -115,7 +115,7 @@ impl ChangeClient {
         refusal::of_round(self)
     }
 
-    /// Sends the requests of the core's present step, and passes the responses to the core.
+    /// Sends the voters the requests that the `VoterChange` state machine needs next, and passes their responses back to it.
     pub(super) async fn round(&mut self) {
         let requests = self.change.requests(clock::now().at, &mut self.randomness);
         let replies = join_all(requests.iter().map(async |(index, request)| {
@@ -134,7 +134,7 @@ impl ChangeClient {
     /// copy them.
     pub(super) async fn replicate_notes(&self) {
         let note_store = self.note_store();
-        // Pauses come last, so that little time passes between their copy and the end of the change.
+        // Copy the pauses last, to shorten the time in which a new pause could miss the copy.
         replicate_history(&note_store).await;
         RequestStore(&note_store).replicate().await;
     }
@@ -163,7 +163,7 @@ impl ChangeClient {
         self.change.obstacles()
     }
 
-    /// The voters with this obstacle.
+    /// The voters that block the change for the reason `wanted`.
     pub(super) fn hindered_by(&self, wanted: ChangeObstacle) -> VoterSet {
         self.obstacles().filter(|(_, obstacle)| *obstacle == wanted).map(|(voter, _)| voter).collect()
     }
@@ -181,7 +181,7 @@ impl ChangeClient {
         owned(self.lists.sorted(voters))
     }
 
-    /// The names of the former voters that passed this test at the last poll.
+    /// The names of the former voters whose responses to the last poll satisfy the predicate.
     pub(super) fn former_voters_where(&self, test: fn(&SeenVoter) -> bool) -> Vec<String> {
         self.names(self.list().former().iter().filter(|&voter| test(&self.seen[voter])).collect())
     }
@@ -194,20 +194,21 @@ impl ChangeClient {
             .filter_map(|(voter, seen)| Some((voter, seen.survey.as_ref()?.as_ref().ok()?)))
     }
 
-    /// The voters whose value of `:voters` passes this test, at the last poll.
+    /// The voters whose stored list of voters satisfied `test` at the last poll.
     pub(super) fn storing(&self, test: impl Fn(&str) -> bool) -> VoterSet {
         let passes = |survey: &Survey| survey.owners.keys().any(|owner| test(&owner.voters));
         self.surveys().filter(|(_, survey)| passes(survey)).map(|(voter, _)| voter).collect()
     }
 
-    /// Whether the new list decides, and no readable voter still stores an earlier version of the list.
+    /// Whether the change is complete: the new list of voters decides elections, and no readable voter stores an
+    /// outdated list.
     pub(super) fn is_done(&self) -> bool {
         let version = self.list().version();
         let behind = self.storing(|value| version.compare(value, self.lists.text()) == ShownList::Earlier);
         version.stage == ListStage::Present && behind.without(self.gone).is_empty()
     }
 
-    /// The TTL that the change must wait out before leases of the former list have expired.
+    /// The TTL that the change must wait out before leases granted by the former voters have expired.
     pub(super) fn longest_ttl(&self) -> Duration {
         self.change.longest_ttl()
     }
@@ -216,9 +217,9 @@ impl ChangeClient {
         self.change.assuming_voters()
     }
 
-    /// The longest TTL that a client has actually used, the voter that reports it, and the election's name if
-    /// it comes from a record. Records are searched too, because an assumed maximum in the field `:told`
-    /// hides all shorter TTLs.
+    /// Returns the longest TTL that a client has actually used, the voter that reports it, and the election's name
+    /// if known. Each election's record is searched too: after data loss, a voter's own "longest TTL" may be just
+    /// an assumed maximum.
     pub(super) fn longest_used_ttl(&self) -> Option<(Duration, VoterIndex, Option<&str>)> {
         let used = self.surveys().flat_map(|(voter, survey)| {
             let told = survey.longest_ttl.filter(|&ttl| ttl < MAX_TTL).map(|ttl| (ttl, voter, None));
@@ -247,13 +248,13 @@ impl SeenVoter {
         );
     }
 
-    /// The error of the last survey of this voter, unless the error is only a missing permission to list
-    /// names.
+    /// The error of the last attempt to read this voter's data, unless only the permission to list election names
+    /// was missing.
     pub(super) fn survey_error(&self) -> Option<&VoterError> {
         self.survey.as_ref()?.as_ref().err().filter(|error| !is_forbidden(error))
     }
 
-    /// Whether the Redis user lacks the permission to list the names that this voter stores.
+    /// Whether the Redis user lacks the permission to list the election and lock names that this voter stores.
     pub(super) fn hides_names(&self) -> bool {
         self.survey
             .as_ref()

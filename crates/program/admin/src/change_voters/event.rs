@@ -30,23 +30,25 @@ pub trait Operator {
 /// The progress events of a change, roughly in the order in which they occur.
 #[derive(Clone, Copy, Debug)]
 pub enum ChangeEvent<'a> {
-    /// The user may not list the holders at these former voters (`HSCAN`).
+    /// The Redis user may not list the lease holders at these former voters (`HSCAN`).
     HoldersUnchecked(&'a [String]),
-    /// The user may not look for records of an earlier format at these former voters (`SCAN`).
+    /// The Redis user may not search these former voters for records in an earlier storage format (`SCAN`).
     LegacyRecordsUnchecked(&'a [String]),
-    /// These candidates have only one list. They hold nothing, so the change does not wait for them.
+    /// These candidates are not configured with both the former and the new voters. They hold no lease, so the
+    /// change does not wait for them.
     OutdatedCandidates(&'a [String]),
     /// A dry run has found a condition that a real run would wait for.
     WouldWait(&'a Wait),
     /// How far the change has come before this run.
     Planned {
-        /// The list that decides now.
+        /// Which list of voters decides elections now: the former, the new, or both.
         stage: ListStage,
-        /// For how long both lists will decide; `None` before the change if a [`Self::TtlAssumed`] follows.
+        /// For how long a leader will need a majority of both lists of voters. `None` if the change has not begun
+        /// and a [`Self::TtlAssumed`] event will give the duration.
         wait: Option<Duration>,
     },
-    /// Voters assume the maximum TTL, so the change takes minutes. Sent at most once, as soon as a voter
-    /// reports the assumption.
+    /// After data loss, voters assume that leases have the maximum TTL, so the change takes minutes. Sent at most
+    /// once, as soon as a voter reports the assumption.
     TtlAssumed(&'a AssumedTtl),
     /// The change is blocked. Sent once per cause.
     Waiting(&'a Wait),
@@ -57,9 +59,9 @@ pub enum ChangeEvent<'a> {
         /// How many elections and locks are held.
         holders: usize,
     },
-    /// A leader needs a majority of each list from now on.
+    /// From now on, a leader needs a majority of the former voters and a majority of the new voters.
     BothListsDecide,
-    /// The change waits this long for the leases of the former list to expire.
+    /// The change waits this long for the leases granted by the former voters to expire.
     WaitingForLeases(Duration),
 }
 
@@ -102,8 +104,8 @@ impl AssumedTtl {
         {
             return None;
         }
-        // Voters drop the assumption once they have outlived the assumed TTL. So the wait for young voters
-        // and the wait for old leases seldom add up.
+        // Estimate one wait, not two. By the time that emptied voters are old enough to vote, they have dropped the
+        // assumed TTL, so the following wait for old leases is usually short.
         let young = client.obstacles().filter_map(|(_, obstacle)| match obstacle {
             ChangeObstacle::Young(missing) => Some(missing),
             _ => None,
@@ -118,15 +120,15 @@ impl AssumedTtl {
 /// start.
 #[derive(Clone, Debug)]
 pub struct ChangeSummary {
-    /// The former list.
+    /// The names of the voters before the change.
     pub from: Vec<String>,
-    /// The new list.
+    /// The names of the voters after the change.
     pub to: Vec<String>,
     /// The former voters that are permanently off.
     pub gone: Vec<String>,
     /// The voters that are only in the former list. They must be turned off.
     pub retired: Vec<String>,
-    /// The voters that are in both lists. Former configurations must not reach them any more.
+    /// The voters that are in both lists. Candidates that still have the old configuration must not reach them any more.
     pub staying: Vec<String>,
     /// Whether the `staying` voters are a majority of the former list by themselves.
     pub are_staying_a_quorum: bool,

@@ -33,9 +33,9 @@ const HOLDS_FOR_LONG: Duration = Duration::from_millis(500);
 pub(super) struct Holders {
     /// The configured election names, which are polled even if the Redis user may not list names.
     configured: BTreeSet<String>,
-    /// Holders without both voter lists, each with a name that it held and the time when it was last seen.
+    /// Holders without both voter lists, each with an election or lock that it held and the time when it was last seen.
     outdated: BTreeMap<String, (String, Moment)>,
-    /// Holders without a majority of the new list, and the time from which each blocks the change.
+    /// Holders whose lease is not yet at a majority of the new voters, and the time from which each holder blocks the change.
     lacking: HashMap<Ballot, Moment>,
     /// How many consecutive polls have found no obstacle at the voters.
     ready_polls: usize,
@@ -55,8 +55,8 @@ impl Holders {
         Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_polls: 0, count: 0 }
     }
 
-    /// Reads the holders of the names from the client's last poll, and returns the holders that block the
-    /// change.
+    /// Reads the holders of the elections and locks found by the client's last poll, and returns the holders that
+    /// block the change.
     pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
         let (holders, unread) = self.read(client).await;
         let now = clock::now().at;
@@ -92,12 +92,12 @@ impl Holders {
         self.ready_polls >= 2
     }
 
-    /// How many names were held at the last poll.
+    /// How many elections and locks were held at the last poll.
     pub(super) fn count(&self) -> usize {
         self.count
     }
 
-    /// The live holders, and the voters that have not answered about all names.
+    /// Returns the holders of unexpired leases, and the voters that did not respond for every election and lock.
     async fn read(&self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
         let records = client.surveys().flat_map(|(_, survey)| survey.records());
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);

@@ -11,12 +11,12 @@ use super::event::{AssumedTtl, ChangeEvent, Operator, Wait};
 use super::refusal::ChangeError;
 use super::text;
 
-/// The minimum pause between two rounds of requests. A slower round is followed by a pause of its own length,
-/// so that voters with many records are not read continuously.
+/// The minimum delay between two rounds of requests. A slower round is followed by a delay of its own length, so
+/// that voters with many records are not read continuously.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The maximum pause between two rounds of requests.
+/// The maximum delay between two rounds of requests.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
-/// How many waits are listed at a time: there may be thousands of holders.
+/// How many blocking conditions are reported at a time. Thousands of lease holders may block a change.
 const MAX_LISTED: usize = 10;
 
 pub(super) struct Progress<'a> {
@@ -95,8 +95,9 @@ impl<'a> Progress<'a> {
         self.notify(ChangeEvent::TtlAssumed(&assumed))
     }
 
-    /// Sleeps while the leases of the former list expire (rule C7). The timeout does not apply, and the core
-    /// decides when the wait is over.
+    /// Sleeps while the leases granted by the former voters expire (protocol rule C7). The sleep does not count
+    /// towards the timeout. Safety does not depend on the sleep, because `VoterChange` checks the elapsed time
+    /// itself.
     pub(super) async fn wait_for_leases(&mut self, wait: Duration) -> Result<(), ChangeError> {
         self.notify(ChangeEvent::WaitingForLeases(wait))?;
         tokio::time::sleep(wait).await;

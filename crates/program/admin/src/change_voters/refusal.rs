@@ -151,8 +151,9 @@ fn legacy_record(client: &ChangeClient) -> Option<String> {
     })
 }
 
-/// Detects a second installation: a majority of the list that is not in force stores that list as being in
-/// force. The core would not notice, because it would overwrite these voters' list or never poll them.
+/// Detects that the former and the new voters run separate elections: a majority of the voters that should not
+/// decide now believes that it does. `VoterChange` would not notice, because it would overwrite their stored list
+/// or never poll them.
 fn second_installation(client: &ChangeClient) -> Option<String> {
     let list = client.list();
     let lists = &client.lists;

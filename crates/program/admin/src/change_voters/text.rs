@@ -16,7 +16,7 @@ pub(super) fn listed(lists: &VoterLists, voters: VoterSet) -> String {
     names(&lists.sorted(voters))
 }
 
-/// The voters that the present step needs and that do not answer.
+/// The voters that do not respond, although the current step of the change needs them.
 pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
     let silent = client.hindered_by(ChangeObstacle::Silent);
     let list = client.list();
@@ -40,7 +40,7 @@ pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
     list.asked().without(client.gone).iter().filter_map(wait).collect()
 }
 
-/// All voters that the present step waits for.
+/// All voters that the current step of the change waits for.
 pub(super) fn obstacles(client: &ChangeClient) -> Vec<Wait> {
     let mut waits = silent_voters(client);
     let mut young = VoterSet::EMPTY;

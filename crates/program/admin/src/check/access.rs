@@ -26,7 +26,7 @@ pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
     findings.failure(topic, what, why, &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()));
 }
 
-/// The command that grants permissions to the user of a voter.
+/// The Redis command that grants permissions to the user as which Quorate logs in to this voter.
 pub(super) fn grant(voter: &Examined, rights: &str) -> String {
     format!("ACL SETUSER {} {rights}", voter.username)
 }
@@ -92,7 +92,7 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     }
 }
 
-/// The severity and the consequence of a disabled command. Both are the same as for a missing permission.
+/// The severity of the finding if the server has disabled this Redis command, and the consequence for elections.
 fn without(command: &str) -> (Severity, &'static str) {
     match command {
         "PUBLISH" | "SUBSCRIBE" => (Severity::Warning, WITHOUT_NOTIFICATIONS),

@@ -1,5 +1,5 @@
-//! Findings about a change of voters. Two situations can produce two leaders (docs/safety.md): former voters
-//! that have lost the mark of the change, and candidates that have only one of the lists.
+//! Findings about a change of voters. Two situations can produce two leaders (docs/safety.md): former voters that
+//! have lost the stored fact that they were replaced, and candidates that have only one of the lists.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,7 @@ fn runs(voter: &Examined) -> bool {
     voter.poll.round_trip.is_some()
 }
 
-/// The value of `:voters` at this voter, if it names the configured lists.
+/// The stage of the change that this voter stores; `None` if it did not respond, or stores other lists of voters.
 fn stored(voter: &Examined) -> Option<ListVersion> {
     let VoterResponse::Observed(_) = voter.poll.response else { return None };
     ListVersion::parse(voter.poll.details.as_ref()?.electorate.as_ref()?, voter.poll.lists.text())
@@ -88,8 +88,8 @@ pub(super) fn check_all(
     without_both_lists(voters, candidates, findings);
 }
 
-/// Reports a new list of which no majority responds. The general quorum check counts only the former list,
-/// which is not enough for candidates with both lists.
+/// Reports a failure if no majority of the new voters responds. The general quorum check counts only the former
+/// voters, but candidates that are configured with both lists need both majorities.
 fn new_majority(report: &Report, findings: &mut Findings<'_>) {
     let present = report.list.present();
     let answering: VoterSet =
@@ -115,7 +115,7 @@ fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Fin
             .map(|(voter, _)| voter.name.as_str())
             .collect()
     };
-    // An empty voter accepts any list, so it does not count as behind.
+    // A voter without data accepts any list of voters, so it does not count as outdated.
     let behind = names(&|voter, state| {
         !matches!(state, Condition::Retired | Condition::Amnesia) && stored(voter) != Some(list.version())
     });

@@ -124,7 +124,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
     );
 }
 
-/// Why a voter that is joining cannot be used yet by a candidate with this TTL (protocol.md §4.2).
+/// Explains why a new or restarted voter may not vote yet for a candidate with this TTL (protocol.md §4.2).
 fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
     match response {
         VoterResponse::Observed(Observation { memory, .. }) if memory.has_floor => {
@@ -177,7 +177,7 @@ pub(super) fn check_all(
         }
     }
     let findings = &mut Findings::info(None, found);
-    // Compare only the new list: a new voter may share a host with the voter that it replaces.
+    // Compare only the voters of the new list: a new voter may share a host with the voter that it replaces.
     let present = voters.get(..report.list.present().len()).unwrap_or(voters);
     domain(present, findings);
     if let Some(shared) = &report.shared_node {

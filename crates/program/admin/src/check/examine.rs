@@ -148,7 +148,7 @@ async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> B
     servers
 }
 
-/// The facts about a voter that need no request.
+/// The facts about a voter that are known without contacting it.
 struct About {
     host: Option<String>,
     username: String,

@@ -32,13 +32,13 @@ impl Severity {
 pub enum Topic {
     /// Reaching the server, TLS and login, within the voter timeout.
     Connection,
-    /// The permissions of the user.
+    /// The permissions of the Redis user.
     Rights,
     /// Commands that are disabled or renamed.
     Commands,
     /// Whether the server accepts writes.
     Writes,
-    /// Whether the server is a primary of its own, without replicas.
+    /// Whether the server is an independent primary, without replicas.
     Role,
     /// Whether the URL's scheme fits a Sentinel or a cluster, and whether the cluster serves the keys.
     Cluster,
@@ -54,7 +54,7 @@ pub enum Topic {
     Persistence,
     /// Whether memory or connections are nearly used up.
     Memory,
-    /// Round trips, compared with the timing.
+    /// Whether the round-trip time to the server fits the configured timeouts.
     RoundTrip,
     /// The server's wall clock, compared with this host's.
     Clock,
@@ -64,9 +64,9 @@ pub enum Topic {
     Electorate,
     /// `formerVoters`: how far the change has come, and what endangers it.
     VoterChange,
-    /// Records of an earlier format, and programs that write them.
+    /// Records of an earlier storage format, and old Quorate versions that write them.
     Format,
-    /// Another client's lock in the place of the lease key.
+    /// Whether another Redis client has put its own lock at Quorate's lease key.
     ForeignKey,
     /// Whether release notifications arrive.
     Hints,

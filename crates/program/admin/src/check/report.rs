@@ -20,7 +20,7 @@ use crate::status::voter::Condition;
 pub struct VoterFacts {
     /// The voter's configured name.
     pub name: String,
-    /// The voter's part in a change of voters.
+    /// Whether a change of voters adds, keeps or retires this voter.
     #[serde(skip)]
     pub part: Part,
     /// Whether the server could be inspected.
@@ -43,18 +43,18 @@ pub struct VoterFacts {
     pub persistence: Option<&'static str>,
     /// How many replicas are attached.
     pub replicas: Option<u64>,
-    /// The permissions that the user lacks, as `ACL SETUSER` takes them.
+    /// The permissions that the Redis user lacks, in the syntax of `ACL SETUSER`.
     pub lacking_rights: Vec<String>,
     /// The list of voters that the voter stores.
     pub electorate: Option<String>,
-    /// Another client's key in the place of the lease key.
+    /// Set if another Redis client has stored its own value at Quorate's lease key.
     pub foreign_key: Option<ForeignKey>,
     /// The number of candidates subscribed to release notifications; null if the Redis user may not count
     /// them.
     pub listening: Option<u64>,
 }
 
-/// A present or last holder, as it described itself in the voters' records.
+/// The current or last holder of the lease, as it described itself in the voters' records.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct RecordedHolder {
     /// The holder's name.
@@ -90,7 +90,7 @@ pub struct CheckReport {
     pub leader: Option<LeaderReport>,
     /// The last holder of the lease. Set only if no leader is certain.
     pub last_holder: Option<LeaderReport>,
-    /// All holders that the records name.
+    /// Every current or last lease holder that any voter stores for the election.
     pub seen: Vec<RecordedHolder>,
     /// How many findings are failures.
     pub failures: usize,
@@ -212,7 +212,7 @@ fn persistence(voter: &Examined) -> Option<&'static str> {
     }
 }
 
-/// All holders that the records name, present and last ones.
+/// Collects every current or last lease holder that any voter stores for the election.
 fn seen(voters: &[Examined]) -> Vec<RecordedHolder> {
     let mut seen: Vec<RecordedHolder> = Vec::new();
     for voter in voters {

@@ -81,7 +81,7 @@ fn backups(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_
         Some(seconds) => {
             findings.note(Topic::Role, format!("repl-backlog-ttl is {seconds} s"), why, remedy);
         }
-        // The backlog TTL is unknown but not 0, because nothing else ends a backlog.
+        // `repl-backlog-ttl` could not be read. But the replication backlog has expired, so the setting cannot be 0 (never).
         None if was_copied && !has_backlog => {
             let what = "its replication backlog has ended after a backup or a replica";
             findings.warning(Topic::Role, what, why, remedy);
@@ -227,7 +227,7 @@ fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &
 fn clock(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_>) {
     let Some(offset_us) = inspection.clock_offset_us else { return };
     let size = Duration::from_micros(offset_us.unsigned_abs());
-    // An offset may be wrong by half the round trip.
+    // The measured clock offset may be wrong by half the round-trip time, so widen the tolerance.
     let tolerance = CLOCK_TOLERANCE + voter.round_trip.unwrap_or_default();
     if size > tolerance {
         let direction = if offset_us < 0 { "behind" } else { "ahead of" };

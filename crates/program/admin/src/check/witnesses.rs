@@ -8,9 +8,10 @@ use quorate_redis::{Address, GroupSurvey, MemberInfo, VoterError};
 use super::finding::{Findings, Topic};
 use crate::status::groups::agrees;
 
-/// The smallest number of witnesses that tolerates one failure.
+/// The smallest number of witnesses (Sentinels or cluster nodes) that tolerates one failure.
 const ENOUGH: usize = 3;
-/// Part of several remedies. Two different lists of witnesses may have majorities that do not overlap.
+/// Advice that several remedies share: all candidates need the same Sentinels or cluster nodes, because the
+/// majorities of two different lists may not overlap.
 const AT_ALL_CANDIDATES: &str = "give all candidates the same list";
 
 pub(super) fn check(survey: &GroupSurvey, findings: &mut Findings<'_>) {
@@ -201,17 +202,18 @@ fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'
     }
 }
 
-/// Whether the URL has one address for three or more Sentinels, which none of them announces as its own.
+/// Whether the URL seems to name a load balancer: its only address leads to three or more Sentinels, and is not the
+/// address that any of them announces.
 fn is_in_front_of_all(survey: &GroupSurvey) -> bool {
     let listed: Vec<_> = survey.group.members().collect();
     let mut announced = answered(survey).flat_map(|(_, answer)| answer.peers.iter().flatten());
     listed.len() == 1 && survey.witnesses >= ENOUGH && announced.all(|(_, address)| *address != listed[0])
 }
 
-/// Warns about a cluster whose URL lists too few nodes to serve as witnesses.
+/// Warns about a cluster whose URL lists too few nodes to confirm which node is the primary.
 fn single_endpoint(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let Some((asked, answer)) = answered(survey).next() else { return };
-    // Keep the host as written, because a certificate is valid for a name.
+    // Suggest each host exactly as written, because a TLS certificate may be valid only for that name.
     let host = |address: &Address| address.to_string().rsplit('/').next().unwrap_or_default().to_owned();
     let mut others: Vec<String> = answer.nodes.iter().map(host).collect();
     others.sort_unstable();

@@ -16,9 +16,9 @@ use crate::status::report::{Report, State};
 use crate::voters::AT_ONCE;
 use crate::wording::{leader_with_term, some_of};
 
-/// How many times the held elections are listed. A second listing follows once all elections of the first are
-/// free: a candidate of an earlier version may have won a free election, as may any candidate while a voter
-/// has lost the pause. Locks ignore pauses, so further listings might never be empty.
+/// How many times the held elections are listed. A second listing follows once all elections of the first are free:
+/// a candidate of an earlier Quorate version may have won a free election, as may any candidate while a voter has
+/// lost the pause. Locks ignore pauses, so further listings might never be empty.
 const LISTS: usize = 2;
 
 /// The elections that a pause waits for: the slots of one name, or all held elections of the key prefix.
@@ -27,11 +27,11 @@ pub(super) struct Awaited {
     elections: BTreeMap<String, Seen>,
     lists_left: usize,
     vacancy: Vacancy,
-    /// No quorum has responded to the last request for a list.
+    /// Whether the last attempt to list the held elections failed to reach a quorum.
     is_list_missing: bool,
 }
 
-/// The user may not list the elections.
+/// The Redis user may not list the elections.
 pub(super) struct Forbidden;
 
 /// The state of an election at the last poll.
@@ -40,7 +40,7 @@ enum Seen {
     Free,
     /// The election has a leader, given by name and term.
     Led(String),
-    /// The election's record has a holder at some voter, but no leader is known.
+    /// At least one voter stores a lease holder for the election, but no leader is known.
     Held,
     /// Too few voters have responded or have complete data.
     Unknown,
@@ -153,10 +153,10 @@ impl Seen {
     }
 }
 
-/// The elections of the key prefix whose record has a holder at some voter; `None` if no quorum shows them all.
+/// The elections of the key prefix for which any voter stores a lease holder; `None` if fewer than a quorum could list them.
 async fn held(client: &AdminClient, vacancy: &mut Vacancy) -> Result<Option<BTreeSet<String>>, Forbidden> {
     let timeout = client.voters.timeout;
-    // No key scan is needed: the voter's memory hash also lists the elections of legacy records.
+    // No key scan is needed: the voter's main hash also lists the elections that are stored in the old format.
     let none = LegacyRecords::default();
     let voters = client.voters.all();
     let surveying =

@@ -1,7 +1,7 @@
-//! Decides from polls whether a name can have a holder. Pure.
+//! Decides from polls whether an election or lock may still have a holder. No I/O.
 //!
-//! Promise: a name counts as free only at a quorum of voters that a candidate could take. So a grant counts
-//! as held even without a confirmation or a lease key, and an emptied voter proves nothing until the leases
+//! Promise: a name counts as free only if a quorum of voters could grant its lease to a new candidate. So a grant
+//! counts as held even without a confirmation or a lease key, and an emptied voter proves nothing until the leases
 //! that it lost have expired.
 
 use std::collections::BTreeMap;
@@ -15,12 +15,12 @@ use crate::status::report::Report;
 /// The interval from just before a poll was sent until its responses had arrived.
 pub(super) type PollTime = Range<Moment>;
 
-/// Tracks across polls how long voters and held records have stayed unchanged.
+/// Tracks across polls how long ago each voter was first seen emptied, and how long each unreleased lease has gone unrenewed.
 pub(super) struct Vacancy {
     ttl: Duration,
     /// For each voter whose data is missing or too young, when it was first seen in that state.
     young: BTreeMap<VoterIndex, Moment>,
-    /// The version of each held record, and when that version was first seen.
+    /// For each unreleased lease at each voter: the version of its record, and when that version was first seen.
     held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
 }
 
@@ -33,8 +33,8 @@ impl Vacancy {
         let complete = self.complete_voters(report, polled);
         let is_free = |&voter: &VoterIndex| {
             let Some((version, ttl)) = report.voter[voter].held_record else {
-                // A member without a record has waited out only TTLs of up to twice this command's TTL. A
-                // longer lease that it lost may still be valid.
+                // An emptied voter counts as able to vote after waiting out at most twice this command's TTL. If it
+                // may have lost a longer lease, a missing record does not prove that the election is free.
                 let knows_name = report.voter[voter].has_record || lost_ttl(report, voter) <= 2 * self.ttl;
                 return complete.contains(voter) || report.members.contains(voter) && knows_name;
             };
@@ -42,8 +42,8 @@ impl Vacancy {
             if watched.0 != version {
                 *watched = (version, polled.end);
             }
-            // Cap the wait for a record without a lease key. Otherwise a lock with a long TTL whose holder
-            // crashed yesterday would make every `pause --all` fail.
+            // Cap the wait for an unreleased lease whose key has already expired. Otherwise a lock with a long TTL
+            // whose holder crashed yesterday would make every `pause --all` fail.
             let has_key = report.voter[voter].lease_remaining_ms.is_some();
             let ttl = if ttl.is_zero() { self.ttl } else { ttl };
             let ttl = if has_key { ttl } else { ttl.min(2 * self.ttl) };
@@ -52,7 +52,7 @@ impl Vacancy {
         report.list.is_quorum(report.answering.iter().filter(is_free).collect())
     }
 
-    /// The voters that have a record of every lease that still relies on them.
+    /// The voters that cannot have lost a lease that is still valid, because their data is older than any such lease.
     pub(super) fn complete_voters(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
         let own_wait = observer_wait(self.ttl);
         let needed_age = |voter: VoterIndex| {

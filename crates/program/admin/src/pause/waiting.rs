@@ -14,12 +14,12 @@ use crate::client::{AdminClient, POLL_INTERVAL, leader};
 
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Waits until the configured name, or `all` elections, have no leader, and returns the time since `begun`.
+/// Waits until the configured election, or `all` elections, have no leader, and returns the time since `begun`.
 /// `note` holds the pause, which ends at `begun` plus `lasts`.
 ///
 /// # Errors
 ///
-/// If somebody may still lead after `timeout`, or when the pause ends, or if the user may not list the elections.
+/// If somebody may still lead after `timeout`, or when the pause ends, or if the Redis user may not list the elections.
 pub(super) async fn nobody_leads(
     client: &AdminClient,
     all: bool,
@@ -32,8 +32,7 @@ pub(super) async fn nobody_leads(
     let mut requests = OperatorRequests::default();
     loop {
         let polled = clock::now().at;
-        // Store the pause before polling, so that a candidate whose grants the poll misses is sure to read
-        // the pause.
+        // Store the pause again before polling. A candidate that wins just after the poll is then sure to see the pause.
         let stored = RequestStore(&client.note_store).keep_pause(note, &mut requests).await;
         if stored != StoredPause::AtFewer && awaited.poll(client).await.is_err() {
             return Err(PauseError::Unlisted);
@@ -57,7 +56,7 @@ pub(super) async fn nobody_leads(
                 (false, false) => PauseError::StillLed { led },
             });
         }
-        // Do not back off with `all`: that includes locks, and a busy lock is free only briefly.
+        // With `all`, keep polling quickly: locks are awaited too, and a busy lock is free only briefly.
         rest_after(polled, if all { Duration::ZERO } else { took }).await;
     }
 }

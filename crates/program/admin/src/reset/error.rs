@@ -13,7 +13,7 @@ pub enum ResetError {
     /// The reset is not known to be safe.
     #[error("nothing was removed: {0}")]
     Refused(#[from] ResetRefusal),
-    /// The caller could not handle an event.
+    /// The caller's progress callback has failed.
     #[error(transparent)]
     Progress(#[from] io::Error),
 }
@@ -63,7 +63,8 @@ pub enum ResetRefusal {
     /// A voter named by `--gone` is in no voter list.
     #[error("--gone {voter}: no voter stores such a name")]
     GoneUnknown { voter: String },
-    /// A quorum of a stored list is neither readable nor gone.
+    /// The stored data names a list of voters that could have an unseen leader: a quorum of them is neither
+    /// readable nor `--gone`.
     #[error(
         "what {} store belongs to the voters {}, and those that can be read with this configuration are {}; a leader may \
          live on {}. Reset with {configuration} first; or, where those servers are gone for good, say so: --gone {}",
@@ -80,7 +81,7 @@ pub enum ResetRefusal {
         hidden: Vec<String>,
         configuration: String,
     },
-    /// The terms of the next epoch would be smaller than a stored term.
+    /// Terms after the reset would start from the voters' clocks, and so be smaller than a stored term.
     #[error(
         "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), at which the terms of the next \
          epoch begin, so that they would fall; set the clocks right. If somebody wrote that term by hand and no resource has \
@@ -97,25 +98,25 @@ pub enum ResetRefusal {
         if *is_one { "it" } else { "them" }
     )]
     CandidatesListen { voter: String, is_one: bool },
-    /// The record of a held election has changed during the watch.
+    /// The record of a held election changed during the wait before the removal, so a candidate still runs.
     #[error(
         "the record of {election} at {voter} changes, so {holder} leads or is being elected; stop all candidates of every election with \
          this key prefix and reset again"
     )]
     Led { voter: String, election: String, holder: String },
-    /// Other data of the key prefix has changed during the watch.
+    /// Other data of the key prefix has changed during the wait before the removal.
     #[error(
         "something changed at {voter} while it was watched: a candidate runs, or the server was restarted; stop all \
          candidates of every election with this key prefix and reset again"
     )]
     Changed { voter: String },
-    /// A server whose elections cannot be listed has had a write during the watch.
+    /// A server whose elections cannot be listed has had a write during the wait before the removal.
     #[error(
         "something was written to {voter} while it was watched. Whether it was a candidate cannot be seen, because rights \
          are missing (+hscan +scan): grant them, or stop everything that writes there, and reset again"
     )]
     Written { voter: String },
-    /// A voter has stopped responding during the watch.
+    /// A voter has stopped responding during the wait before the removal.
     #[error("{voter} stopped answering while it was watched; reset again when it answers")]
     Silent { voter: String },
 }
@@ -123,7 +124,7 @@ pub enum ResetRefusal {
 /// Why data of the key prefix is left after a reset.
 #[derive(Debug, thiserror::Error)]
 pub enum Leftover {
-    /// The data of these voters has changed between the watch and the removal.
+    /// The data of these voters has changed between the last check and the removal.
     #[error(
         "something changed at {} in the last moment, so the memory is still there: a candidate still runs; stop \
          all of them and reset again",

@@ -19,16 +19,17 @@ pub struct StoredList {
     pub(super) configuration: String,
 }
 
-/// Each value of `:voters` in a memory or a record, with the voter that has it.
+/// Yields each stored list of voters as unparsed text, after the name of the voter that stores it.
 fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a str, &'a str)> {
     let values =
         read.iter().flat_map(|(name, survey)| survey.owners.keys().map(|owner| (*name, &*owner.voters)));
     values.filter(|(_, value)| !value.is_empty())
 }
 
-/// Refuses the reset unless enough configured voters are readable. After a reset the former voters decide. So
-/// with `formerVoters` a majority of each list must be read, and the change must not have finished:
-/// candidates that have dropped `formerVoters` already would elect a leader of their own.
+/// Refuses the reset unless enough configured voters are readable. A reset erases the progress of a change of
+/// voters, so the former voters decide again. So with `formerVoters` a majority of each list must be read, and the
+/// change must not have finished: candidates that have dropped `formerVoters` already would elect a leader of their
+/// own.
 pub(super) fn refuse_configured(
     lists: &VoterLists,
     read: &[(&str, &Survey)],
@@ -102,7 +103,7 @@ pub(super) fn refuse_hidden_leader(
     gone: &[String],
     read: &[(&str, &Survey)],
 ) -> Result<(), ResetRefusal> {
-    // Identify voters by the names in the stored data, because a leader with this list of voters uses them.
+    // Identify each voter by the name that it stores, not the configured name, because the stored lists use those names.
     let known_as = |(name, survey): &(&str, &Survey)| {
         let names: Vec<String> = survey.owners.keys().map(|owner| owner.voter.clone()).collect();
         let names = names.into_iter().filter(|name| !name.is_empty());

@@ -22,11 +22,12 @@ pub struct Plan {
     pub removable: Vec<String>,
     /// Configured voters that cannot be read, and why.
     pub unread: Vec<VoterFailure>,
-    /// How long all data must stay unchanged: the observer wait for the longest known TTL.
+    /// How long all data must stay unchanged before the removal: long enough for a lease with the longest known TTL
+    /// to expire.
     pub wait: Duration,
     /// Whether `wait` is based on the TTL that voters assume after data loss, which `--max-ttl` can replace.
     pub is_ttl_assumed: bool,
-    /// The lists of voters in memories and records, and the voters that have them.
+    /// Each list of voters that occurs in the stored data, and the voters that store it.
     pub remembered: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
     pub largest_term: Term,
@@ -101,12 +102,12 @@ fn refuse_duplicates(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     Ok(())
 }
 
-/// Refuses data in a format that this version does not know.
+/// Refuses data in a format that this Quorate version does not know.
 fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     for (name, survey) in read {
         for (owner, elections) in &survey.owners {
             let ours = expected_format(!elections.is_empty());
-            // A reset is how `trustServers` is changed, so it removes the memory of any mode.
+            // Accept data written under any `trustServers` mode, because a reset is the way to change that mode.
             let is_of_a_mode = elections.is_empty() && trust_of_format(&owner.format).is_some();
             if !owner.format.is_empty() && owner.format != ours && !is_of_a_mode {
                 return Err(ResetRefusal::UnknownFormat {
@@ -139,17 +140,17 @@ fn refuse_wrong_gone(
     Ok(())
 }
 
-/// How far ahead of its clock an empty voter sets its term floor with `trustServers: all`.
+/// With `trustServers: all`, an empty voter starts its terms this many milliseconds ahead of its clock.
 const AHEAD_WITH_ALL_MS: u64 = 500;
 
-/// Refuses the reset if a stored term is ahead of the voters' clocks. The next epoch's terms start from those
+/// Refuses the reset if a stored term is ahead of the voters' clocks. Terms after the reset start from those
 /// clocks, and must exceed all earlier terms.
 fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     let mut times: Vec<u64> = read.iter().map(|(_, survey)| survey.time_us / 1000).collect();
     times.sort_unstable();
     let median = times.get(times.len() / 2).copied().unwrap_or_default();
-    // Tolerate the head start of `trustServers: all`. The clocks catch up while the reset watches for running
-    // candidates.
+    // With `trustServers: all`, terms start slightly ahead of the clocks, so allow for that. The clocks catch up
+    // while the reset watches for running candidates.
     let mut owners = read.iter().flat_map(|(_, survey)| survey.owners.keys());
     let is_ahead = owners.any(|owner| trust_of_format(&owner.format) == Some(TrustServers::All));
     if largest < median + if is_ahead { AHEAD_WITH_ALL_MS } else { 0 } {

@@ -9,7 +9,7 @@ use quorate_redis::{Listeners, Removal, Survey, Voter};
 use crate::format_1::LegacyRecords;
 use crate::voters::{Response, VoterClients};
 
-/// How many of a voter's elections are checked for listeners.
+/// How many of a voter's elections are checked for subscribers to release notifications, which reveal running candidates.
 const ELECTIONS_LISTENED_TO: usize = 1000;
 
 /// How many observe intervals to watch for running candidates after a removal. Such a candidate writes new
@@ -61,8 +61,8 @@ impl ResetClient {
         asking.await
     }
 
-    /// Counts the subscribers at each readable voter, for the elections that the voter stores and for the
-    /// configured election.
+    /// Counts the subscribers to release notifications at each readable voter, for the elections that the voter
+    /// stores and for the configured election.
     pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<Listeners>> {
         let asking = self.voters.send_request(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
@@ -72,7 +72,7 @@ impl ResetClient {
         asking.await
     }
 
-    /// Removes from these voters the data that was surveyed.
+    /// Removes from these voters the data that was read earlier.
     pub(super) async fn remove(&self, at: &[String], surveyed: &[Surveyed]) -> Vec<Response<Removal>> {
         let asking = self.voters.send_request(async |voter, scope| {
             if !at.iter().any(|name| name == voter.name()) {

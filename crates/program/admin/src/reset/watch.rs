@@ -11,7 +11,7 @@ use super::error::{ResetError, ResetRefusal};
 use super::plan::Plan;
 use super::survey::{ResetClient, Surveyed};
 
-/// How long a voter that was read before may be silent at the end of the watch, in request timeouts.
+/// How many request timeouts a reset waits for a voter that has stopped responding, after the planned wait is over.
 const GRACE_TIMEOUTS: u32 = 4;
 
 /// Returns when every voter that was read for the plan has shown the same data for the plan's wait, beginning with
@@ -35,13 +35,12 @@ pub(super) async fn stays_unchanged(
             waiting.iter().map(|surveyed| now.observer_elapsed(surveyed.received)).collect();
         let shortest = still.iter().min().copied().unwrap_or_default();
         progress(ResetEvent::Watching(plan.wait.saturating_sub(shortest)))?;
-        // At the end the pause is shorter, so that the last poll is not late.
+        // Shorten the last delay, so that the final poll happens as soon as the wait is over.
         let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MOMENT);
         tokio::time::sleep(pause).await;
         let asked = quorate_host::clock::now().at;
         let surveys = client.survey().await;
-        // The next pause is at least as long as this survey, so that voters with many records are not read
-        // continuously.
+        // The next delay is at least as long as this read, so that voters with many records are not read continuously.
         took = quorate_host::clock::now().at.observer_elapsed(asked);
         for before in &begun {
             let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };
@@ -70,7 +69,7 @@ pub(super) async fn stays_unchanged(
     }
 }
 
-/// The shortest pause, so that the end of the wait is not a busy loop.
+/// The minimum delay between polls, so that the end of the wait is not a busy loop.
 const MOMENT: Duration = Duration::from_millis(2);
 
 /// The refusal if the data of this voter has changed.

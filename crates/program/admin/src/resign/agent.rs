@@ -38,7 +38,7 @@ pub(super) struct Answer {
 pub(super) enum Outcome {
     /// The agent does not lead any more.
     Done,
-    /// The agent has asked its work to stop, which takes long.
+    /// The agent has asked its work to stop, but the work is still running.
     Stopping,
     Refused,
 }

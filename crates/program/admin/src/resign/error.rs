@@ -49,7 +49,7 @@ pub enum ResignError {
         "the server at {address} is not an agent that can resign (HTTP {code}); give the --address of one"
     )]
     CannotResign { address: String, code: u16 },
-    /// The agent has other elections, or another identity.
+    /// The agent's elections or identity differ from the expected ones.
     #[error(
         "the agent at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
          right one, or give its --address, which its log has in the line \"listening\". --all asks every agent of this host"
@@ -77,7 +77,7 @@ pub enum ResignError {
     /// The agent has stopped responding before it has shown that its work has stopped.
     #[error("the agent at {address} does not answer any more, so its work may still run; look at it there")]
     FellSilent { address: String },
-    /// The caller could not handle an event.
+    /// The caller's progress callback has failed.
     #[error(transparent)]
     Progress(#[from] io::Error),
 }

@@ -45,7 +45,7 @@ pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
     let mut others = Vec::new();
     if may_have_moved {
         others = discover(PortChoice::Moved, &wanted).await;
-        // A systemd unit may set a port that is not in the shared configuration file.
+        // Also try agents on explicitly configured ports: a systemd unit may set a port that the configuration file lacks.
         if expected.is_err() && others.is_empty() && !wanted.elections.is_empty() {
             others = discover(PortChoice::Configured, &wanted).await;
         }
@@ -78,7 +78,7 @@ async fn identify(agent: Agent, wanted: &AgentFilter) -> Result<Found, ResignErr
     if wanted.accepts(&status) { Ok(Found { agent, status }) } else { Err(other(agent, &status, wanted)) }
 }
 
-/// The only agent, or the only leader among agents of one election.
+/// Picks the agent to ask: the only one found, or the only leader if all take part in the same election.
 fn choose(mut found: Vec<Found>) -> Result<Found, ResignError> {
     let is_one_election = found.iter().all(|other| what(&other.status) == what(&found[0].status));
     let leads = |found: &Found| found.status.term.is_some();

@@ -56,7 +56,7 @@ pub(super) async fn resign(
     }
     let leader = match term {
         Some(_) => next_leaders(agent, &terms).await.remove(name),
-        // A standby reports the present leader.
+        // The agent did not lead, so there is no successor to wait for. Report the current leader.
         None => agent.status().await.ok().and_then(|status| status.leader),
     };
     let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(asked)));

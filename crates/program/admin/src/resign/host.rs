@@ -43,7 +43,7 @@ pub struct HostSurvey {
 pub struct StillLeading {
     /// The agent's address.
     pub agent: String,
-    /// The names of the elections that the agent leads, printable.
+    /// The names of the elections that the agent leads, escaped for printing.
     pub elections: Vec<String>,
 }
 

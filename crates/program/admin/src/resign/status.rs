@@ -1,4 +1,4 @@
-//! The fields of an agent's `/status` that `quorate resign` reads. The agent may be of another version, so
+//! The fields of an agent's `/status` that `quorate resign` reads. The agent may run another Quorate version, so
 //! every field may be missing.
 
 use quorate_proto::Term;

@@ -18,7 +18,7 @@ pub(super) struct AgentFilter {
     pub(super) identity: Option<String>,
 }
 
-/// The agent to ask, and its token.
+/// The agent to ask, and the bearer token to send.
 pub struct ResignTarget {
     /// The agent at the expected address.
     pub(super) agent: Agent,
@@ -31,8 +31,8 @@ pub struct ResignTarget {
 
 /// All agents of this host.
 pub struct Host {
-    /// The agent at the configured address. Only this agent gets the token, and discovery would miss it if it
-    /// runs an earlier release.
+    /// The agent at the configured address. Only this agent gets the bearer token. It is listed separately because
+    /// earlier Quorate releases do not advertise a configured port.
     pub(super) configured: Option<Agent>,
 }
 

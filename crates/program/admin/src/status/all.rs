@@ -1,8 +1,8 @@
 //! Lists all elections and locks of a key prefix.
 //!
-//! Voters keep no list of names, so `inventory` collects them from records and notes. Each name is then
-//! polled as `quorate status` polls a single election: what one voter stores only suggests a name, and a
-//! quorum decides what is shown.
+//! Voters keep no list of names, so `inventory` collects them from the stored leases, candidates, pauses and
+//! history. Each name is then polled as `quorate status` polls a single election: what one voter stores only
+//! suggests a name, and a quorum decides what is shown.
 
 mod inventory;
 mod listing;
@@ -26,8 +26,8 @@ impl Listing {
         let inventory = Inventory::read(&client, &first, SCAN_LIMIT).await;
         let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
         let locks = client.voters.reports(&inventory.locks()).await;
-        // Report the voters' state from an election with a leader, if there is one. New voters can vote for a
-        // held name earlier than for a free name, which the first poll may have used.
+        // Describe the voters by polling an election that has a leader, if there is one. A new voter can vote in
+        // such an election sooner than in a leaderless one, so the first poll may understate how many voters work.
         let voters = match elections.iter().find(|election| election.leader.is_some()) {
             Some(led) => Report::new(&led.election, &client.voters.of(&led.election).poll().await),
             None => first,

@@ -4,7 +4,7 @@ use quorate_redis::{GroupSurvey, MemberInfo};
 use quorate_runtime::printable;
 use serde::Serialize;
 
-/// A voter that is under Sentinel, or is a cluster.
+/// The Sentinels or Redis Cluster nodes of one voter, and the primary that they report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupReport {
@@ -12,7 +12,7 @@ pub struct GroupReport {
     pub voter: String,
     /// The kind of group: `sentinel` or `cluster`.
     pub kind: &'static str,
-    /// Whether the primary counts only if a majority of the members names it.
+    /// Whether the primary counts only if a majority of the Sentinels or nodes reports it as the primary.
     pub has_witnesses: bool,
     /// The primary's `HOST:PORT`; null if no majority agrees on a primary.
     pub primary: Option<String>,
@@ -23,15 +23,15 @@ pub struct GroupReport {
 /// A configured Sentinel or node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MemberReport {
-    /// The member's `HOST:PORT`.
+    /// The `HOST:PORT` of the Sentinel or node.
     pub address: String,
-    /// The primary that this member reports.
+    /// The primary that this Sentinel or node reports.
     pub primary: Option<String>,
-    /// The configuration epoch of the reported primary.
+    /// The configuration epoch of the reported primary: a number that Redis raises at each failover.
     pub epoch: Option<u64>,
-    /// Whether this member reports the primary that Quorate accepts.
+    /// Whether this Sentinel or node reports the primary that Quorate accepts.
     pub agrees: bool,
-    /// Why this member reported no primary.
+    /// Why this Sentinel or node reported no primary.
     pub error: Option<String>,
 }
 

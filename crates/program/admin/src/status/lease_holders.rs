@@ -1,4 +1,5 @@
-//! Groups the voters' records by ballot, with the remaining time of each lease key.
+//! Groups the voters' records by ballot (the election attempt that holds the lease), with the remaining time of
+//! each lease key.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -17,8 +18,8 @@ pub(super) struct LeaseHolder {
     terms: Vec<(VoterIndex, Term)>,
     /// The remaining time of the ballot's lease keys.
     left: Vec<(VoterIndex, Duration)>,
-    /// The voters that record the ballot, but have another client's key in place of the lease key. Whether
-    /// the ballot still holds these voters is unknown.
+    /// The voters that store this holder, but whose lease key another Redis client has overwritten. Whether the
+    /// lease is still valid there is unknown.
     pub(super) hidden: VoterSet,
     is_released: bool,
     who: HolderInfo,
@@ -29,22 +30,23 @@ impl LeaseHolder {
         self.terms.iter().map(|(voter, _)| *voter).collect()
     }
 
-    /// The voters at which the ballot's lease key is alive.
+    /// The voters at which this holder's lease key has not expired.
     pub(super) fn held(&self) -> VoterSet {
         self.left.iter().map(|(voter, _)| *voter).collect()
     }
 
-    /// For how long the ballot holds a quorum.
+    /// For how much longer a quorum of voters has this holder's lease key.
     pub(super) fn validity(&self, list: VoterList) -> Option<Duration> {
         let mut left = self.left.clone();
         left.sort_unstable_by_key(|(_, left)| Reverse(*left));
         list.at_quorum(left)
     }
 
-    /// The largest term that a quorum has reached, as candidates see it; without a quorum, the smallest.
+    /// The holder's term, computed as candidates do: the largest term that a quorum has reached, or else the
+    /// smallest stored term.
     ///
-    /// A grant that came too late for the election may have an earlier term, and an adopted voter a later
-    /// term.
+    /// Voters can disagree: a grant that arrived late may have an earlier term, and a voter that the leader added
+    /// afterwards a later term.
     pub(super) fn term(&self, list: VoterList) -> Term {
         let terms = self.terms.iter().copied();
         let reached = list.at_quorum_by_key(terms.clone(), |&term| Reverse(term));
@@ -57,7 +59,7 @@ impl LeaseHolder {
     }
 }
 
-/// The ballots in the members' records.
+/// Collects the lease holders stored at the voters that may vote.
 pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHolder> {
     let mut holdings: Vec<LeaseHolder> = Vec::new();
     for (voter, poll) in polls.iter().enumerate() {
@@ -65,7 +67,7 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
             continue;
         }
         let Some(observation) = poll.observation() else { continue };
-        // Without a record, the voter reports the last holder of any name whose record was removed.
+        // Skip a voter without a record of this election: the holder that it reports may belong to any removed election.
         if observation.location == RecordLocation::Nowhere {
             continue;
         }
@@ -100,8 +102,8 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
     holdings
 }
 
-/// Derives the election's state from its strongest holder. The `unread` voters may also have that holder's
-/// lease.
+/// Derives the election's state from the holder that is closest to leading. The `unread` voters may also have that
+/// holder's lease.
 pub(super) fn state(
     holding: Option<&LeaseHolder>,
     list: VoterList,

@@ -33,7 +33,7 @@ pub(super) fn for_people(
     first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
 }
 
-/// A message for each member that has not fully recovered, so that restarting another voter is not safe yet.
+/// A message for each voter that may vote but has not fully recovered, so that restarting another voter is not safe yet.
 pub(super) fn not_back(
     polls: &[PollResult],
     conditions: &[Condition],
@@ -47,7 +47,7 @@ pub(super) fn not_back(
     members.filter_map(|(poll, _)| note(poll)).collect()
 }
 
-/// `standing` gives the message about the condition of a voter, by its index.
+/// Builds the messages about all voters. `standing` takes a voter's index, and returns the message about its ability to vote.
 fn notes_with(
     polls: &[PollResult],
     conditions: &[Condition],

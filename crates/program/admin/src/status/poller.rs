@@ -29,7 +29,7 @@ pub struct ElectionPoller<'a> {
 pub enum StatusReport {
     /// A single election is configured.
     One(Box<Report>),
-    /// A set is configured.
+    /// A set of elections is configured.
     Several(SetReport),
 }
 
@@ -105,7 +105,7 @@ impl<'a> ElectionPoller<'a> {
 
     async fn read(&self, with_failure: bool) -> StatusReport {
         let Self { config, voters } = self;
-        // The first poll connects to the voters, and shows whether they respond even if a set has no names.
+        // The first poll connects to the voters, and shows whether they respond even if the set of elections is empty.
         let mut first = self.poll_voters().await;
         let notes = voters.note_store();
         let mut requests = OperatorRequests::default();

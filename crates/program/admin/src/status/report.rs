@@ -22,18 +22,17 @@ use crate::wording::holder_name;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum State {
-    /// One ballot holds a quorum whose lease keys are alive.
+    /// A quorum of voters has an unexpired lease key of the same holder.
     Leading,
-    /// One ballot visibly holds fewer than a quorum, but voters that could not be read may complete the
-    /// quorum.
+    /// Fewer than a quorum of voters show the holder's lease, but voters that could not be read may complete the quorum.
     Unclear,
-    /// One ballot holds fewer than a quorum: an election is under way, or was given up.
+    /// Fewer than a quorum of voters have granted the lease: an attempt to be elected is under way, or was given up.
     Electing,
     /// The last holder released the lease.
     Released,
     /// The last holder did not release the lease, and it has expired.
     Expired,
-    /// Nobody holds the name, as far as the voters know.
+    /// Nobody holds the lease, as far as the voters know.
     Vacant,
     /// Too few voters respond to decide.
     NoQuorum,
@@ -62,14 +61,14 @@ impl LeaderReport {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Margin {
-    /// How many more voters may fail before the fully recovered voters are no longer a quorum; null if the
-    /// voting members already are not a quorum.
+    /// How many more voters may fail before the fully recovered voters are no longer a quorum; null if fewer than a
+    /// quorum can vote now.
     pub may_fail: Option<usize>,
     /// How many voters beyond the quorum have the leader's lease; null without a leader.
     pub spare: Option<usize>,
 }
 
-/// A node whose loss would end the quorum.
+/// A Kubernetes node that runs so many voters that its loss would leave no quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct SharedNode {
     /// The node's name in Kubernetes.
@@ -117,7 +116,7 @@ pub struct Report {
     pub validity_remaining_ms: u64,
     /// The TTL of the present or last holder.
     pub ttl_ms: Option<u64>,
-    /// The longest TTL of any name that a voter knows of.
+    /// The longest TTL of any election or lock that a voter knows of.
     #[serde(skip)]
     pub(crate) longest_ttl: Duration,
     /// The longest TTL, if it is long enough to slow down restarts of voters.
@@ -146,7 +145,7 @@ pub struct Report {
     pub voters_held: usize,
     /// How many voters may fail.
     pub margin: Margin,
-    /// The node whose loss would end the quorum, however many voters may fail.
+    /// The Kubernetes node, if any, that runs so many voters that its loss would leave no quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_node: Option<SharedNode>,
     /// The leader, if the voters show one with certainty.
@@ -301,8 +300,8 @@ impl Report {
 fn is_new(condition: Condition, poll: &PollResult) -> bool {
     match condition {
         Condition::Amnesia => true,
-        // A voter without a term floor is waiting for candidates, which may be halted, and not only for time
-        // to pass.
+        // A joining voter counts only once a candidate has given it a lower bound for terms. Until then, time alone
+        // will not let it vote.
         Condition::Joining => poll.observation().is_some_and(|seen| seen.memory.has_floor),
         _ => false,
     }

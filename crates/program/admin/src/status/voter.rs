@@ -23,10 +23,10 @@ pub(crate) struct PollResult {
     /// The `trustServers` mode that the poll used.
     pub(crate) trust: TrustServers,
     pub(crate) response: VoterResponse,
-    /// The longest TTL of any name whose record the voter may have lost. `response` has only the TTL that
-    /// applies to this election.
+    /// The longest TTL of any election or lock whose record the voter may have lost. `response` has only the TTL
+    /// that applies to this election.
     pub(crate) lost_ttl: Duration,
-    /// The TTL of the configuration that has polled; zero if no request was sent.
+    /// The TTL in this command's own configuration; zero if no request was sent.
     pub(crate) configured_ttl: Duration,
     pub(crate) details: Option<Details>,
     /// Why the voter did not respond as a voter, as a message.
@@ -97,7 +97,7 @@ impl Condition {
     }
 }
 
-/// The state of a voter's stored data, which decides whether the voter can grant a name that has no holder.
+/// The state of a voter's stored data, which decides whether the voter can grant a lease that nobody holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemoryReport {
@@ -105,7 +105,7 @@ pub struct MemoryReport {
     pub has_floor: bool,
     /// A lower bound on the age of the voter's data, as counted by candidates.
     pub age_ms: u64,
-    /// The age from which no leader can still rely on data that the voter has lost.
+    /// The age that the voter's data must reach before every lease that the voter may have lost has expired.
     pub needed_age_ms: u64,
 }
 
@@ -124,17 +124,17 @@ impl MemoryReport {
 pub struct VoterReport {
     /// The voter's configured name.
     pub name: String,
-    /// The voter's part in a change of voters.
+    /// Whether a change of voters adds, keeps or retires this voter.
     #[serde(skip)]
     pub part: Part,
     /// Whether the voter responded, and is not the same server as another voter.
     pub reachable: bool,
-    /// The standing that the voter stores: `member` or `joining`.
+    /// Whether the voter may vote (`member`) or not yet (`joining`), according to its stored data.
     pub standing: Option<&'static str>,
     /// Whether the voter can vote now.
     pub state: Condition,
-    /// Whether the voter can vote for every name, so that another voter may be restarted. Being a member is
-    /// not enough: a member may have only the leader's record.
+    /// Whether the voter can vote in every election, so that another voter may be restarted. The state `member` is
+    /// not enough: a restarted voter reaches it for one election as soon as that election's leader renews there.
     pub is_back: bool,
     /// Whether the voter has the leader's lease key.
     pub holds_leader: bool,
@@ -142,18 +142,19 @@ pub struct VoterReport {
     pub lease_remaining_ms: Option<u64>,
     /// The term in the voter's record.
     pub term: Option<Term>,
-    /// The version of the voter's record.
+    /// The change counter of the election's record at this voter.
     pub record_version: Option<u64>,
-    /// Whether there is a record of this name. Without one, the version is that of the record that was removed last.
+    /// Whether the voter stores a record of this election. If not, `record_version` comes from the record that was
+    /// removed last.
     #[serde(skip)]
     pub has_record: bool,
-    /// The record and its TTL, unless it is released.
+    /// The version and TTL of the election's record; `None` if the lease is released.
     #[serde(skip)]
     pub(crate) held_record: Option<(RecordVersion, Duration)>,
-    /// The longest TTL of any name whose record the voter may have lost, if known.
+    /// The longest TTL of any election or lock whose record the voter may have lost, if known.
     #[serde(skip)]
     pub(crate) lost_ttl: Option<Duration>,
-    /// Whether the voter can grant a name that nobody holds.
+    /// Whether the voter's data is complete and old enough to grant a lease that nobody holds.
     pub memory: Option<MemoryReport>,
     /// How long the poll took.
     pub round_trip_ms: Option<f64>,
@@ -161,12 +162,12 @@ pub struct VoterReport {
     pub clock_offset_ms: Option<f64>,
     /// The server's version.
     pub version: Option<String>,
-    /// The node of a bundled voter.
+    /// The Kubernetes node that the voter runs on, if the Helm chart installed the voter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// The server's `maxmemory-policy`.
     pub eviction_policy: Option<String>,
-    /// Another client's key in the place of the lease key.
+    /// Set if another Redis client has stored its own value at Quorate's lease key.
     pub foreign_key: Option<ForeignKey>,
     /// Why the voter did not respond as a voter.
     pub error: Option<String>,
@@ -192,7 +193,7 @@ pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> 
     }
 }
 
-/// The other voters whose response came from the same server process, as candidates see it.
+/// The other voters whose response came from the same server process. Candidates detect duplicates in the same way.
 pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
     let asked = poll.lists.list().asked().iter().filter_map(|voter| polls.get(voter));
     duplicates(
@@ -201,12 +202,12 @@ pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec
     )
 }
 
-/// Returns `None` for the maximum TTL, which voters assume when a double fault has erased the real value.
+/// Returns `None` for the maximum TTL, which voters assume when data loss at several voters has erased the real value.
 pub(super) fn unless_assumed(ttl: Duration) -> Option<Duration> {
     (ttl < MAX_TTL).then_some(ttl)
 }
 
-/// Why a member has not fully recovered; `None` if another voter may be restarted.
+/// Why a voter that may vote has not fully recovered; `None` if another voter may be restarted.
 pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
     let shown = poll.observation()?;
     let is_young = unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));

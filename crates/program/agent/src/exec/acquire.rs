@@ -26,11 +26,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// poll.
 const TIME_TO_LEARN: Duration = Duration::from_millis(250);
 
-/// After this many TTLs, new voters can vote, and the lease of a crashed leader of any version has expired.
+/// How many TTLs past its timeout a candidate waits for a clear result. By then new voters can vote, and the lease
+/// of a crashed leader has expired, whichever Quorate version it ran.
 const TTLS_TO_DECIDE: u32 = 5;
 
-/// A term that is older than this belongs to an earlier run, however long the hold is: cron starts a job at most once a
-/// minute, and a host may be some seconds late.
+/// The maximum age of a leadership that counts as the same scheduled run of a job, even with a long
+/// `--hold-at-least`. Cron starts a job at most once a minute, and a host may be some seconds late.
 const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
 
 /// How long `--once` waits for a quorum, capped at two TTLs. Matches the wait for new voters, and is well
@@ -68,8 +69,8 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
             if !zip(&slots, &others).all(|(handle, others)| is_decided(handle, others, acquire, waited())) {
                 continue;
             }
-            // A lock that has reached the front of the queue polls again, and has no wait estimate until that
-            // poll returns.
+            // A candidate that has just reached the front of the lock's queue has no wait estimate until its next
+            // poll returns. Allow a moment for that poll.
             let waits: Vec<_> = slots.iter().map(ElectionHandle::wait).collect();
             let is_polling = zip(&slots, &waits)
                 .any(|(handle, wait)| wait.is_none() && handle.leader(clock::now().at).is_some());
@@ -84,7 +85,8 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
     };
     if is_nested && let Some(first) = slots.first() {
         OuterLeases::log_refusal(&first.candidate_info().election);
-        // With a timeout, report the result that the timeout would have given later.
+        // An enclosing `exec` holds the lease, so waiting is pointless. If there is a timeout, report what its
+        // expiry would report.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
     let mut obstacles = zip(&slots, zip(waits, &others))
@@ -92,7 +94,7 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
     obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
 }
 
-/// How long to wait for another holder.
+/// How long to wait for another holder to release the lease.
 pub(super) fn limit_of(acquire: Acquire) -> Duration {
     match acquire {
         Acquire::Once { .. } => Duration::ZERO,
@@ -130,13 +132,14 @@ fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, wai
     }
     let snapshot = handle.snapshot(now);
     let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
-    // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
+    // Give silent voters half a TTL. A voter or DNS may only be slow at first, and giving up then would skip a nightly job.
     let has_waited_long = waited > ttl / 2;
     let is_heard =
         has_waited_long || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
-    // If only the leader's TTL does not fit, keep waiting: that leader may have crashed.
+    // If the only obstacle is that the leader's TTL differs too much from this candidate's, keep waiting: that
+    // leader may have crashed.
     let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
-    // Voters report that they are held a moment before the holder is known.
+    // Also require a known holder, because the lease shows as taken a moment before its holder is known.
     let is_taken = handle.is_taken()
         && (handle.leader(now.at).is_some_and(|leader| {
             !is_earlier_attempt(handle, leader.identity.as_deref()) && !others.needs_proof(&leader)
@@ -185,11 +188,12 @@ fn explain(
 /// How long before this process started the leader was elected; `None` if both may belong to the same
 /// scheduled run of a job.
 ///
-/// A term is about its leader's Unix time in milliseconds. Each host starts a job by its own clock, so a difference
-/// between the clocks cancels out. Without a hold the command is not a periodic job, and a long holder is nothing special.
+/// A term roughly equals the Unix time of its election in milliseconds. Each host starts a job by its own clock, so
+/// a difference between the clocks cancels out. Without `--hold-at-least` the command is not a periodic job, and a
+/// long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
-    // With the default hold of `--once`, a host may start late by the whole hold without causing a warning.
+    // With the default `--hold-at-least` of `--once`, a host may start late by that whole time without causing a warning.
     let max_age = if hold == once::DEFAULT_HOLD { hold } else { (hold / 2).min(MAX_TERM_AGE_IN_RUN) };
     (!hold.is_zero() && age > max_age).then_some(age)
 }

@@ -14,11 +14,11 @@ use super::outcome::ExitPolicy;
 use super::stop_signals;
 use crate::{Exit, Supervision, process_split, telemetry};
 
-/// The hidden subcommand of a child.
+/// The hidden subcommand that starts the child process for one election of a set.
 const SUBCOMMAND: &str = "__command";
 
-/// The command line of a child. Carries the settings that the child's guardian needs, because the guardian
-/// does not read the connection to the parent.
+/// The command line of the child process for one election of a set. Carries the settings for the child's guardian
+/// (watchdog process), which does not read the connection to the parent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChildArguments {
     pub(super) election: String,
@@ -44,7 +44,8 @@ impl ChildArguments {
         command
     }
 
-    /// Runs this process as the child's guardian, or as the elector that the guardian has started.
+    /// Runs this process as the guardian (watchdog) of one election's command, or as the supervising process that
+    /// the guardian starts.
     ///
     /// # Errors
     ///

@@ -1,4 +1,5 @@
-//! What `exec` adds to the agent: a gate for each election, and the task whose end decides the exit code.
+//! What `exec` adds to the agent: a gate for each election, which starts and stops the command, and the task whose
+//! end decides the exit code.
 //!
 //! There are three shapes: one command for one election, one command for any of several slots, and a command for each
 //! election of a set.
@@ -19,7 +20,7 @@ use super::{ChildArguments, ExecSettings};
 use crate::election_adapter::LocalElection;
 use crate::{AgentExtension, Exit};
 
-/// The only command of a process. Its runner is a thread of this process.
+/// The command of an `exec` that runs only one. A thread of this process, the runner, starts and stops it.
 pub(super) struct SingleCommand {
     plan: CommandPlan,
     policy: ExitPolicy,
@@ -37,7 +38,7 @@ impl SingleCommand {
         deadline_sender: DeadlineSender,
     ) -> Self {
         plan.exits_on_failure = settings.exits_on_failure;
-        // A Job limits and delays its own retries.
+        // No crash backoff with `--once`, because a Kubernetes Job limits and delays its own retries.
         let counts_crashes = plan.exits_on_failure && !settings.is_once;
         let crash_loop =
             if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
@@ -66,7 +67,7 @@ impl SingleCommand {
             election.expect_command(&plan);
             let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
                 .context("no thread for the command")?;
-            // The receiver is dropped only when the process ends.
+            // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
             let _ = started.send(outcome);
             Ok(vec![gate])
         });
@@ -91,14 +92,14 @@ impl SingleCommand {
                 let outcome = builder
                     .start(&slots, plan, shutdown, deadline_sender)
                     .context("no thread for the command")?;
-                // The receiver is dropped only when the process ends.
+                // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
                 let _ = started.send((slots, outcome));
             }
             Ok(vec![gate])
         });
         let companion = Box::pin(async move {
             let Ok((slots, outcome)) = is_started.await else {
-                // The process was asked to end before its last election began.
+                // `exec` was asked to stop before the elections of all slots had begun.
                 return Ok(policy.exit(ExecOutcome::ShutDown));
             };
             let outcome = tokio::select! {

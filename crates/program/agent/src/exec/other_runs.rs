@@ -3,8 +3,9 @@
 //! At the voters, a rival's failed attempt looks like a lease. So a holder counts once it has renewed, or has written its
 //! term into the history. One voter is enough for that, because a cut link may hide the others.
 //!
-//! After an outage, the other host's hold may be over. So `--once` suspends its campaign until a majority's history shows
-//! no run since one hold before the process began.
+//! After an outage, the other host may already have run the job and released the lease. So `--once` suspends its
+//! campaign until the history at a majority of voters shows no recent run: none since `--hold-at-least` before this
+//! process began.
 
 use std::time::Duration;
 
@@ -68,7 +69,7 @@ impl OtherRuns {
         }
     }
 
-    /// The other host that has this run, if one is known.
+    /// The other host that has taken the current run of the job, if one is known.
     pub(super) fn holder(&self) -> Option<&Leader> {
         if let State::Found { holder, .. } = &self.state { Some(holder) } else { None }
     }
@@ -90,14 +91,14 @@ impl OtherRuns {
         let mut rivals = handle.rivals();
         rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
-        // A rival seen at only a minority counts after a delay, because hosts that start together see each
-        // other's attempts.
+        // A lease seen at only a minority of voters counts after a delay, because hosts that start together see
+        // each other's failed attempts.
         let may_be_led = handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
             || waited >= MIN_OUTAGE
                 && live.clone().any(|rival| rival.may_have_led && self.needs_proof(&rival.holder));
         if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {
             self.suspend();
-            // A read from before the outage says nothing about the time since.
+            // Discard a history read that began before the outage: it would miss runs during the outage.
             self.reading = None;
         } else if matches!(self.state, State::Campaigning)
             && handle.phase(now) == Phase::Observing
@@ -127,8 +128,8 @@ impl OtherRuns {
         }
     }
 
-    /// Whether a holder may still turn out to be a failed attempt. A holder without an address is a library's
-    /// lock, which writes no history, and counts at once.
+    /// Whether this apparent leader must be confirmed, because it may only be a failed attempt to be elected. A
+    /// holder without an address is a library's lock, which writes no history, and so counts at once.
     pub(super) fn needs_proof(&self, leader: &Leader) -> bool {
         matches!(self.acquire, Acquire::Once { .. })
             && leader.address.is_some()
@@ -152,14 +153,17 @@ impl OtherRuns {
     fn resume_or_stand_back(&mut self, history: History, rivals: &[Rival], waited: Duration) {
         let last = match history {
             History::Read(tenures) => tenures.into_iter().max_by_key(|tenure| tenure.term),
-            // After so short an outage, continue without the history: any host may start this late.
+            // The history may not be read, but the outage was no longer than a normal late start of a host. So
+            // continue without it.
             History::Forbidden if waited <= self.contender.handle.candidate_info().ttl / 2 => None,
             History::Forbidden | History::NoQuorum => {
                 self.state = State::Suspended { is_history_unreadable: true };
                 return;
             }
         };
-        // The outage may have kept a leader from writing its entry. A term is about its Unix time in milliseconds.
+        // Find recent holders that the history lacks, because the outage may have kept a leader from writing its
+        // entry. A term roughly equals the Unix time of its election in milliseconds, so it can be compared with a
+        // time.
         let is_unlisted = |rival: &&Rival| {
             rival.may_have_led
                 && rival.holder.term >= self.hold_ago_ms()

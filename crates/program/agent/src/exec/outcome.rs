@@ -1,4 +1,4 @@
-//! The exit code of `exec`, from the outcome of its runner.
+//! Derives the exit code of `exec` from the way in which the supervision of its command ended.
 
 use quorate_supervisor::crash_loop::CrashLoop;
 use quorate_supervisor::gate::runner::{ExecOutcome, Obstacle};

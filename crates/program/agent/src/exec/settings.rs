@@ -1,4 +1,4 @@
-//! The options of `exec`, and what follows from them for the supervisor and for steering.
+//! The options of `exec`, and what follows from them for the command's supervision, readiness and rollouts.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -70,13 +70,14 @@ pub struct RolloutSettings {
     pub workload: Option<String>,
     /// How long work must be ready to prove its revision.
     pub min_ready: Duration,
-    /// How many automatic trials a revision gets that interrupt ready work.
+    /// How many times a new revision may automatically interrupt ready work for a trial.
     pub trials: u32,
     /// How long work on trial may take to become ready; `None`: what its probes allow, and a margin.
     pub trial_timeout: Option<Duration>,
     /// How long work may fail its readiness probe before its leader hands over.
     pub unready_timeout: Duration,
-    /// The file for the verdict on a failed revision; `None`: the container's termination message file.
+    /// The file for the message that explains why a revision failed its trial; `None`: the container's termination
+    /// message file.
     pub termination_log: Option<PathBuf>,
 }
 
@@ -101,17 +102,18 @@ impl ExecSettings {
         let mut environment = vec![
             ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
             ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
-            // Removes the variable of an outer `quorate exec` if this one writes no file.
+            // Without a status file the variable is unset, so the command does not inherit it from an outer `quorate exec`.
             ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
         ];
-        // An `exec` inside the command must not take over the health check or the limit of this `exec`.
+        // Unset the variables of flags, so that an `exec` inside the command does not inherit this health check or `--limit`.
         environment.extend(service_flags::variables().map(|name| (name, None)));
         CommandPlan {
             task: Task {
                 stop_signal: self.stop_signal.unwrap_or(Signal::SIGTERM),
                 drain_timeout: config.timing.drain_timeout,
                 stop_grace: config.timing.stop_grace,
-                // Set by the process that raises its priority, and starts the command.
+                // A placeholder. The process that starts the command fills in the nice value that it had before
+                // raising its priority.
                 nice: 0,
                 command: self.command.clone(),
             },
@@ -144,7 +146,7 @@ impl ExecSettings {
     /// Builds the rules for readiness and revision trials that `quorate_steering` applies.
     pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
         let Self { rollout, lifecycle, .. } = self;
-        // A command with roles runs in every pod, and a job is not a rollout.
+        // No revision trials with `--promote`, where the command runs in every pod, nor for a job, which has no rollout.
         let has_trials = self.roles.is_none() && !self.gives_up();
         let name = rollout.revision.clone().filter(|name| has_trials && !name.is_empty());
         let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {

@@ -1,9 +1,9 @@
 //! One command for any one of several elections: the slots of `exec --limit`.
 //!
-//! Promise: the runner's gate is open for at most one slot, whose lease is released only after that gate has
-//! closed. A second slot that is won meanwhile is released at once. The process campaigns for one more slot
-//! whenever all slots that it has tried are held. A process that campaigned for all slots at once would hold
-//! every free slot for a moment, and other processes would give up.
+//! Promise: the command runs for at most one slot, whose lease is released only after the command has stopped. A
+//! second slot that is won meanwhile is released at once. The process campaigns for one more slot whenever all
+//! slots that it has tried are held. A process that campaigned for all slots at once would hold every free slot for
+//! a moment, and other processes would give up.
 
 use std::convert::Infallible;
 use std::io;
@@ -42,8 +42,8 @@ pub(super) struct SlotsBuilder {
     name: String,
     elections: Vec<Option<LocalElection>>,
     choice: Arc<Choice>,
-    /// The runner's gate. The runner ends when this gate is dropped, so the gate cannot be stored in
-    /// [`Slots`], which the runner owns.
+    /// The gate that tells the runner thread to start and stop the command. The runner ends when this gate is
+    /// dropped, so the gate cannot be stored in [`Slots`], which the runner owns.
     running: Arc<Mutex<Option<Running>>>,
 }
 
@@ -60,16 +60,16 @@ struct Choice {
 struct State {
     /// For each slot, whether this process campaigns for it.
     is_wanted: Vec<bool>,
-    /// The slot for which the runner's gate was opened last.
+    /// The slot for which the command was started last.
     won: usize,
-    /// Whether the runner's gate is open or still closing.
+    /// Whether the command may run or is still stopping.
     is_open: bool,
 }
 
 struct SlotGate {
     slot: usize,
     running: Arc<Mutex<Option<Running>>>,
-    /// The present leadership of this slot has opened the runner's gate.
+    /// Whether the command was started for the current leadership of this slot.
     has_opened: bool,
 }
 
@@ -89,7 +89,7 @@ impl Slots {
         }
     }
 
-    /// Decides for which slots the process campaigns, until it ends.
+    /// Decides for which slots the process campaigns, until the process ends.
     pub(super) async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
         while !shutdown.is_cancelled() {
             if self.want_more(clock::now().at) {
@@ -108,7 +108,7 @@ impl Slots {
         if state.is_open {
             return false;
         }
-        // After a handover, the cooldown of the resigned slot applies to all slots.
+        // A slot that this process has just resigned is no reason to try another slot: the cooldown applies to all slots.
         let cannot_succeed =
             |handle: &ElectionHandle| is_held(handle, now) && handle.phase(now) != Phase::Resigned;
         if self
@@ -165,7 +165,7 @@ impl Election for Slots {
 
     fn report(&self, report: Report) {
         if let Report::HandOver { pause, has_failed: true, .. } = report {
-            // There is one command, so it has failed for all slots.
+            // All slots share one command, so report the time of its next attempt to every slot.
             self.all
                 .iter()
                 .for_each(|slot| slot.handle.report(WorkEvent::RetryAt(clock::now().at.plus(pause))));
@@ -198,8 +198,8 @@ fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
 }
 
 impl SlotsBuilder {
-    /// Adds the election of a slot before it begins, and returns its gate. Returns `None` if the election is
-    /// not a slot of this name.
+    /// Adds the election of a slot before it begins, and returns the gate that starts and stops the command for
+    /// that slot. Returns `None` if the election is not a slot of this name.
     pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Gate>> {
         let name = &election.handle.candidate_info().election;
         let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
@@ -217,7 +217,7 @@ impl SlotsBuilder {
         })
     }
 
-    /// Starts the runner. Nothing is won before [`Slots::campaign`] runs.
+    /// Starts the thread that runs the command. No slot is won before [`Slots::campaign`] runs.
     pub(super) fn start(
         &self,
         slots: &Slots,

@@ -25,7 +25,7 @@ pub(super) fn write_verdict(directory: &Directory, given: Option<&Path>) {
     };
     let path = given.map_or_else(container_path, Path::to_owned);
     if let Err(error) = append(&path, &revision.message())
-        // Outside Kubernetes there is no such file.
+        // A missing default file is not worth a warning: the file exists only in Kubernetes.
         && (given.is_some() || error.kind() != io::ErrorKind::NotFound)
     {
         tracing::warn!(file = %path.display(), %error, "cannot write the termination message");
@@ -45,7 +45,7 @@ fn mount_point(line: &str) -> Option<&str> {
 }
 
 fn append(path: &Path, verdict: &str) -> io::Result<()> {
-    // A pipe without a reader must not delay the exit.
+    // Open without blocking, because the path may be a pipe without a reader, which would delay the exit.
     let mut file = File::options().append(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path)?;
     let written = file.metadata()?.len();
     let text = format!("{}quorate: {verdict}\n", if written == 0 { "" } else { "\n" });

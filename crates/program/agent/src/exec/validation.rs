@@ -28,8 +28,8 @@ pub fn validate(
     if let Some(message) = conflict {
         return Err(StartError::conflict(message));
     }
-    // Check that the commands exist before campaigning. An elector skips this, because its guardian has
-    // already checked.
+    // Check that the commands exist before campaigning. The child process skips this, because its parent (the
+    // guardian) has already checked.
     if supervision.is_alone() {
         executable::check_command(settings.command.first().map_or(OsStr::new(""), |name| name))?;
         let roles = settings.roles.iter().flat_map(|roles| [roles.promote.as_str(), roles.demote.as_str()]);

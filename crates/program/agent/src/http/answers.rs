@@ -115,7 +115,7 @@ async fn leaderz(
     let entry = endpoints.one(query.as_deref())?;
     let handle = &entry.handle;
     let now = clock::now().at;
-    // The claim is read once, so that headers and status code agree.
+    // Read the leadership state once, so that headers and status code agree.
     let claim = handle.claim().filter(|claim| claim.holds(now));
     let remaining_ms = claim
         .as_ref()

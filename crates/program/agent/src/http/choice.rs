@@ -46,7 +46,7 @@ impl Endpoints {
         names.iter().map(find).collect()
     }
 
-    /// Like [`Self::named`], with the other slots of each name.
+    /// Like [`Self::named`], but also includes all `--limit` slots of each named election.
     pub(super) fn named_with_slots(
         &self,
         query: Option<&str>,

@@ -1,4 +1,4 @@
-//! `GET /readyz`: reads the facts for [`decide`], and puts its reason into words.
+//! `GET /readyz`: collects the inputs of [`decide`], and explains its decision in the response.
 
 use std::sync::Arc;
 
@@ -61,7 +61,7 @@ impl<'a> Probe<'a> {
         Ok(Self { endpoints, entries, role, now: clock::now().at })
     }
 
-    /// The status code if neither the state of the work nor the revision counts.
+    /// The status code that `/readyz` would return if it ignored the work's startup and the revision's trial.
     pub(super) fn status_code_without_startup(&self) -> StatusCode {
         status_code(self.reason(Startup::default()))
     }

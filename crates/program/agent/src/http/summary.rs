@@ -19,7 +19,7 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
             led => format!("leading {led} of {} elections", entries.len()),
         },
     };
-    // All elections have the same voters.
+    // All elections have the same voters, so any one of them can describe the quorum.
     match endpoints.voters_seen().or_else(|| handles.next()) {
         Some(handle) => format!("{role}; {}", quorum(handle)),
         None => role,

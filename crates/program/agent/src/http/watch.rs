@@ -33,8 +33,8 @@ const STALL_LIMIT: Duration = Duration::from_secs(15);
 /// An SSE comment at this interval lets both sides notice a broken connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
-/// How often per TTL to check for new leaderships, whose deadlines pass without an event. A leadership lasts
-/// longer than this interval before its work must stop.
+/// How many times per TTL to scan for new leaderships, so that watchers can be told when a soft deadline passes.
+/// The interval is shorter than the time from an election to its first soft deadline, so no deadline is missed.
 const POLLS_PER_TTL: u32 = 8;
 
 /// An event of an election, with its name if there are several; `None` if the watcher missed events.
@@ -142,7 +142,8 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
             let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
             soon.sort_by_key(|(soft, _)| soft.boot_ns());
             for (soft, handle) in soon {
-                // Check again: most leases have been renewed during the wait for an earlier deadline.
+                // Check again that the soft deadline is still near: most leases were renewed during the wait for
+                // another election's deadline.
                 while handle.next_jeopardy(next_scan).is_some() && clock::now().at.is_before(soft) {
                     alarm.wait(soft, clock::now().at).await?;
                 }

@@ -14,7 +14,7 @@ use super::server::RequestError;
 /// The delay before a withdrawn object is checked again. By then, requests sent before the withdrawal have
 /// arrived or never will.
 const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);
-/// Work without a probe is ready within this time after the election.
+/// How soon after the election work without a probe is expected to be ready.
 const QUICK_START: Duration = Duration::from_millis(200);
 
 /// The desired state of a published object.
@@ -123,10 +123,10 @@ pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
     let _ = tries.wait_for(|tried| *tried == settled).await;
 }
 
-/// Forwards `wanted` to the informational publishers (`later`) once each routing publisher (`first`) has
-/// tried to publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A
-/// withdrawal is forwarded at once, because closing the gate waits only briefly. The routing publishers
-/// follow `routed`, and are not awaited while the work is not ready.
+/// Forwards `wanted` to the informational publishers (`later`) once each routing publisher (`first`) has tried to
+/// publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A withdrawal is
+/// forwarded at once, because a resigning leader waits only briefly for it. The routing publishers follow `routed`,
+/// and are not awaited while the work is not ready.
 pub(super) async fn hold_back(
     mut first: Vec<Tries>,
     mut routed: watch::Receiver<DesiredObject>,

@@ -1,7 +1,7 @@
 //! A Lease that shows who leads, for `kubectl get lease` and tools that count Leases. No election depends on it.
 //!
-//! Written at transitions and once per TTL. Term and version are compared as for endpoint slices. A Lease
-//! without the label of a mirror is another program's lock, and is left alone.
+//! Written at transitions and once per TTL. A write never replaces a newer term or resource version. A Lease
+//! without Quorate's mirror label is another program's lock, and is left alone.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -31,8 +31,9 @@ impl Mirror {
         Self { context, name, seen: None, made: None }
     }
 
-    /// A Lease without a holder. Setting `acquireTime` makes the write conflict with most locks that another
-    /// program creates concurrently. A lock that names a holder is recognised as foreign.
+    /// Builds a Kubernetes Lease without a holder. `acquireTime` is set so that the write conflicts if another
+    /// program has just created a Lease of this name as its own lock. Such a lock is also recognised later, by its
+    /// holder.
     fn lease(&self) -> Lease {
         let metadata = ObjectMeta {
             name: Some(self.name.clone()),
@@ -66,7 +67,7 @@ impl Mirror {
             acquire_time: if is_new { now.clone() } else { before.acquire_time },
             holder_identity: holder,
             lease_duration_seconds: Some(i32::try_from(ttl.as_secs().max(1)).unwrap_or(i32::MAX)),
-            // The first holder of a new Lease is not a transition.
+            // Do not count the first holder of a new Lease in `leaseTransitions`.
             lease_transitions: Some(transitions + i32::from(is_new && written.is_some())),
             renew_time: now,
             ..LeaseSpec::default()
@@ -74,7 +75,8 @@ impl Mirror {
         let mut lease = self.lease();
         lease.metadata.resource_version.clone_from(&seen.metadata.resource_version);
         lease.metadata.annotations = Some(annotations(&self.context, term));
-        // The Lease stays as long as the pod of the last leader, and the next leader takes it over.
+        // Make the leader's pod the owner, so that Kubernetes deletes the Lease with that pod unless a new leader
+        // takes it over.
         lease.metadata.owner_references = belongs_to("Pod", &pod.name, pod.uid.as_deref());
         lease.spec = Some(spec);
         Ok(Some(lease))

@@ -180,7 +180,7 @@ pub(super) fn check_owner(
             let message = format!("{what} belongs to the election {other}: give each election its own");
             return Err(RequestError::new(GateErrorKind::Foreign, message));
         }
-        // Quorate's objects have an election before they have a holder.
+        // Quorate never writes a holder without the election annotation, so this object belongs to another program.
         None if names_somebody => {
             let message = format!(
                 "{what} has a holder and no election, so it does not belong to Quorate: give another name"

@@ -11,7 +11,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(200);
 /// retrying at this rate add little load.
 const MAX_PAUSE: Duration = Duration::from_secs(10);
 
-/// A pause that doubles with each failure in a row.
+/// A retry delay that doubles with each failure in a row.
 pub(super) struct Pace(Backoff);
 
 impl Default for Pace {
@@ -25,7 +25,7 @@ impl Pace {
     /// below `min`, the delay that the server requested.
     pub(super) fn next(&mut self, min: Option<Duration>) -> Duration {
         let whole = self.0.after(Duration::ZERO);
-        // Without randomness, a candidate waits for the whole pause.
+        // If no random number is available, use the full backoff.
         let share = getrandom::u32().map_or(1.0, |random| f64::from(random) / f64::from(u32::MAX));
         let pause = whole.mul_f64(f64::midpoint(1.0, share));
         min.map_or(pause, |min| pause.max(min + pause / 4))

@@ -1,4 +1,4 @@
-//! Marks on this pod: the label that Services select, and the annotation that rollouts respect.
+//! Publishes the leadership on this pod: by the label that Services select, and by the deletion cost annotation.
 //!
 //! Both go through `pods/status`, which takes labels and annotations but no spec, so that this permission
 //! cannot change what runs. Two annotations next to the label name its election and term. A leader removes
@@ -216,7 +216,8 @@ impl PodField {
                     "annotations": {term_key: term.to_string(), election_key: election}}))),
             },
             DesiredObject::NotLeader(None) => Ok(has.then(|| json!({"labels": {key: null}}))),
-            // The term is written even if there is no label: an earlier request that has not arrived yet then fails.
+            // Write the term even if there is no label to remove. That changes the resource version, so a delayed
+            // request to set the label fails.
             DesiredObject::NotLeader(Some(term)) if has || newest < Some(term) => {
                 let newest = newest.unwrap_or_default().max(term);
                 Ok(Some(json!({"labels": {key: null},

@@ -1,4 +1,4 @@
-//! Runs the publishers of a single election, and sets their desired state as the gate opens and closes.
+//! Runs the publishers of a single election, and sets their desired state as leaderships begin and end.
 
 use std::rc::Rc;
 
@@ -18,7 +18,7 @@ use super::slice::Slices;
 
 type Task = LocalBoxFuture<'static, ()>;
 
-/// Runs all configured publishers until the gate is dropped.
+/// Runs all configured publishers until the election drops its end of the command channel.
 pub(super) async fn publish(
     context: Rc<GateContext>,
     gates: GateSettings,
@@ -80,8 +80,8 @@ impl Publishers {
         follow(publisher, election, metrics_sink, wanted, sender).boxed_local()
     }
 
-    /// Handles gate commands. Publishes this candidate as leader while the gate is open and the soft deadline
-    /// has not passed.
+    /// Handles the election's `Open` and `Close` commands. Publishes this candidate as leader between them, unless
+    /// the soft deadline has passed.
     async fn obey(
         &self,
         election: &ElectionHandle,

@@ -1,4 +1,4 @@
-//! The pause that the API server asks for in the header `Retry-After`.
+//! The retry delay that the API server asks for in the header `Retry-After`.
 //!
 //! An overloaded API server gives the delay only in that header, with a plain-text body, and kube drops the
 //! headers of errors. So a client layer records the delay, which applies to every request that fails before

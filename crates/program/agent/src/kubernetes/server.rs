@@ -110,7 +110,7 @@ impl ApiClient {
                 GateErrorKind::Timeout | GateErrorKind::Unreachable | GateErrorKind::Unauthorized
             )
         {
-            // Connections, token and CA certificates of this client may be outdated.
+            // Drop the client, because its connections, token or CA certificates may be outdated.
             self.client.replace(None);
         }
         response

@@ -1,7 +1,7 @@
 //! The endpoints of a Service without selector: one object per address family, which names one leader or none.
 //!
-//! A slice is written by server-side apply with the version that was read, so the write fails if anybody has
-//! written since. The term in the slice is checked before each write.
+//! A slice is written by server-side apply with the resource version that was read, so the write fails if anybody
+//! has written since. The term in the slice is checked before each write.
 
 use std::net::IpAddr;
 use std::rc::Rc;
@@ -48,7 +48,7 @@ impl Family {
 pub(super) struct Slices {
     context: Rc<GateContext>,
     service: String,
-    /// The Service's ports and families, while they are known.
+    /// The Service's ports and IP address families, while they are known.
     shape: Option<(Vec<EndpointPort>, Vec<Family>)>,
     /// The owner reference to the Service, once the Service has been read.
     owner: Option<Vec<OwnerReference>>,
@@ -202,7 +202,7 @@ fn names_pod(slice: &EndpointSlice, pod: &str) -> bool {
     slice.endpoints.iter().any(|endpoint| name(endpoint).as_deref() == Some(pod))
 }
 
-/// Ports and families of a Service whose endpoints Quorate may write.
+/// The ports and IP address families of a Service whose endpoints Quorate may write.
 fn shape_of(name: &str, service: Service) -> Result<(Vec<EndpointPort>, Vec<Family>), RequestError> {
     let spec = service.spec.unwrap_or_default();
     if spec.selector.is_some_and(|selector| !selector.is_empty()) {
@@ -231,7 +231,7 @@ fn endpoint_port(service: &str, port: ServicePort) -> Result<EndpointPort, Reque
     };
     Ok(EndpointPort {
         app_protocol: port.app_protocol,
-        // The server writes "" if there is no name.
+        // Use "" for an unnamed port, as the API server does, so that the stored slice compares equal.
         name: Some(port.name.unwrap_or_default()),
         port: Some(number),
         protocol: Some(port.protocol.unwrap_or_else(|| "TCP".to_owned())),

@@ -3,8 +3,8 @@
 //! A worker that reads the file has stopped then, so the leader hands over. Writing may hang or keep failing:
 //! the check therefore runs outside of the file's thread, and never touches the file system.
 //!
-//! Promise: a gate whose file has lapsed closes only once the file can be written again. Until then the candidate is
-//! stuck (`closing`), and does not campaign for a leadership that it could not show.
+//! Promise: once the deadline in the file has passed, the candidate counts as stuck (`closing`) until the file can
+//! be written again. So it does not campaign for a leadership that it could not show.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ pub(super) struct Shown {
     pub(super) is_broken: bool,
 }
 
-/// The gate of one election, which watches the file while it is open.
+/// Shows one election's leadership in the status file, and meanwhile checks that the file's deadline does not pass.
 pub(super) struct WatchedGate {
     writer: Box<dyn Gate>,
     election: String,
@@ -93,9 +93,9 @@ impl Gate for WatchedGate {
 async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
     let handle = &entry.handle;
     let info = entry.handle.candidate_info();
-    // After a renewal at the last moment, a healthy file is written within this time.
+    // Allow time to write the file, in case the lease was renewed just before the file's deadline.
     let grace = RETRY_PAUSE.max(info.ttl / MAX_PAUSE_OF_TTL);
-    // The first deadline counts even if it never reaches the file.
+    // Start with the lease's current deadline, so that a file that is never written is detected too.
     let Some(mut deadline) = handle.until() else { return std::future::pending().await };
     loop {
         let written = shown.borrow().deadlines.get(&info.election).copied();

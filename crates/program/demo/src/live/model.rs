@@ -263,7 +263,7 @@ impl Model {
         self.voters.iter().filter(|voter| voter.state == ProcessState::Up).count()
     }
 
-    /// How many of the running voters are members.
+    /// How many of the running voters may vote.
     pub(super) fn members(&self) -> usize {
         let is_member = |voter: &&Voter| {
             let standing = voter.recollection.as_ref().map(|recollection| recollection.standing);

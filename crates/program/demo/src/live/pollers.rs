@@ -99,8 +99,8 @@ fn recollection_of(control: &mut Control) -> Result<Recollection, LocalError> {
     Ok(recollection(&memory, &left, now()))
 }
 
-/// Parses the fields of a voter's memory hash, one per line, and the lease key's TTL in ms, which is negative
-/// if there is no key.
+/// Parses the fields of the hash in which a voter stores its data, one per line, and the lease key's TTL in ms,
+/// which is negative if there is no key.
 fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
     let mut fields = memory.split('\n');
     let mut next = || fields.next().unwrap_or_default();

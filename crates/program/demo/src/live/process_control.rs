@@ -34,7 +34,7 @@ impl ProcessControl {
         let pollers: Vec<_> =
             voters.map(|(n, voter)| poll_voter(n, voter.socket(), &events)).collect::<Result<_, _>>()?;
         let thread = std::thread::Builder::new().name("demo-processes".to_owned()).spawn(move || {
-            // An error means that the screen has gone.
+            // Ignore the error: it only means that the screen has closed.
             let _ = serve(&mut cluster, &taken, &events);
             // Stop the voters first, so that no poller waits for a response.
             drop((cluster, pollers));
@@ -90,7 +90,7 @@ fn carry_out(cluster: &mut Cluster, order: ProcessCommand) -> Option<DemoEvent> 
         Err(Stop::Interrupted) => return None,
         Err(stop) => DemoEventKind::Failed(order, stop.to_string()),
     };
-    // A signal takes effect at once, a start when the process responds.
+    // Date a signal from when it was sent, and a start from when the new process first responded.
     let is_start = matches!(order.act, Act::Start | Act::StartEmpty | Act::StartWithData);
     Some(DemoEvent { at: if is_start { now() } else { begun }, what })
 }

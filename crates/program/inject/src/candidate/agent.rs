@@ -35,7 +35,7 @@ pub(super) fn add(
     for client in containers_mut(spec).filter(|container| is_client(container)) {
         let Some(client) = client.as_object_mut() else { continue };
         fields::append(client, "env", vec![json!({"name": VARIABLE, "value": SOCKET})])?;
-        // A socket can be opened on a read-only mount, but not replaced.
+        // Mount read-only, so that a client can connect to the socket but cannot replace it.
         let mount = json!({"name": VOLUME, "mountPath": DIRECTORY, "readOnly": true});
         fields::append(client, "volumeMounts", vec![mount])?;
     }

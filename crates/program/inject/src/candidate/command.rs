@@ -74,7 +74,7 @@ fn of_image(
 }
 
 fn not_read(work: &Value) -> String {
-    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
+    // If the container has `args`, ask only for the ENTRYPOINT, because Kubernetes then ignores the image's CMD.
     let (what, fields) = match items(&work["args"]) {
         [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
         _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),

@@ -46,7 +46,7 @@ pub(super) fn wrap(
     container.insert("command".into(), [wrapper.concat(), command].concat().into());
     fields::append(container, "ports", vec![parts.port()])?;
     fields::append(container, "volumeMounts", parts.mounts())?;
-    // The work's own probes would fail on a standby, where the command does not run.
+    // Replace the work's own probes, which would fail on a standby, where the command does not run.
     for (key, probe) in parts.probes() {
         record::replace(container, key, probe, &mut record.former_container);
     }
@@ -90,8 +90,8 @@ fn supervision(
     }
     let signal = termination::stop_signal(work, settings, container, record, report);
     derived.extend(signal.map(|signal| ("--stop-signal", signal)));
-    // A Job gets --on-exit instead. `--on-exit restart` is for work that exits with 0, and must not hide a
-    // crash.
+    // Exit when the work fails, so that Kubernetes shows the crash. That also holds with `--on-exit restart`, which
+    // is meant for work that exits with 0. A Job gets `--on-exit` instead.
     if !workload.is_job() && settings.option_values("--on-exit").all(|value| value == "restart") {
         derived.push(("--on-failure", "exit".into()));
     }

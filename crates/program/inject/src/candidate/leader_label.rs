@@ -50,8 +50,8 @@ fn own_token_volume<'a>(parts: &Parts<'a>) -> Option<&'a Value> {
     items(&parts.pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"])
 }
 
-/// Stores the key of the leader label in the record. Fails if the label could not be set, or would not
-/// identify the leader.
+/// Saves the key of the leader's pod label in `record`, the description of this injection. Fails if the candidate
+/// would be unable to set the label, or if the label would not identify the leader.
 pub(super) fn note(
     parts: &Parts,
     labels: &Value,

@@ -1,7 +1,7 @@
 //! Adapts `quorate exec --once`, whose defaults are for cron, to the pods of a Job.
 //!
-//! The options depend only on the Job and the pod, because the injector may not read a `CronJob`. The default hold fits
-//! any schedule.
+//! The options depend only on the Job and the pod, because the injector may not read a `CronJob`. The default
+//! `--hold-at-least` fits any schedule.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::Report;
 use crate::fields::{self, items};
 use crate::handlers::Options;
 
-/// The options that go with `--once`. The listen address needs none, because the pod has it in a variable.
+/// The options that `quorate exec --once` needs in a Job. The listen address is not among them, because a variable sets it.
 pub(super) fn options(parts: &Parts, report: &mut Report) -> Result<Options, String> {
     let identity = format!("$(POD_NAME){JOB_SEPARATOR}$({})", fields::name(&parts.job_variable()));
     validate(parts, &identity)?;
@@ -53,8 +53,8 @@ fn validate(parts: &Parts, identity: &str) -> Result<(), String> {
     Err(refusal.into())
 }
 
-/// The value for `--hold-at-least`. A Job fails if its deadline passes during the hold, so half of the
-/// deadline is reserved for the pod's start and for retries.
+/// The value for `--hold-at-least`. A Job fails if its deadline passes while the lease is being held, so half of
+/// the deadline is reserved for the pod's start and for retries.
 fn hold(parts: &Parts) -> Result<Duration, String> {
     let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
     let deadlines = [parts.job_spec(), parts.pod].map(|spec| spec["activeDeadlineSeconds"].as_u64());

@@ -19,7 +19,7 @@ pub(crate) const STATE_VOLUME: &str = "quorate-state";
 pub(crate) const STATE_DIRECTORY: &str = "/run/quorate-state";
 pub(crate) const CONFIGURATION_VOLUME: &str = "quorate-configuration";
 pub(crate) const SHARED_VARIABLE: &str = "QUORATE_SHARED_ELECTION";
-/// The user of Quorate's image.
+/// The numeric user ID under which Quorate's image runs.
 const USER: u32 = 65532;
 
 pub(super) struct Parts<'a> {
@@ -117,9 +117,11 @@ impl<'a> Parts<'a> {
         let mut env = self.derived_env();
         env.extend(self.revision_variable());
         env.extend(self.settings.is_once().then(|| self.job_variable()));
-        // The mirrored flags go last, because their values may refer to any earlier variable as $(NAME).
+        // The variables that repeat flags of `--options` go last, because their values may refer to any earlier
+        // variable as $(NAME).
         for (name, value) in self.option_variables() {
-            // `…_PASSWORD_FILE` and `…_PASSWORD_ENV` are mutually exclusive.
+            // A `…_PASSWORD_ENV` variable also replaces the derived `…_PASSWORD_FILE`, because the two are mutually
+            // exclusive.
             let rival = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
             env.retain(|derived| ![name.as_str(), &rival].contains(&fields::name(derived)));
             env.push(variable(name, value));
@@ -144,8 +146,8 @@ impl<'a> Parts<'a> {
         });
         env.push(variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
         if is_agent || self.election.contains('{') {
-            // Without a set name, the metrics of all agents and all election ranges would carry the same
-            // name.
+            // Name the set of elections in the metrics. Otherwise all agents and all election ranges would share
+            // one default name.
             env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.own_election()));
         }
         if self.settings.is_election_shared && self.settings.wrapping >= Wrapping::Version03 {

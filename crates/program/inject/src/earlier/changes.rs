@@ -21,7 +21,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
     let mut after = listed(now);
     let mut dropped = Vec::new();
     for (flag, old) in before {
-        // An upgrade or a move to other voters drops these flags on purpose.
+        // Dropping one of these flags needs no warning: an upgrade or a move to other voters does that on purpose.
         let is_meant =
             is_reused || ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str());
         let loses_own_image = flag == "--image"
@@ -105,7 +105,7 @@ fn listed(settings: &Settings) -> BTreeMap<String, Given> {
         let shown =
             if value.chars().all(is_plain) { format!("{flag} {value}") } else { format!("{flag} …") };
         let given = Given { value: String::new(), shown: format!("--options '{}'", shown.trim_end()) };
-        // An option may be repeated.
+        // Join the values of an option that is given several times.
         listed.entry(flag.to_owned()).or_insert(given).value.push_str(&value);
     }
     listed

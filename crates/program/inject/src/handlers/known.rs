@@ -1,8 +1,8 @@
 //! Reduces a probe or hook to what the candidate knows, because Kubernetes extends this format.
 //!
-//! The image may be older than this program, under any tag, and version 0.2.0 refuses every field that it does not know. So
-//! unknown fields are never passed on, and neither are the defaults of newer ones. `quorate.knownHandler` in
-//! `charts/quorate/templates/_candidate.tpl` has the same rules.
+//! Quorate's image may be older than this program, under any tag, and version 0.2.0 refuses every field that it
+//! does not know. So unknown fields are never passed on, and neither are the defaults of newer ones.
+//! `quorate.knownHandler` in `charts/quorate/templates/_candidate.tpl` has the same rules.
 
 use serde_json::{Value, json};
 
@@ -45,7 +45,8 @@ impl Known {
         for (action, field, values) in CHOICES {
             let Some(Value::Object(request)) = handler.get_mut(action) else { continue };
             let Some(value) = request.get(field) else { continue };
-            // The kubelet reads `protocol` only in probes.
+            // Drop an empty field. Also drop a field that Quorate 0.2.0 refuses if it has no effect: at its
+            // default, or in a hook.
             if value == "" || NEWER_CHOICES.contains(&field) && (value == values[0] || !is_probe) {
                 request.remove(field);
             } else if !values.iter().any(|known| value == known) {
@@ -58,7 +59,7 @@ impl Known {
         Ok(Self { handler, warnings: unknown.into_iter().map(warning).collect() })
     }
 
-    /// Replaces a request that version 0.2.0 cannot send by a check of its port.
+    /// Replaces a probe request that Quorate 0.2.0 cannot send with a TCP check of the same port.
     pub(crate) fn fit_version_0_2(&mut self) {
         let Some((action, field)) = newer_choice(&self.handler) else { return };
         let Value::Object(handler) = &mut self.handler else { return };

@@ -56,7 +56,7 @@ impl Editor<'_> {
             let key = &entry.key;
             let range = entry.range.clone();
             match (old.get(key), new.get(key)) {
-                // Only the merge key `<<` appears in the text but not in the value.
+                // A key that is in the text but not in the parsed value is the YAML merge key `<<`. Leave it alone.
                 (None, _) => {}
                 (Some(_), None) if index == 0 && !self.begins_line(range.start) => {
                     let next = entries.get(1).filter(|next| new.contains_key(&next.key))?;

@@ -46,7 +46,7 @@ impl<'a> Owner<'a> {
     }
 
     fn of(object: &'a Value) -> Option<Self> {
-        // Some versions of `kubectl create job --from` do not mark the CronJob as the controller.
+        // Accept any CronJob owner, because some versions of `kubectl create job --from` do not mark it as the controller.
         let is_controller = |owner: &&Value| owner["controller"] == true || owner["kind"] == "CronJob";
         let owner = items(&object["metadata"]["ownerReferences"]).iter().find(is_controller)?;
         let text = |key: &str| owner[key].as_str().unwrap_or_default();

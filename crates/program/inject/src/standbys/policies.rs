@@ -186,7 +186,8 @@ impl Peer<'_> {
             Self::Prometheus | Self::Dns => names_port || namespaces.is_object(),
             Self::ApiServer => is_block,
             Self::OwnVoter => names_port || is_block,
-            // Whether a block of addresses covers pods depends on the network plugin.
+            // Whether an `ipBlock` covers pods depends on the network plugin. Assume that it does if the rule names
+            // the voter's port.
             Self::BundledVoter { .. } if is_block => names_port,
             Self::BundledVoter { release, namespace, is_in_same_namespace } => {
                 let mut labels = voter_labels(release);
@@ -194,8 +195,8 @@ impl Peer<'_> {
                 let fits_namespace = if namespaces.is_null() {
                     is_in_same_namespace
                 } else {
-                    // The namespace's other labels are unknown, and the release may be in another namespace
-                    // than `quorate inject` assumes.
+                    // Be lenient about the namespace selector: the namespace's other labels are unknown, and the
+                    // release may be in another namespace than `quorate inject` assumes.
                     matches(namespaces, &json!({NAMESPACE_LABEL: namespace}))
                         || names_port
                         || !matches(pods, &Value::Null)

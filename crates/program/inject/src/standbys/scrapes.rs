@@ -36,7 +36,7 @@ pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Valu
         return false;
     }
     if monitor["kind"] == "PodMonitor" {
-        // A port name that no container declares refers to the pods of other workloads.
+        // Ignore a port name that no container here declares: the monitor means the pods of other workloads.
         let port = ["port", "portNumber", "targetPort"]
             .into_iter()
             .map(|key| &endpoint[key])

@@ -27,8 +27,9 @@ pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
              has stored: {REMEDY}"
         ));
     }
-    // A claim can block the pod's start whichever container mounts it. Skip claims made from templates, which
-    // the injector also sees.
+    // Check all volume claims of the pod, because any of them can block its start. Skip claims from
+    // `volumeClaimTemplates`, which each pod has to itself, and which appear as volumes when the injector sees the
+    // pod.
     let volumes = items(&standbys.template()["spec"]["volumes"]).iter();
     for volume in volumes.filter(|volume| !of_each_pod.contains(&fields::name(volume))) {
         if let Some(name) = volume["persistentVolumeClaim"]["claimName"].as_str()

@@ -135,8 +135,8 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
         )),
         _ => {}
     }
-    // The leader removes only labels that a candidate has set, so pods labelled by hand keep the label until
-    // they terminate.
+    // Advise labelling the running pods by hand. They keep that label until they terminate, because the leader
+    // removes only labels that a candidate has set.
     if let Some(key) = backend.label()
         && backend.former_label() != Some(key)
         && !backend.workload.is_job()

@@ -1,7 +1,7 @@
 //! Collects the election and lock names of a key prefix, with their candidates and pauses.
 //!
-//! A held name has a record at a quorum of voters, so any quorum shows it. A released name has no record, and
-//! is found by the key of its candidates if the user may `SCAN`, and by the history and the pauses.
+//! A held name has a record at a quorum of voters, so any quorum shows it. A released name has no record, and is
+//! found by the key that lists its candidates if the Redis user may `SCAN`, and by the history and the pauses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(super) const SCAN_LIMIT: Duration = Duration::from_secs(3);
 /// The maximum number of locks to poll. Polling more would delay the list of elections by seconds.
 const MAX_LOCKS: usize = 10_000;
 
-/// The records, keys and notes at the voters that name an election or a lock.
+/// The elections and locks found at the voters, with their candidates, pauses and last leaders.
 pub(super) struct Inventory {
     stored: Stored,
     /// The candidates of single elections (not of sets), by election.
@@ -32,19 +32,19 @@ pub(super) struct Inventory {
     last_tenures: BTreeMap<String, Tenure>,
     /// The elections that have a pause of their own.
     pub(super) paused: BTreeSet<String>,
-    /// Whether a quorum of voters has shown its notes.
+    /// Whether the candidates, pauses and history could be read from a quorum of voters.
     has_notes: bool,
 }
 
-/// The names in the voters' memories and keys.
+/// The election and lock names found in the voters' main hashes and by scanning their keys.
 #[derive(Default)]
 struct Stored {
-    /// The names with a record, and whether its holder is a member of a set.
+    /// Each election or lock with a stored record, and whether its holder campaigns for a set of elections.
     records: BTreeMap<String, bool>,
     keyed: BTreeSet<String>,
-    /// Whether a quorum of voters has shown its records.
+    /// Whether a quorum of voters could list the stored elections and locks.
     has_records: bool,
-    /// Whether a quorum of voters has shown all of its keys.
+    /// Whether the key scan finished at a quorum of voters.
     has_keys: bool,
     /// A line for each voter whose records could not be read.
     failures: Vec<String>,
@@ -82,7 +82,7 @@ impl Inventory {
         self.all_locks().take(MAX_LOCKS).collect()
     }
 
-    /// How many locks have a record, and are not among [`Self::locks`].
+    /// How many stored locks [`Self::locks`] leaves out.
     pub(super) fn more_locks(&self) -> usize {
         self.all_locks().skip(MAX_LOCKS).count()
     }
@@ -91,7 +91,8 @@ impl Inventory {
         self.stored.records.keys().map(String::as_str).filter(|name| self.is_lock(name))
     }
 
-    /// Whether `name` is a lock. Locks and elections have the same records, but only elections have notes.
+    /// Whether `name` is a lock. Locks and elections have the same records, but only elections have listed
+    /// candidates, a history or pauses.
     fn is_lock(&self, name: &str) -> bool {
         let is_election = self.stored.records.get(name) == Some(&true)
             || self.stored.keyed.contains(name)
@@ -101,7 +102,8 @@ impl Inventory {
         self.has_notes && !is_election
     }
 
-    /// The set that probably has this election: one of its candidates led last. Voters do not store the names of a set.
+    /// The index of the set that this election probably belongs to, because a candidate of that set led it last.
+    /// Voters do not store which elections a set has.
     pub(super) fn last_set(&self, election: &str) -> Option<usize> {
         if self.candidates.contains_key(election) {
             return None;
@@ -116,7 +118,7 @@ impl Inventory {
             && self.requests.pause(election, clock::now().at).is_some()
     }
 
-    /// Whether every name that is held has been found.
+    /// Whether enough voters could be read to find every held election and lock.
     pub(super) fn has_quorum(&self) -> bool {
         self.stored.has_records
     }

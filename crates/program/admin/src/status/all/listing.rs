@@ -23,11 +23,11 @@ pub struct Listing {
     pub sets: Vec<SetSummary>,
     /// The locks that are held, in the order of their names.
     pub locks: Vec<ElectionSummary>,
-    /// How many more locks have a record. They were not polled.
+    /// How many further locks the voters store. They exceed the maximum for one listing, and were not polled.
     pub more_locks: usize,
     /// The pause of all elections.
     pub pause: Option<Pause>,
-    /// A line for each voter that needs attention, and for what the list may lack.
+    /// A line for each voter that needs attention, and for each reason why the listing may be incomplete.
     pub notes: Vec<String>,
     /// A poll that shows the state of the voters.
     #[serde(skip)]
@@ -155,9 +155,9 @@ impl SetSummary {
     }
 }
 
-/// Finds each election's set through its holder, or else through its last leader in the history. The history
-/// also has names that a set has dropped, so it is not used for a set whose holders already account for all
-/// of its names.
+/// Finds the set that each election belongs to, from its current leader or else from its last leader in the
+/// history. The history may name elections that a set has since dropped, so it is ignored if current leaders
+/// account for the whole set.
 fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Option<&'a ListedSet>> {
     let sets = &inventory.sets;
     let of_holder = |report: &ElectionSummary| {

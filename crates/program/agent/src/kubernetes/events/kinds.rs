@@ -30,7 +30,7 @@ pub(in crate::kubernetes) enum PodEvent {
     StaleLabelRepaired {
         pod: String,
     },
-    /// The standing of this pod's revision has changed; `message` says why.
+    /// The trial status of this pod's revision has changed; `message` says why.
     Revision {
         standing: RevisionStanding,
         message: String,

@@ -39,7 +39,7 @@ pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palett
     frame.render_widget(Paragraph::new(lines), padded(area));
 }
 
-/// The rows of the help page: the terms on the screen, then the keys.
+/// The rows of the help page: the words used on the screen, then the keys.
 fn explained(model: &Model) -> [(&'static str, String); 13] {
     let times = model.times;
     let watch = named("O", times.watch);
