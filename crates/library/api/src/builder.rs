@@ -188,7 +188,7 @@ impl ElectionBuilder {
             Ok((joined, directory))
         })?;
         let (election, run) = Election::new(joined, voter_timeout);
-        // Boxed, because an async block would reserve space for this future twice.
+        // Boxed, because the async block below would otherwise reserve space for this future twice.
         let run = Box::pin(run);
         task::spawn(async move {
             run.await;
@@ -333,7 +333,8 @@ impl ElectionBuilder {
             margins,
         };
         Handle::try_current().map_err(|_| Error::NoRuntime)?;
-        // The task shuts down after the last `Leadership` is dropped, when no work is left to drain.
+        // No drain timeout is needed: the election's task shuts down after the last `Leadership` is dropped, when no
+        // work is left to drain.
         let drain_timeout = Duration::ZERO;
         Ok(driver::ElectionSettings { candidate_info: info, timing, on_epoch_reset, drain_timeout, policy })
     }

@@ -59,10 +59,10 @@ pub(super) struct SharedElection {
     node: Node,
     /// The runtime on which the election's task runs.
     pub(super) runtime: Handle,
-    /// How long a single try may take.
+    /// How long a campaign that does not wait for the lease may wait for the voters' responses.
     pub(super) longest_try: Duration,
-    /// Cancelled when the election has ended and has written its last notes to the voters. `None` unless the
-    /// election announces its own candidacy.
+    /// Cancelled when the election has ended, and its last history entry and its departure are written to the voters.
+    /// `None` for a lock, and for an election of a set.
     has_left: Option<CancellationToken>,
 }
 
@@ -114,7 +114,7 @@ impl Election {
     /// [`Error::StillHeld`], [`Error::Ended`]. [`Error::OtherVoters`] or [`Error::OtherFormat`] while no majority of the
     /// voters has data that fits this candidate; it can campaign again once that is repaired.
     pub async fn campaign(&mut self) -> Result<Leadership, Error> {
-        // The result is never `None` here.
+        // With `GiveUp::Never` the result is never `None`.
         self.campaign_for(GiveUp::Never).await?.ok_or_else(|| self.ended())
     }
 
@@ -124,9 +124,9 @@ impl Election {
     ///
     /// # Errors
     ///
-    /// After the limit, why this candidate does not lead: [`Error::Locked`], [`Error::VotersMissing`],
-    /// [`Error::VotersStarted`], [`Error::Paused`], [`Error::Undecided`] or [`Error::Overloaded`]. Before it, the errors of
-    /// [`campaign`](Self::campaign).
+    /// Once `limit` has passed, the reason why this candidate does not lead: [`Error::Locked`],
+    /// [`Error::VotersMissing`], [`Error::VotersStarted`], [`Error::Paused`], [`Error::Undecided`] or
+    /// [`Error::Overloaded`]. Before that, the errors of [`campaign`](Self::campaign).
     pub async fn campaign_within(&mut self, limit: Duration) -> Result<Leadership, Error> {
         self.campaign_explained(limit).await.map_err(|refused| refused.error)
     }
@@ -197,8 +197,8 @@ impl Election {
             }
             let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, cannot_succeed, .. } =
                 progress.borrow_and_update().clone();
-            // If a majority has this candidate's list, a voter with another list blocks the campaign only
-            // while it shows a holder.
+            // One voter stores another list of voters or another format. If a majority still matches this candidate,
+            // that voter blocks the campaign only while it shows a holder, so a caller that can wait keeps waiting.
             if let Some(foreign) = foreign
                 && (is_outvoted || give_up != GiveUp::Never)
             {
@@ -249,9 +249,9 @@ impl Election {
         let _ = self.inner.control.progress().wait_for(|progress| progress.foreign.is_none()).await;
     }
 
-    /// Shuts the candidate down, as dropping does, and waits until the voters have recorded the shutdown. The
-    /// last leadership is then in the history, and a pause no longer waits for this candidate. Call this
-    /// before the program exits, after the last [`Leadership`] is resigned or dropped.
+    /// Shuts the candidate down, as dropping does, and waits until the voters have recorded the shutdown. The last
+    /// leadership is then in the history, and `quorate pause` no longer waits for this candidate. Call this before
+    /// the program exits, after the last [`Leadership`] is resigned or dropped.
     pub async fn end(self) {
         let mut progress = self.inner.control.progress();
         let has_left = self.inner.has_left.clone();
@@ -292,7 +292,7 @@ impl SharedElection {
         match foreign {
             ForeignRecord::Voters(theirs) => {
                 let ours = self.handle.candidate_info().voters.text().to_owned();
-                // In a record, a number precedes the names.
+                // Strip the version number that precedes the names in a stored list of voters.
                 let theirs = theirs.split_once(' ').map_or(theirs.as_str(), |(_, names)| names);
                 Error::OtherVoters { theirs: theirs.to_owned(), ours }
             }
@@ -322,7 +322,7 @@ impl SharedElection {
         }
         let mut has_pending_voter = false;
         let error = if has_no_news && waited < self.longest_try / REQUESTS_OF_ONE_TRY {
-            // The limit was too short for any response.
+            // The caller's time limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());

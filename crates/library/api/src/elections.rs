@@ -1,7 +1,8 @@
 //! Many elections at once, spread over the programs that take part in them.
 //!
-//! The node decides when to campaign in each election, and which elections to hand over (`quorate_steering`).
-//! In this module, each election has a task that campaigns and passes its leaderships to the program.
+//! The process's `Node` decides when to campaign in each election, and which elections to hand over
+//! (`quorate_steering`). In this module, each election has a task that campaigns and passes its leaderships to the
+//! program.
 
 mod stops;
 mod worker;
@@ -26,10 +27,9 @@ use super::leadership::Leadership;
 use super::observer::Observer;
 use super::voters::Voters;
 
-/// The default name of a set in metrics. The agent has the same default.
+/// The default value of the metrics label `election` for a set of elections. The key `metrics.setName` has the same default.
 const DEFAULT_NAME: &str = "several";
-/// After a program has resigned an election by itself, it does not campaign there for the TTL divided by this
-/// number.
+/// The TTL divided by this number is how long a program does not campaign in an election that it has resigned by itself.
 const PAUSE_PART_OF_TTL: u32 = 4;
 
 /// What the program has to do about one of its elections.
@@ -129,8 +129,8 @@ impl Elections {
         Ok(())
     }
 
-    /// Returns a handle that reads this program's view of one election: the leader, a pause, the history.
-    /// Returns `None` if the program does not take part in that election, or has not joined it yet.
+    /// Returns a handle that reads this program's view of one election: the leader, whether it is paused, the
+    /// history. Returns `None` if the program does not take part in that election, or has not joined it yet.
     #[must_use]
     pub fn observer(&self, election: &str) -> Option<Observer> {
         self.directory.find(election).map(|entry| Observer::new(entry.handle.clone(), entry.progress.clone()))
@@ -142,9 +142,9 @@ impl Elections {
         self.observer(election)
     }
 
-    /// Subscribes to the events of all elections of the set, including elections that are added later, until
-    /// the set has ended. Each election's first event is its state at the time when the reader first waits
-    /// after the election has joined.
+    /// Subscribes to the events of all elections of the set, including elections that are added later, until the set
+    /// has ended. Each election's first event is its current state, read when the stream is first polled after that
+    /// election has started.
     pub fn events(&self) -> Events {
         Events::for_set(&self.directory)
     }
@@ -206,8 +206,8 @@ impl ElectionsBuilder {
         self
     }
 
-    /// The capacity of this program, compared to the others: 1 to 1000, 1 by default. A program of weight 2 leads twice
-    /// as many elections as one of weight 1.
+    /// Sets this program's relative share of the elections: 1 to 1000, 1 by default. A program of weight 2 leads
+    /// twice as many elections as one of weight 1.
     pub fn weight(mut self, weight: u16) -> Self {
         self.weight = weight;
         self

@@ -134,11 +134,11 @@ pub enum Error {
     Overloaded {
         /// The lock's name.
         lock: String,
-        /// How many requests of this program were open, or still queued after the wait.
+        /// How many lock requests this program had open when it refused this one, or still had queued when the wait ended.
         requests: usize,
         /// Whether `requests` counts only the requests for this lock's name.
         are_for_name: bool,
-        /// How long the request was queued, or zero if it was refused at once.
+        /// How long the lock request was queued in this process, or zero if it was refused at once.
         waited: Duration,
     },
     /// An operator has paused the election. Locks are never paused.

@@ -39,7 +39,7 @@ pub struct Event {
     pub kind: EventKind,
     /// The term of the leadership that the event concerns.
     pub term: Option<Term>,
-    /// The reason for the event, as `/watch` names it, such as `expired` or `resigned`.
+    /// The reason for the event, as the agent's `/watch` endpoint names it, such as `expired` or `resigned`.
     pub reason: Option<&'static str>,
     /// Who leads now, as far as this candidate knows.
     pub leader: Option<Leader>,

@@ -34,8 +34,8 @@ pub struct LeadershipView {
 }
 
 impl Host {
-    /// Creates a host on `node`, which must belong to `voters` and `key_prefix`. A lease whose TTL differs
-    /// from the TTL in `settings` gets the default timing.
+    /// Creates the factory for an agent's locks and elections on `node`, which must belong to `voters` and
+    /// `key_prefix`. A lease whose TTL differs from the TTL in `settings` gets the default timing.
     #[must_use]
     pub fn new(
         node: Node,

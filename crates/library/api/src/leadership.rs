@@ -128,11 +128,10 @@ impl Leadership {
         let reason = tokio::select! {
             biased;
             reason = self.guard.inner.must_stop(self.guard.term) => reason,
-            // The hold limit has its own timer, but that timer's runtime may lag behind the caller's runtime.
+            // Also wait for `hold_at_most` here, because the runtime of its own timer may lag behind the caller's runtime.
             Some(reason) = self.guard.reach_limit() => Some(reason),
         };
-        // This clone holds the leadership, so there is always a reason, unless the hold limit has released
-        // the lease.
+        // This clone holds the leadership, so there is always a reason, unless `hold_at_most` has released the lease.
         reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
     }
 
@@ -157,7 +156,7 @@ impl Leadership {
         self.may_work().then_some(soft)
     }
 
-    /// The state of the election, which outlives all clones.
+    /// The state of the election, which outlives all clones of this leadership.
     pub(super) fn inner(&self) -> Arc<SharedElection> {
         Arc::clone(&self.guard.inner)
     }
@@ -194,7 +193,7 @@ impl fmt::Debug for Leadership {
 }
 
 impl LeadershipGuard {
-    /// The current claim as reported to the program, with its deadlines capped by the hold limit.
+    /// The leadership's current deadlines as reported to the program, capped by `hold_at_most`.
     fn claim(&self) -> Option<Claim> {
         let claim = *self.inner.claim_of(self.term)?;
         Some(self.limit.get().map_or(claim, |limit| limit.shorten(claim)))
@@ -254,7 +253,7 @@ impl Drop for LeadershipGuard {
         let promised = *self.promised.lock().unwrap_or_else(PoisonError::into_inner);
         let claimed = self.claim().map(|claim| claim.until);
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
-        // In this order: once the slot is free, another campaign may begin, which `end` would stop.
+        // Call `end` first: after `let_go` another campaign may begin, and a later `end` would stop that campaign.
         self.inner.control.end(self.term);
         self.inner.slot.let_go(if is_resigned { None } else { until });
     }

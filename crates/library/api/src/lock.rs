@@ -35,7 +35,7 @@ use super::leadership::Leadership;
 use super::overload::{may_be_due_to_load, name_overload};
 use super::voters::Voters;
 
-/// How often a single try is queued again after it has timed out because this process is overloaded.
+/// How often a lock request that does not wait is repeated, if it timed out because this process is overloaded.
 const MAX_REQUEUES: u32 = 2;
 
 impl Voters {
@@ -57,8 +57,8 @@ impl Voters {
     /// # async fn write_payment(_: u64) {}
     /// ```
     pub fn lock(&self, name: impl Into<String>) -> LockBuilder {
-        // Initialise `SILENCE` here and not in a task: if the process forks during the initialization, the
-        // child gets a mutex that nobody unlocks.
+        // Initialise the locks' log subscriber here and not in a task: if the process forks during the
+        // initialization, the child gets a mutex that nobody unlocks.
         LazyLock::force(&SILENCE);
         LockBuilder {
             candidate: ElectionBuilder::new(name.into()).or(&self.defaults),
@@ -134,7 +134,7 @@ impl LockBuilder {
         self
     }
 
-    /// Sets how admission control treats the caller. Only for the Python package.
+    /// Sets how the caller is treated when this process has to queue its lock requests. Only for the Python package.
     #[doc(hidden)]
     pub fn caller(mut self, caller: Caller) -> Self {
         self.caller = caller;
@@ -216,8 +216,8 @@ impl LockBuilder {
     ) -> Result<Lock, NotAcquired> {
         let node = || self.voters.node(self.candidate.prefix());
         let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
-        // Watch the queue during the whole try, because it is already empty when the last tries of a burst
-        // fail.
+        // Detect whether this process queued requests at any time during the try. Checking only at the end would miss
+        // an overload, because the queue is already empty when the last tries of a burst fail.
         let load_before = self.voters.admission.load();
         let has_met_queue = || self.voters.admission.load().has_queued_since(&load_before);
         let taken = loop {
@@ -264,7 +264,7 @@ impl LockBuilder {
             return Err(Error::Locked { lock: room.1, holder: None }.into());
         }
         let mut election = self.start_admitted(request, wait).await?;
-        // Boxed, so that a request that waits for a permit stays small.
+        // Boxed, so that the future of a request that is still queued in this process stays small.
         Box::pin(election.try_once(left_of(wait, begun))).await
     }
 

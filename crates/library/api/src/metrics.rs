@@ -12,7 +12,7 @@ use quorate_steering::Directory;
 use super::error::Error;
 use super::voters::Voters;
 
-/// In a set with more elections than this, no election has series of its own. The agent has the same default.
+/// The largest set in which each election gets its own metric series. The key `metrics.ownSeries` has the same default.
 const MAX_NAMED: usize = 100;
 
 /// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
@@ -26,7 +26,7 @@ const MAX_NAMED: usize = 100;
 #[derive(Clone, Default)]
 pub struct Metrics {
     sources: Arc<Mutex<BTreeMap<String, Source>>>,
-    /// The admission controls of the voters that were passed to `watch`.
+    /// The request limiters of each `Voters` that was passed to `watch`, whose queues the metrics report.
     watched: Arc<Mutex<Vec<Admission>>>,
 }
 

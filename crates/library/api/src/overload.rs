@@ -6,8 +6,8 @@ use quorate_steering::Node;
 
 use super::error::{Error, NotAcquired};
 
-/// Replaces an error without a known cause by the reason for the queue, usually overload, if requests are
-/// queued in this process.
+/// If requests are queued in this process, replaces an error that names no definite cause by `Overloaded`, or by
+/// `VotersMissing` if silent voters stall the queue.
 pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
     match undecided(&refused) {
         Some(lock) if node.admission().load().queued > 0 => {

@@ -29,9 +29,9 @@ use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
 #[derive(Clone)]
 pub struct Voters {
     all: Arc<[Voter]>,
-    /// The runtime's node for each key prefix in use.
+    /// For each key prefix in use, the `Node` that runs this program's elections and locks.
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
-    /// The admission control that all `nodes` share.
+    /// The limiter of concurrent requests, which all `nodes` share.
     pub(super) admission: Admission,
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
@@ -64,8 +64,9 @@ impl Voters {
     /// Creates a single voter, which gets the name `a`, as in the `quorate` program and in Python. For the
     /// URL see [`Self::new`].
     ///
-    /// One voter tolerates no fault, so a warning is logged. Nobody leads while the server is down, or for about one TTL after
-    /// it restarts, fails over or is flushed. Never use one member of a longer list alone: that could elect a second leader.
+    /// One voter tolerates no fault, so a warning is logged. Nobody leads while the server is down, or for about one
+    /// TTL after it restarts, fails over or is flushed. Never use one voter of a longer list alone: that could elect
+    /// a second leader.
     ///
     /// ```
     /// # use quorate_api as quorate;

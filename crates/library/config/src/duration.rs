@@ -36,7 +36,7 @@ pub fn parse(text: &str) -> Option<Duration> {
 }
 
 fn unit_nanos(unit: &str) -> Option<u64> {
-    // Go takes the micro sign U+00B5 and the Greek letter U+03BC too.
+    // Like Go, accept the micro sign U+00B5 and the Greek letter U+03BC for microseconds.
     let unit = if matches!(unit, "\u{b5}s" | "\u{3bc}s") { "us" } else { unit };
     UNITS.iter().find(|(name, _)| *name == unit).map(|(_, ns)| *ns)
 }

@@ -1,4 +1,4 @@
-//! Keys that are validated on their own.
+//! Validates the simple configuration keys, which need no module of their own.
 
 use std::net::{AddrParseError, SocketAddr};
 use std::path::PathBuf;

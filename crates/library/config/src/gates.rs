@@ -41,8 +41,8 @@ pub struct PodInfo {
     pub uid: Option<String>,
     /// The pod's addresses, from `POD_IP` and `POD_IPS`. Only the first address of each family is used.
     pub addresses: Vec<IpAddr>,
-    /// The API server's IP address, from `KUBERNETES_SERVICE_HOST`. A host name is ignored, because some
-    /// platforms give one to only some of their pods.
+    /// The API server's IP address, from `KUBERNETES_SERVICE_HOST`. A host name is ignored, because some platforms
+    /// set a host name in only some pods of a cluster.
     pub api_address: Option<IpAddr>,
 }
 
@@ -72,8 +72,7 @@ const SUBDOMAIN_LIMIT: usize = 253;
 /// The variables that locate a Kubernetes API server: inside a pod, and outside a pod.
 const SERVERS: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
 
-/// The keys of the gates that publish a single leader, each with the reason why a set of elections cannot use
-/// it.
+/// The keys that publish a single leader in a Kubernetes object, each with the reason why a set of elections cannot use it.
 const FOR_ONE_ELECTION: [(&str, &str); 4] = [
     ("gates.podLabel.enabled", "labels the one pod that leads, and in a set every pod leads some elections"),
     (
@@ -106,7 +105,7 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
     })
 }
 
-/// The gates that are on, with the names of their objects.
+/// Reads the keys under `gates`: in which Kubernetes objects the leader is published, and the names of those objects.
 pub(super) fn gates(
     validator: &mut Validator<'_>,
     election: Option<&str>,
@@ -136,7 +135,7 @@ fn is_on(validator: &mut Validator<'_>, key: &str) -> Result<bool, ProblemNoted>
     Ok(is_on)
 }
 
-/// The name of a gate's object, if the gate is on.
+/// Reads from `key` the name of the label, Service or Lease that publishes the leader. `None` if the key `switch` is off.
 fn named(
     validator: &mut Validator<'_>,
     switch: &str,
@@ -147,7 +146,8 @@ fn named(
         return Ok(None);
     }
     let Some(name) = validator.text(key).map(|entry| entry.value.as_str()).or(default) else {
-        // Without an election there is no default name. That problem is noted elsewhere.
+        // Report only a missing Service. The Lease's name is missing only if the election's name is, which is
+        // reported elsewhere.
         if key == "gates.endpointSlice.service" {
             let remedy = "name a Service without selector, in the namespace of the pod";
             validator.refuse(key, "must be given", remedy);
@@ -184,12 +184,12 @@ fn named(
 }
 
 impl Config {
-    /// Checks that the environment provides what the enabled gates need, and that the gates fit the
-    /// configured elections. Only commands that run a candidate need this check.
+    /// Checks that the leader can be published in Kubernetes as the keys under `gates` ask: the environment must
+    /// describe the pod, and most keys need a single election. Only commands that run a candidate need this check.
     ///
     /// # Errors
     ///
-    /// The first requirement of a gate that is not met.
+    /// The first requirement of a key under `gates` that is not met.
     pub fn check_place(&self, environment: &Environment) -> Result<(), ConfigError> {
         let mut gates = KEYS.iter().filter(|key| key.path.starts_with("gates."));
         let Some(Key { path: key, .. }) = gates.find(|key| (key.shown)(self).is_some()) else {

@@ -25,8 +25,7 @@ pub struct Key {
     pub default: &'static str,
     /// The description of the key's allowed values.
     pub allowed: &'static str,
-    /// Whether only candidates read the key. Commands that only poll the voters then leave its flag out of
-    /// their help.
+    /// Whether only candidates read the key. Commands that only poll the voters leave such a key's flag out of their help.
     pub is_for_candidates: bool,
     /// Returns the key's value for `--print-config`, or `None` to omit the key.
     pub(super) shown: fn(&Config) -> Option<PrintedValue>,
@@ -241,7 +240,7 @@ pub const VOTER_KEYS: &[&str] = &[
 /// The variable that names the configuration file. This variable has no corresponding key.
 pub const CONFIG_ENVIRONMENT: &str = "QUORATE_CONFIG";
 
-/// The variable of a key: words are split at capitals, levels are joined by `_`.
+/// The environment variable of a key: words are split at capitals, levels are joined by `_`.
 #[must_use]
 pub fn environment_name(path: &str) -> String {
     // Drop `http.` from the socket's keys, because clients find the agent by the same variable,
@@ -274,8 +273,8 @@ const COMPARED_LIMIT: usize = 100;
 /// The lowest similarity, from 0 to 1, at which a known name is suggested for a typo.
 const MIN_LIKENESS: f64 = 0.5;
 
-/// The candidate that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored, and the last
-/// word of a path may stand for the whole path.
+/// The name in `candidates` that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored,
+/// and the last word of a path may stand for the whole path.
 pub(crate) fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = |text: &str| text.to_lowercase().replace(['_', '-'], "");
     let last = |text: &str| text.rsplit('.').next().unwrap_or_default().to_owned();

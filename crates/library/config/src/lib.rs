@@ -1,9 +1,9 @@
-//! Configuration: a YAML file, then the environment, then flags, become a [`Config`], which is always valid.
+//! Loads and validates a [`Config`]. Flags override environment variables, which override the YAML file.
 //!
-//! Each error is a message with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
-//! reported together. Files that are named here could be read when the configuration was loaded; the servers are
-//! checked at run time. Keys, defaults and ranges: docs/configuration.md. Rules that the libraries have, too, are in
-//! [`quorate_validation`].
+//! All errors are reported together, each with its key, value, origin, allowed values and remedy ([`ConfigError`]).
+//! Loading checks that password and certificate files are readable, but contacts no server. docs/configuration.md
+//! lists the keys, defaults and ranges. [`quorate_validation`] has the rules that also apply to the Rust and Python
+//! libraries.
 
 mod advertise;
 mod client;
@@ -96,7 +96,8 @@ pub struct Config {
     pub timing: ElectionTiming,
     /// When `/readyz` answers 200, unless the request names a role.
     pub readiness: Readiness,
-    /// What happens if work has not stopped in time; `None`: the default of the command.
+    /// What happens if work has not stopped in time; `None`: the default of the subcommand (`kill` for `exec`, `none`
+    /// for `run`).
     pub watchdog: Option<Watchdog>,
     /// The key under which the watchdog was configured: `watchdog`, or its former name `hardFence`.
     pub watchdog_name: &'static str,
@@ -134,7 +135,7 @@ pub struct Http {
 pub struct MetricsConfig {
     /// The label `election` of the metrics that the set's elections share.
     pub set_name: String,
-    /// The largest size of a set in which each election also gets its own series.
+    /// The largest size of a set in which each election also gets its own metric series.
     pub own_series: usize,
 }
 
@@ -181,7 +182,7 @@ pub struct Flags {
 pub struct Loaded {
     /// The validated configuration, merged from all sources.
     pub config: Config,
-    /// The file that was read.
+    /// The configuration file that was read, if any.
     pub file: Option<PathBuf>,
     /// Warnings for the log.
     pub warnings: Vec<String>,
@@ -238,7 +239,7 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     let mut values = Values::default();
     let mut problems = Problems::default();
     read_file(flags, environment, &mut values, &mut problems)?;
-    // The agent itself has logged these warnings.
+    // Discard the warnings, because the running agent has already logged them.
     let mut ignored = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
     let mut validator = Validator::new(&values, &mut problems);

@@ -105,12 +105,12 @@ impl Problem {
         self
     }
 
-    /// Rewrites the other keys that the message mentions as the flag or variable by which the user set them.
-    /// An unset key takes the form of the refused setting.
+    /// Rewrites the other keys that the message mentions as the flag or variable by which the user set them. A key
+    /// that is not set is written the same way (flag, variable or key) as the invalid setting.
     fn in_users_form(mut self, values: &Values) -> Self {
         let ProblemDetails { origin, rule, remedy, .. } = self.0.as_mut();
         let renamed = |word: &str| {
-            // Keys such as `election` and `cluster` are also ordinary words.
+            // Leave keys such as `election` and `cluster` unchanged, because messages also use them as ordinary words.
             let key =
                 keys::find(word).filter(|key| !key.path.bytes().all(|byte| byte.is_ascii_lowercase()))?;
             match (values.get(word).map(|given| &given.origin).or(origin.as_ref())?, key.flag) {

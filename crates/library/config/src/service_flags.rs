@@ -1,5 +1,5 @@
-//! The flags of `exec` and `run` that have an environment variable but no configuration key, because all
-//! services and cron jobs of a host share one file.
+//! The flags of `exec` and `run` that have an environment variable but no configuration key. Their values differ
+//! between services, while all services and cron jobs of a host share one configuration file.
 
 /// All flags of `exec`, except for the flags for jobs and the flags that `inject` writes for a pod.
 pub const SERVICE_FLAGS: &[&str] = &[

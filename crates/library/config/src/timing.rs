@@ -13,7 +13,7 @@ use super::problem::{Origin, Problem};
 use super::validator::Validator;
 use super::values::SourcedValue;
 
-/// Presets are names for a TTL.
+/// The values of `timing.preset`, each with the TTL that it stands for.
 const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
 

@@ -35,7 +35,7 @@ pub(crate) struct WrittenVoter {
 pub(crate) struct WrittenVoters {
     pub(crate) origin: Origin,
     pub(crate) voters: Vec<WrittenVoter>,
-    /// The origin of a list of several voters that this list has replaced.
+    /// Where an overridden list of several voters was set, if there was one. Used to refuse a single voter that replaces it.
     pub(crate) replaces_several: Option<Origin>,
 }
 

@@ -13,7 +13,7 @@ use super::values::{WrittenVoter, WrittenVoters};
 
 const RULE: &str = "needs a name for each of several servers, because the names outlive the addresses";
 
-/// Notes one problem for each list that lacks names.
+/// Records one problem for each list of voters in which a voter has no name.
 pub(super) fn check(present: &WrittenVoters, former: Option<&WrittenVoters>, problems: &mut Problems) {
     let lacks_names = |list: &WrittenVoters| list.voters.iter().any(|voter| voter.get("name").is_none());
     if lacks_names(present) {

@@ -138,7 +138,7 @@ fn check_single(written: &WrittenVoters, values: &Values) -> Result<(), Problem>
     Err(Problem::new(VOTERS, rule, remedy).at(&written.origin))
 }
 
-/// Whether the present list has one voter.
+/// Whether the key `voters` lists exactly one voter.
 pub(super) fn is_single(values: &Values) -> bool {
     values.lists.get(VOTERS).is_some_and(|written| written.voters.len() == 1)
 }
@@ -156,7 +156,7 @@ fn one(
     problems: &mut Problems,
 ) -> Option<VoterSettings> {
     let place = AuthSection { label, entries: &written.entries, environment };
-    // `voter_names` reports the missing names of a list together.
+    // A missing name is not reported here: `voter_names` reports all missing names of a list together.
     let name = written.entries.get("name").and_then(|entry| problems.record(name(entry, label)));
     let parsed = problems.record(url(written, label));
     let auth = place.auth(problems);

@@ -93,7 +93,7 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// The next event that is not a comment.
+    /// The YAML parser's next event that is not a comment.
     fn next(&mut self) -> Result<(Event<'a>, Span), Problem> {
         loop {
             match self.events.next_event() {

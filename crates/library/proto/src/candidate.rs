@@ -4,8 +4,9 @@
 //! wait for the next event or the instant of [`Candidate::poll_timeout`], whichever comes first, read the clocks
 //! *afresh*, and call `handle` again. Spurious calls are harmless.
 //!
-//! This file is the public surface. Read `engine` next: it hands each event to a rule, and makes every change of state.
-//! A rule owns its state, and gets all else through a `Context`. The modules below are grouped by layer.
+//! This file is the public surface. Read `engine` next: it hands each event to a rule, and makes every change of
+//! state. Each rule of the protocol is a module that owns its state, and gets all else through a `Context`. The
+//! modules below are grouped by layer.
 
 // The state machine.
 mod context;
@@ -135,8 +136,8 @@ impl Candidate {
     }
 
     /// Promises that nobody else leads from `now` on, and returns for how long: for `at_most`, or until
-    /// `fence_margin` before the end of the validity. Call it after [`Action::Verified`], and before
-    /// responding to the client that requested the verification.
+    /// `fence_margin` before the end of the lease's validity, if that is sooner. Call it after [`Action::Verified`],
+    /// and before responding to the client that requested the verification.
     ///
     /// Returns `None` unless the candidate leads `term`. A leader that is stopping promises nothing, because
     /// callers could otherwise delay its release for ever.
@@ -156,14 +157,15 @@ impl Candidate {
         self.engine.releaser().promise_left(self.role(), self.voters.planted(), now)
     }
 
-    /// Whether the work has stopped, and the release waits for a promise. Only `handle` changes this.
+    /// Whether the work has stopped, but the lease is kept until the time promised to a client has passed. Only
+    /// `handle` changes this.
     #[must_use]
     pub fn awaits_release(&self) -> bool {
         self.engine.releaser().is_waiting()
     }
 
-    /// The end of the validity, while leading: this candidate leads if and only if `now` is certainly before it. Only
-    /// `handle` changes this.
+    /// The end of the lease's validity, or `None` without a lease. The candidate leads exactly while `now` is before
+    /// that instant on both clocks. Only `handle` changes this.
     #[must_use]
     pub fn until(&self) -> Option<Moment> {
         self.leader().map(|leader| leader.lease().until())
@@ -181,7 +183,7 @@ impl Candidate {
         self.role() == Role::Electing
     }
 
-    /// Whether a notification has reported a release that no observation has shown yet.
+    /// Whether a notification has reported a release that no poll has shown yet.
     #[must_use]
     pub fn has_notified_release(&self) -> bool {
         self.voters.iter().any(|tracked| tracked.notified_release().is_some())
@@ -193,15 +195,16 @@ impl Candidate {
         self.engine.is_halted()
     }
 
-    /// Whether too few voters for a majority can show a term floor under this candidate's list of voters.
-    /// Only `handle` changes this.
+    /// Whether the voters that have usable data for this candidate's list of voters are fewer than a quorum. Data is
+    /// usable if it has a term floor. A voter whose first poll has not ended counts as usable. Only `handle` changes
+    /// this.
     #[must_use]
     pub fn is_outvoted(&self) -> bool {
         inert::is_outvoted(&self.voters)
     }
 
-    /// Whether a lock that gave up still waits for a voter to store its marks, which record how long this
-    /// host has waited. Only `handle` changes this.
+    /// Whether a lock that gave up still waits for a voter to store how long this host has waited. Only `handle`
+    /// changes this.
     #[must_use]
     pub fn is_leaving_marks(&self) -> bool {
         self.voters.iter().any(marks::awaits_last_mark)
@@ -254,7 +257,8 @@ impl Candidate {
         }
     }
 
-    /// Until when this leader can rely on the voter.
+    /// Until when the voter's last acknowledgement counts for this leader's lease. `None` if the candidate does not
+    /// lead, or does not hold the voter.
     #[must_use]
     pub fn held_until(&self, voter: VoterIndex) -> Option<Moment> {
         Some(self.leader()?.lease().acknowledged_at(voter)?.plus(self.voters.settings().validity()))
@@ -266,8 +270,8 @@ impl Candidate {
         self.voters.matching(|tracked| tracked.polls.usual_round_trip().is_none_or(|took| took <= limit))
     }
 
-    /// Returns `Some` if another election's poll of the voter can replace this leader's poll. The value is
-    /// the memory instance that the other poll must have seen. Only `handle` changes this.
+    /// Returns `Some` if another election's poll of the voter can replace this leader's poll. The value identifies
+    /// the instance of the voter's data that the other poll must have seen. Only `handle` changes this.
     #[must_use]
     pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
         self.leader()?.holds_firmly(voter).then(|| shared_polls::settled_memory(&self.voters, voter))?
@@ -282,9 +286,9 @@ impl Candidate {
         self.list().asked().iter().all(is_settled).then(|| self.wake.next_but_round())?
     }
 
-    /// Replaces the polls that are due at `now` with other elections' readings from `known`, if all polls
-    /// [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must pass
-    /// an event to `handle` afterwards.
+    /// Replaces the polls that are due at `now` with other elections' readings of the voters' clocks from `known`, if
+    /// all polls [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must
+    /// pass an event to `handle` afterwards.
     pub fn share_round(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
         if !self.engine.is_round_due(&self.voters, now) {
             return;
@@ -299,7 +303,7 @@ impl Candidate {
     }
 
     /// The ballot that a quorum of voters shows as their live holder, with its term and one voter that stores the
-    /// holder's identity. Depends on the time, too.
+    /// holder's identity. A holder stops counting as live once `now` is past its lease.
     ///
     /// The term is the largest one that a quorum has reached: a leader raises these voters first, and the others may
     /// have a smaller or a larger one for a while.
@@ -308,8 +312,8 @@ impl Candidate {
         holders::observed_leader(&self.voters, now)
     }
 
-    /// The latest instant at which this holder may have renewed a voter, according to polls and to the marks
-    /// that this host has stored at the voters.
+    /// The latest instant at which this holder may have renewed its lease at any voter, according to polls and to the
+    /// waiting times that this host has stored at the voters.
     #[must_use]
     pub fn last_renewal(&self, holder: Ballot) -> Option<Moment> {
         holders::last_renewal(&self.voters, holder)

@@ -13,8 +13,8 @@ use super::voter_set::VoterSet;
 /// One decision of a candidate. Its `Display` is a complete log message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// A standby does not attempt. This is repeated after each round of polls, so log it only if it differs from the
-    /// decision before.
+    /// A standby does not try to be elected now. This is repeated after each round of polls, so log it only if it
+    /// differs from the decision before.
     Wait(WaitReason),
     /// An attempt began: voters are asked for grants.
     AttemptBegan {
@@ -53,8 +53,7 @@ pub enum Decision {
     },
 }
 
-/// Why a standby does not attempt. The value contains no elapsed times, so it stays equal while its cause
-/// lasts.
+/// Why a standby does not try to be elected. The value contains no elapsed times, so it stays equal while its cause lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitReason {
     /// The candidate has stopped campaigning.
@@ -63,7 +62,7 @@ pub enum WaitReason {
     Halted,
     /// Voters show another list of voters, or a holder whose TTL does not fit.
     Inert(Mismatch),
-    /// A majority of voters has no term floor yet, so an epoch reset must come first.
+    /// A majority of voters is new or has lost its data, so an epoch reset must come first.
     ResetDue,
     /// The candidate backs off after a failed attempt.
     Backoff,
@@ -76,7 +75,7 @@ pub enum WaitReason {
         /// The holder's term.
         term: Term,
     },
-    /// No leader is seen, but the eligible voters are not a quorum.
+    /// No leader is seen, but fewer than a quorum of voters can grant the lease.
     TooFewEligible(VoterCensus),
     /// Other waiters are ahead in the queue for a lock.
     Queued,

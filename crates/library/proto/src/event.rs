@@ -18,7 +18,7 @@ pub type VoterIndex = usize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// A stream of random bits; the product's comes from the operating system, a test's from a seed.
+/// A source of random bits: the operating system in production, a seeded generator in tests.
 pub trait Randomness {
     /// The next 64 bits.
     fn bits(&mut self) -> u64;
@@ -28,8 +28,9 @@ pub trait Randomness {
         (u128::from(self.bits()) << 64) | u128::from(self.bits())
     }
 
-    /// Random bits that a poll proposes as the instance of a new memory. The candidate does not store them,
-    /// so a driver that skips most polls may draw them only when it sends a poll.
+    /// Random bits that a poll proposes as the new identifier of the voter's data, in case the voter has lost its
+    /// data. The candidate does not store them, so a driver that skips most polls may draw them only when it sends a
+    /// poll.
     fn proposal(&mut self) -> u128 {
         self.bits_128()
     }
@@ -69,8 +70,7 @@ impl CandidateSettings {
         if self.planted.has(Bug::NoRateMargin) { self.timing.ttl } else { leader_validity(self.timing.ttl) }
     }
 
-    /// How long a record with this TTL must stay unchanged before the candidate may take it (O in
-    /// protocol.md).
+    /// How long a record with this TTL must stay unchanged before the candidate may take the lease (O in protocol.md).
     pub(crate) fn wait_for(&self, ttl: Duration) -> Duration {
         if self.planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) }
     }
@@ -154,7 +154,7 @@ pub enum EndReason {
     Lapsed,
     /// A majority of the voters reported that the leader no longer holds their lease.
     Lost,
-    /// The wall clock and the boot clock diverged: suspend, restore, or a step.
+    /// The wall clock and the boot clock diverged, as after a suspend, a restored snapshot or a step of the wall clock.
     ClockDiverged,
     /// The voters' clocks advanced while the leader's clocks were stopped.
     ClockStood,
@@ -182,15 +182,15 @@ pub enum ResetKind {
     First,
     /// A quorum of voters had lost their data at one instant.
     Forgotten,
-    /// For too long, too few voters with a term floor were reachable.
+    /// A voter lost its data, and for too long too few other voters were reachable to tell it the highest term.
     Unreadable,
 }
 
 /// Why a candidate is inert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mismatch {
-    /// A voter has data of another set of voters or another format. In addition, that voter shows a holder of
-    /// the name, or no majority shows this candidate's voters.
+    /// A voter has data of another set of voters or another storage format. In addition, that voter shows a holder of
+    /// this election, or no majority shows this candidate's voters.
     Electorate {
         /// The voter that has the mismatching data.
         voter: VoterIndex,
@@ -237,7 +237,7 @@ pub enum Action {
         /// The new end of the lease's validity.
         until: Moment,
     },
-    /// Still leading until the last `until`, but about to resign: stop the work, then send [`Event::WorkStopped`].
+    /// The lease is still valid, but the candidate is about to resign: stop the work, then send [`Event::WorkStopped`].
     StopWork {
         /// Why the work has to stop.
         reason: EndReason,
@@ -259,21 +259,21 @@ pub enum Action {
         /// The term that a quorum confirmed after the request; `None`: not leading, or not confirmed in time.
         term: Option<Term>,
     },
-    /// The candidate has sent the join requests that begin a new epoch.
+    /// The candidate has begun an epoch reset: it has sent a new lower bound for terms to the voters that have no data.
     EpochReset {
         /// The cause of the epoch reset.
         kind: ResetKind,
         /// The term floor, which every term of the new epoch exceeds.
         floor: Term,
     },
-    /// A reset is due, but the policy is [`ResetPolicy::Halt`]. Reported once.
+    /// An epoch reset is due, but the policy is [`ResetPolicy::Halt`]. Reported once.
     Halted {
         /// The cause of the epoch reset that is due.
         kind: ResetKind,
     },
     /// This candidate began (`Some`) or ceased (`None`) to be inert.
     Inert(Option<Mismatch>),
-    /// The name's last holder, which no longer leads, had a TTL of more than twice or less than half this candidate's.
+    /// The election's last holder, which no longer leads, had a TTL of more than twice or less than half this candidate's.
     TtlsApart {
         /// The last holder's TTL.
         theirs: Duration,

@@ -3,12 +3,12 @@
 
 use super::trust::TrustServers;
 
-/// The format of a voter's memory.
+/// The current version of the format in which a voter stores its data.
 pub const FORMAT: u32 = 2;
-/// The format of the records that version 0.1.0-pre1 writes.
+/// The format of the records that Quorate 0.1.0-pre1 writes.
 pub const FORMAT_1: u32 = 1;
 
-/// The trust mode that a memory's `:format` field stands for, or `None` for an unknown format.
+/// The trust mode that a voter's stored `:format` field stands for, or `None` for an unknown format.
 #[must_use]
 pub fn trust_of_format(format: &str) -> Option<TrustServers> {
     match format {

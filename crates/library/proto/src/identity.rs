@@ -1,4 +1,4 @@
-//! Identifiers that voters store as text: of ballots, server processes, and instances of a voter's memory.
+//! Identifiers that voters store as text: of ballots, server processes, and instances of a voter's data.
 
 use std::fmt;
 use std::str::FromStr;
@@ -93,15 +93,15 @@ impl FromStr for ServerLife {
     }
 }
 
-/// Identifies a voter's memory between two losses of data. Each loss creates a value that was never used
-/// before. Written `{proposal} {time in µs} {run}`, the proposal as 32 hexadecimal digits.
+/// Identifies a voter's data from its initialisation until the voter loses it. Each loss creates a value that was
+/// never used before. Written `{proposal} {time in µs} {run}`, the proposal as 32 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Instance {
     /// Random bits of the candidate whose poll detected the loss of data.
     pub proposal: u128,
-    /// The server's time when the memory began, in microseconds since 1970.
+    /// The server's time when the voter's data was initialised, in microseconds since 1970.
     pub time_us: u64,
-    /// The run of the server in which the memory began.
+    /// The run of the server in which the voter's data was initialised.
     pub run: ServerLife,
 }
 

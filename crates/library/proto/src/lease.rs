@@ -1,4 +1,5 @@
-//! The rules by which an agent holds a leadership for a client in another process, and the client's arithmetic.
+//! The rules by which an agent holds a leadership for a client in another process, and by which the client computes
+//! its deadlines.
 //!
 //! Promise: a client that follows [`ClientLease`] has ended its work before [`Lease::may_release`] is true, whether
 //! messages are late or lost, and whichever of the two hangs. Assumed: both run on one host, or on clocks whose rates
@@ -17,8 +18,7 @@ use super::event::{EndReason, end_word};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
-/// A client shortens each promised duration by that duration divided by this number, to allow for clocks that
-/// run at different rates.
+/// A client shortens each promised duration by one part in this many (1 %), because clocks run at different rates.
 const RATE_MARGIN_PART: u32 = 100;
 
 /// The deadlines of a leadership, as of its last renewal.
@@ -37,7 +37,7 @@ pub struct Deadlines {
 pub enum StopReason {
     /// The leadership ends.
     Ended(EndReason),
-    /// The client sent no `keep` before the promised soft deadline.
+    /// The client sent no keep-alive request (`keep`) before the promised soft deadline.
     Silent,
     /// The agent is shutting down.
     Shutdown,
@@ -54,7 +54,8 @@ pub struct Promise {
     pub reason: Option<StopReason>,
 }
 
-/// The agent's record of one lease. In each method, `claim` is `None` if the leadership is gone.
+/// The agent's record of one lease. In each method, `claim` has the deadlines of the agent's own leadership, or is
+/// `None` if the leadership is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lease {
     /// The latest deadlines that the client may have received.
@@ -148,7 +149,7 @@ impl Lease {
         Some(Promise { stop_in, ends_in: self.promised.hard.observer_elapsed(received), reason })
     }
 
-    /// Whether a `keep` would tell the client something new. Call [`check`](Self::check) first.
+    /// Whether the response to a keep-alive request would tell the client something new. Call [`check`](Self::check) first.
     #[must_use]
     pub fn has_update(&self, now: Moment, claim: Option<Deadlines>) -> bool {
         self.is_over(now)
@@ -281,7 +282,7 @@ impl ClientLease {
         now.is_before(self.stop_at)
     }
 
-    /// Whether the work must not run any more, not even to finish an act. Once true, always true.
+    /// Whether the work must not run any more, not even to finish an operation. Once true, always true.
     #[must_use]
     pub fn has_ended(&self, now: Moment) -> bool {
         !now.is_before(self.ends_at)

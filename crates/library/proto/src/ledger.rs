@@ -9,7 +9,7 @@ use super::planted::{Bug, Mutation};
 use super::time::Moment;
 use super::voter_list::VoterList;
 
-/// The times of one voter's acknowledgements of the ballot.
+/// The period in which one voter is known to have held this leader's lease: from `taken` to `sent`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
     /// When the latest acknowledged grant or confirm was sent (s in protocol.md).
@@ -23,7 +23,8 @@ pub(super) struct Entry {
 #[derive(Clone, Debug)]
 pub(super) struct Ledger {
     entries: Vec<Option<Entry>>,
-    /// When the request was sent that last removed the voter's entry; acknowledgements of older requests are outdated.
+    /// For each voter, the send time of the request that last caused its entry to be removed. Acknowledgements of
+    /// older requests are ignored.
     removed_at: Vec<Option<Moment>>,
     list: VoterList,
     planted: Mutation,
@@ -48,7 +49,7 @@ impl Ledger {
         self.entries[voter].is_some()
     }
 
-    /// Removes a voter's entry, because a request sent at `sent` was denied, or is an adopt.
+    /// Stops counting a voter for the lease, because a request sent at `sent` found the lease gone, or asks for it anew.
     pub(super) fn remove_entry(&mut self, voter: VoterIndex, sent: Moment) {
         self.entries[voter] = None;
         self.removed_at[voter] = Some(self.removed_at[voter].map_or(sent, |before| before.latest(sent)));
@@ -58,7 +59,7 @@ impl Ledger {
         self.removed_at[voter].is_some_and(|removed_at| sent.is_before(removed_at))
     }
 
-    /// Records that the voter acknowledged a grant or an adopt, or was verified.
+    /// Records that the voter has granted the lease, in an attempt or a re-admission, no later than `taken`.
     pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, taken: Moment) {
         if self.is_outdated(voter, sent) {
             return;

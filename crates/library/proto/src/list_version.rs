@@ -1,5 +1,5 @@
-//! The version of the list of voters, as a memory stores it in `:voters`: a number that grows with each step
-//! of a change, and the lists that count for a quorum.
+//! The version of the list of voters, as each voter stores it in the field `:voters`: a number that grows with each
+//! step of a change, and the lists that count for a quorum.
 //!
 //! `lists` is always a caller's configuration as a text: the sorted names, as `d,e,f`, or with former voters as
 //! `a,b,c>d,e,f`. A voter can only choose among these lists (protocol.md §11).
@@ -33,16 +33,17 @@ pub struct ListVersion {
 pub enum ShownList {
     /// The voter has the caller's version.
     Same,
-    /// The voter has an earlier version of the caller's lists, and takes the caller's version (rule C3).
+    /// The voter has an earlier version of the caller's lists of voters, and takes the caller's version (protocol.md
+    /// §11, rule C3).
     Earlier,
-    /// The voter has a later version of the caller's lists, which the caller takes (rule C2).
+    /// The voter has a later version of the caller's lists of voters, which the caller takes (protocol.md §11, rule C2).
     Later(ListVersion),
-    /// The voter's value is incompatible with the caller's lists or version.
+    /// The voter's stored list of voters is incompatible with the caller's lists or version.
     Other,
 }
 
 impl ListVersion {
-    /// The version with which a process starts.
+    /// The version of the list of voters with which a process starts.
     #[must_use]
     pub const fn first(has_former: bool) -> Self {
         Self { number: 1, stage: if has_former { ListStage::Former } else { ListStage::Present } }
@@ -90,8 +91,8 @@ impl ListVersion {
         }
     }
 
-    /// Whether going from `before` to this version returns to the former list from a change. A higher number alone does
-    /// not make that safe: numbers begin again at 1 after all voters have lost their data.
+    /// Whether going from `before` to this version would revert a change of voters that has begun or completed. A
+    /// higher number alone does not make that safe: numbers begin again at 1 after all voters have lost their data.
     #[must_use]
     pub fn would_undo(self, before: Self) -> bool {
         self.stage == ListStage::Former && before.stage != ListStage::Former && before.number > 1

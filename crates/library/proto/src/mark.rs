@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::time::Now;
 
-/// Names the two measuring clocks of a host: processes with the same id read the same values.
+/// Identifies the two monotonic clocks of a host: processes with the same id read the same values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ClockId(pub u64);
 
@@ -37,22 +37,24 @@ impl fmt::Display for HostReading {
     }
 }
 
-/// What a poll asks for in addition to the record.
+/// What a poll asks for in addition to the election's record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PollOptions {
-    /// Raise the memory's age to what this host's mark proves, and show the marks of a held record.
+    /// Asks the voter to use this host's stored waiting times: to raise the age of its data by them, and to report
+    /// how long a held lease has gone without renewal.
     pub asks_marks: bool,
-    /// Check whether the server has never granted anything since it started.
+    /// Asks whether the server has granted no lease since it started. If no voter has, a lock counts their uptime
+    /// towards its wait for new voters.
     pub asks_if_unused: bool,
-    /// Asks the voter to store a mark, which says that the record version in the request's `high_water` has
-    /// stayed unchanged for this long.
+    /// Asks the voter to store for this host's later processes that the record version in the request's `high_water`
+    /// has stayed unchanged for this long.
     pub unchanged: Option<Duration>,
     /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
     pub claim: Option<NameClaim>,
 }
 
-/// A request that a voter begin a new memory under the voter name in the caller's configuration, once no
-/// client uses the stored name.
+/// A request that a voter discard its data and take the voter name in the caller's configuration, once no client uses
+/// the stored name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameClaim {
     /// The caller's TTL.

@@ -9,18 +9,18 @@ use super::timing::observer_wait;
 /// A voter's memory: what it stores for all elections of a key prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Memory {
-    /// Identifies this memory. The value changes whenever the voter loses its data.
+    /// Identifies this lifetime of the voter's data. The value changes whenever the voter loses its data.
     pub instance: Instance,
-    /// Whether the memory has a floor: a term that no leadership stored in an earlier memory exceeds.
+    /// Whether the voter has a term floor: an upper bound on the terms in any data that it has lost.
     pub has_floor: bool,
-    /// The largest term in the memory, including the floor. Without a floor, the value is the previous
-    /// memory's largest term, if that term survived.
+    /// The largest term that the voter stores, including its term floor. Without a floor, the value is the largest
+    /// term from before the loss of data, if that term survived.
     pub highest: Term,
-    /// The time that candidates have counted since the memory began.
+    /// The waiting time that candidates have reported since the voter's data was initialised.
     pub waited: Duration,
-    /// A lower bound on the memory's age, proven by `waited` or by the marks of hosts.
+    /// A lower bound on the age of the voter's data, proven by `waited` or by the clock readings that hosts have stored.
     pub age: Duration,
-    /// How long an unused server had been running when the memory began. Only locks add this to the age.
+    /// How long the server had been running without any grant when its data was initialised. Only locks add this to `age`.
     pub unused_for: Duration,
     /// An upper bound on the TTL of any holder that may rely on this voter.
     pub longest_ttl: Duration,
@@ -32,7 +32,7 @@ pub struct Memory {
 }
 
 impl Memory {
-    /// Creates an empty memory, with no floor and an age of zero.
+    /// Creates the state of a voter that is new or has just lost its data: no term floor, and an age of zero.
     #[must_use]
     pub const fn new(instance: Instance) -> Self {
         Self {
@@ -48,8 +48,8 @@ impl Memory {
         }
     }
 
-    /// How much older the memory must be before a name without a record is free for a candidate with this
-    /// TTL. A lost TTL is capped at twice `ttl`, because a longer TTL cannot occur in the same election.
+    /// How much older the voter's data must be before a name without a record is free for a candidate with this TTL.
+    /// `lost_ttl` is capped at twice `ttl`, because a longer TTL cannot occur in the same election.
     #[must_use]
     pub fn missing_age(&self, ttl: Duration) -> Duration {
         observer_wait(self.lost_ttl.max(ttl).min(2 * ttl)).saturating_sub(self.age)

@@ -1,10 +1,11 @@
-//! The safety rules that a test may switch off, one at a time, to see which test notices.
+//! Deliberate bugs for tests. Each switches off one rule of the protocol, to check that some test notices.
 //!
 //! Without the feature `planted-bugs` nothing can be switched off, and every check here is a constant.
 
 macro_rules! bugs {
     ($(#[doc = $words:literal] $bug:ident,)*) => {
-        /// A bug that a test can plant by disabling one rule of the protocol.
+        /// A bug that a test can plant by disabling one rule of the protocol. Each variant describes the faulty
+        /// behaviour, not the intended one.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Bug {
             $(#[doc = $words] $bug,)*

@@ -14,14 +14,14 @@ pub type Term = u64;
 /// Terms stay below 2^53, so that Lua, JSON and `JavaScript` carry them exactly.
 pub const TERM_LIMIT: Term = 1 << 53;
 
-/// The number of groups in which a voter summarises removed records. A hash of the election's name selects
-/// the group.
+/// The number of hash buckets (*groups*) of election names. When a voter removes a released record, it keeps only a
+/// summary for the record's bucket.
 pub const GROUPS: u16 = 4096;
 
-/// The group of an election's name: the same in every program that uses a voter.
+/// The hash bucket of an election's name. Every program that uses a voter must compute the same bucket.
 #[must_use]
 pub fn group_of(election: &str) -> u16 {
-    // FNV-1a, folded.
+    // The 32-bit FNV-1a hash, XOR-folded to 12 bits.
     let hash = election
         .bytes()
         .fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
@@ -38,20 +38,21 @@ pub enum Standing {
     Joining,
 }
 
-/// The part of a record that a grant compares, so that it takes the voter only if nothing has changed since.
+/// The state of an election's record at a voter. A grant request names the state that the candidate saw, and fails if
+/// the record has changed since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RecordVersion {
-    /// Identifies the voter's memory, and changes when the voter loses its data.
+    /// Identifies one lifetime of the voter's data, and changes when the voter loses its data.
     pub instance: Instance,
     /// Who holds this voter, or held it last.
     pub holder: Option<Ballot>,
-    /// A counter that grows with each change of the record, and is never reset within one memory instance.
+    /// A counter that grows with each change of the record, and is reset only when the voter loses its data.
     pub version: u64,
     /// The holder has released the voter.
     pub released: bool,
 }
 
-/// The classic Redlock key as a voter sees it.
+/// The state of the lease key at a voter: the expiring Redis key that plain Redlock uses, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseKey {
     /// The lease key does not exist.
@@ -71,59 +72,57 @@ pub enum LeaseKey {
 /// Where a voter keeps the record of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RecordLocation {
-    /// The voter has no record: the election has no holder that this memory knows of.
+    /// The voter has no record of the election, and so knows of no holder.
     Nowhere,
-    /// The record is in the voter's memory hash.
+    /// The record is in the Redis hash that holds the voter's data for the key prefix.
     Memory,
 }
 
-/// Whether a server may have granted anything since it started. Values are ordered by the unused uptime that
-/// they prove.
+/// Whether a server may have granted anything since it started. `Used` sorts first, then `Unused` by uptime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ServerUse {
     /// The server may have granted a lease since it started.
     Used,
-    /// The server has granted nothing, and had been running for at least this long when the memory began.
+    /// The server has granted nothing, and had been running for at least this long when its data was initialised.
     Unused(Duration),
 }
 
 /// A voter's response to a poll (`observe`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Observation {
-    /// Whether the voter may vote: it has a record of this election, or has existed for longer than any TTL
+    /// Whether the voter may vote: it has a record of this election, or has kept its data for longer than any TTL
     /// that it knows of.
     pub standing: Standing,
-    /// The voter's memory as a whole.
+    /// The state that the voter keeps for all elections of the key prefix.
     pub memory: Memory,
     /// Whether and where the voter stores a record of the election.
     pub location: RecordLocation,
-    /// The version of the record, which a later grant compares.
+    /// The version of the election's record, on which a later grant request is conditional.
     pub seen: RecordVersion,
-    /// The largest term stored for this election, or 0 before the first term. Without a record, the value is
-    /// the floor or the largest term of the election's group.
+    /// The largest term stored for this election, or 0 before the first term. Without a record, the value is the
+    /// voter's term floor, or the largest term of the removed records in the same hash bucket.
     pub term: Term,
-    /// The TTL of the holder's last grant or confirm; without a record, the longest TTL of the election's
-    /// group.
+    /// The TTL with which the holder last took or renewed the lease. If the voter has no record of the election, the
+    /// longest TTL of the removed records whose names share its hash bucket.
     pub ttl: Option<Duration>,
-    /// The lease key next to the record.
+    /// The state of the election's expiring lease key.
     pub key: LeaseKey,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
     /// The identity of the server process and its replication history.
     pub run: ServerLife,
-    /// How long a held record has stayed unchanged, as proven by a mark of the caller's host. Set only if the
-    /// poll read or wrote marks.
+    /// How long a held lease has gone without renewal, as proven by a clock reading that the caller's host stored at
+    /// the voter. Set only if the poll read or stored such readings.
     pub unchanged: Option<Duration>,
-    /// The server's `TIME` at the holder's last renewal, from the holder's mark. Set only if the poll read or
-    /// wrote marks.
+    /// The server's `TIME` at the holder's last renewal. Set only if the poll read or stored the host's waiting time.
     pub renewed_us: Option<u64>,
-    /// Whether the server has granted anything since it started. `None` unless the poll requested that check
-    /// for this memory instance.
+    /// Whether the server has granted anything since it started. `None` unless the poll requested that check for this
+    /// instance of the voter's data.
     pub server_use: Option<ServerUse>,
 }
 
 impl Observation {
-    /// The observation of an election that has no record, and whose group has never had a holder.
+    /// The observation of an election that has no record, and in whose hash bucket no election has ever had a holder.
     #[must_use]
     pub fn without_record(memory: Memory, run: ServerLife) -> Self {
         let location = RecordLocation::Nowhere;
@@ -150,35 +149,35 @@ pub enum GrantTerm {
     /// Proposed by a candidate: larger than every term that it has read for the name. The voter caps the term
     /// by its own clock, and may return a larger term.
     Proposed(Term),
-    /// Proposed by a candidate that has not polled this election. Granted only if there is no record, and no
-    /// record of the election's group was removed since the candidate read [`Memory::removals`].
+    /// Proposed by a candidate that has not polled this election. Granted only if there is no record, and no record
+    /// in the election's hash bucket was removed since the candidate read [`Memory::removals`].
     Free(Term),
-    /// The current leader's term, which the voter stores when the leader adopts it.
+    /// The current leader's term, which the voter stores when the leader re-admits the voter.
     Adopt(Term),
 }
 
 /// One of the operations of the protocol, each one atomic script at the voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Read the record. If the voter has lost its data, begin a new instance from the proposal; without a proposal,
-    /// return [`VoterResponse::Amnesia`] and write nothing but corrections of stale lease keys.
+    /// Poll the election's record. A voter that has lost its data initialises new data, identified by `proposal`.
+    /// Without a proposal it returns [`VoterResponse::Amnesia`] instead, and the poll writes nothing but corrections
+    /// of stale lease keys.
     Observe {
-        /// 128 random bits for the new memory instance, in case the voter has lost its data.
+        /// 128 random bits that identify the voter's new data, in case the voter has lost its data.
         proposal: Option<u128>,
         /// Additional requests of the poll. Ignored without a proposal.
         options: PollOptions,
     },
-    /// Take the voter, if its record has not changed since it was seen.
+    /// Take the lease at this voter, if the election's record has not changed since the caller saw it.
     Grant {
         /// The ballot of the attempt or the leader that requests the grant.
         ballot: Ballot,
         /// The asking candidate's TTL.
         ttl: Duration,
-        /// The version that the record must still have. A candidate that has seen a release gets only a
-        /// released record.
+        /// The version that the record must still have. If `seen` is released, the record must be released, too.
         seen: RecordVersion,
-        /// Whether the lease key still exists although the record stayed unchanged for twice the observer
-        /// wait (2·O). The server's clock has then stopped.
+        /// Whether the lease key still exists although the record stayed unchanged for about two TTLs (2·O in
+        /// protocol.md). The server's clock has then stopped.
         key_did_not_expire: bool,
         /// The term to propose or to adopt.
         term: GrantTerm,
@@ -192,30 +191,31 @@ pub enum Operation {
         /// The leader's TTL.
         ttl: Duration,
     },
-    /// Release the voter.
+    /// Release the lease at this voter.
     Release {
         /// The ballot to release. Nothing happens unless this ballot holds the voter.
         ballot: Ballot,
     },
-    /// Help a voter that lost its data to vote again: give it a floor, or count the time since its memory began.
+    /// Help a voter that lost its data to vote again: give it a bound on earlier terms, or add to the age of its new data.
     Join {
-        /// The memory instance that the voter must still have.
+        /// The instance of the voter's data that the caller saw. The voter refuses if it has lost that data since.
         instance: Instance,
         /// The term floor to set, which all later terms exceed.
         floor: Option<Term>,
-        /// How much to add to the memory's age.
+        /// How much to add to the age of the voter's data.
         add: Duration,
-        /// The age that the caller has seen. If it has changed, nothing is added, so that no time counts twice.
+        /// The counted age of the voter's data that the caller has seen. If it has changed, nothing is added, so that
+        /// no time counts twice.
         waited: Duration,
-        /// With a floor: the longest TTL of a leader whose record may have been lost.
+        /// Used only with `floor`: the longest TTL of a leader whose record may have been lost.
         ttl: Duration,
-        /// With a floor: the shortest uptime of all voters, if all their servers were found unused, and this
-        /// voter was checked in `instance`. Otherwise zero.
+        /// Used only with `floor`: the shortest uptime of all voters' servers. Zero unless none of them has granted a
+        /// lease since it started, and this voter was checked while it had the data of `instance`.
         unused_for: Duration,
     },
-    /// Raise the voter's term floor, if the voter has a floor. Used during a change of voters.
+    /// Raise the voter's lower bound for new terms, if the voter has one. Used during a change of voters.
     Raise {
-        /// The memory instance that the voter must still have.
+        /// The instance of the voter's data that the caller saw. The voter refuses if it has lost that data since.
         instance: Instance,
         /// The new term floor, which all later terms exceed.
         floor: Term,
@@ -237,7 +237,8 @@ pub enum Refusal {
     Joining,
     /// The ballot was already released at this voter, so the request is a late duplicate.
     Released,
-    /// The record has changed since it was seen. For a join: another instance, or nothing to do.
+    /// The record has changed since it was seen. For a join request: the voter has lost its data again, or the
+    /// request would change nothing.
     Changed,
     /// The lease key belongs to a client that is not Quorate.
     Foreign,
@@ -254,8 +255,7 @@ pub enum Refusal {
 pub enum VoterResponse {
     /// The response to `observe`: the state of the voter and of the election's record.
     Observed(Observation),
-    /// The response to `observe` when another election of the process has polled: the voter still has its
-    /// memory.
+    /// The response to `observe` when another election of the process has polled: the voter still has its data.
     Unchanged(ClockReading),
     /// The `grant` succeeded, so the ballot holds the voter.
     Granted {
@@ -284,7 +284,7 @@ pub enum VoterResponse {
     Mismatch {
         /// The format or the set of voters differs, not just this voter's name.
         electorate_differs: bool,
-        /// Whether a candidate that uses the voter's stored list holds this election's lease key.
+        /// Whether a candidate that uses the voter's stored list of voters holds this election's lease key.
         has_holder: bool,
     },
     /// The request had no effect, because the voter has a later version of the caller's lists of voters.
@@ -322,13 +322,13 @@ pub struct ClockReading {
     pub received: Moment,
 }
 
-/// The highest version that the caller has seen in an instance, sent with every request. A voter that shows a
-/// lower version was rolled back, and counts as having lost its data.
+/// The highest version of the election's record that the caller has seen at a voter, sent with every request. A voter
+/// that shows a lower version was rolled back, and counts as having lost its data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HighWater {
-    /// The instance that was seen.
+    /// The instance of the voter's data in which the version was seen.
     pub instance: Instance,
-    /// The highest record version seen in that instance.
+    /// The highest record version seen in `instance`.
     pub version: u64,
 }
 
@@ -345,17 +345,18 @@ impl HighWater {
 pub struct VoterRequest {
     /// What the voter is to do.
     pub operation: Operation,
-    /// The version that the voter must have reached.
+    /// The highest version of the election's record that the caller has seen at this voter. A voter with a lower
+    /// version was rolled back, and counts as having lost its data.
     pub high_water: Option<HighWater>,
-    /// The caller's clocks, read after it saw `high_water`. Without this reading, the voter neither reads nor
-    /// writes marks.
+    /// The caller's clocks, read after it saw `high_water`. Without this reading, the voter neither reads nor stores
+    /// the host's waiting time.
     pub sent: Option<HostReading>,
     /// The version of the caller's lists of voters; `None`: the latest that its process knows.
     pub list: Option<ListVersion>,
 }
 
-/// Creates a request without a high-water mark, clock reading or list version, for callers that do not track
-/// the voter.
+/// Creates a request without a known record version, a clock reading or a version of the list of voters, for callers
+/// that do not track the voter.
 impl From<Operation> for VoterRequest {
     fn from(operation: Operation) -> Self {
         Self { operation, high_water: None, sent: None, list: None }

@@ -1,4 +1,4 @@
-//! The message that a voter publishes when it is released.
+//! The message that a voter publishes when a holder releases its lease.
 
 use std::fmt;
 use std::str::FromStr;

@@ -77,7 +77,7 @@ impl Moment {
         Self { boot_ns: self.boot_ns.saturating_sub(ns), raw_ns: self.raw_ns.saturating_sub(ns) }
     }
 
-    /// How long ago the boot clock showed a multiple of `interval`, moved by `phase`.
+    /// The time since the boot clock last showed `phase` plus a multiple of `interval`.
     pub(super) fn since_multiple(self, interval: Duration, phase: Duration) -> Duration {
         let interval_ns = nanos(interval).max(1);
         let shift = interval_ns - nanos(phase) % interval_ns;
@@ -112,8 +112,8 @@ impl Moment {
     }
 }
 
-/// A candidate's clocks at one instant. The wall clock is used only to detect clock jumps, for proposed terms
-/// and for the floor of an epoch reset.
+/// A candidate's clocks at one instant. The wall clock is used only to detect clock jumps, for proposed terms and for
+/// the first term after an epoch reset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     /// The readings of the two monotonic clocks, which measure all elapsed time.

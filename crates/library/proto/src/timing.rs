@@ -19,9 +19,9 @@ const RATE_ERROR_PER_MILLE: u32 = 5;
 /// The margin that leader and observer each allow for the error of reading a clock, and for servers that
 /// count whole milliseconds.
 const GRANULARITY: Duration = Duration::from_millis(2);
-/// Time between two polls of one voter by a process, over all elections that it does not lead: 2000 polls a
-/// second are a tenth of what a voter can answer. The time is shorter if an election would otherwise be
-/// polled less often than leaders renew.
+/// The target time between a process's polls of one voter, over all elections in which it stands by. That makes 2000
+/// polls a second, a tenth of what a voter can answer. The time is shorter if an election would otherwise be polled
+/// less often than leaders renew.
 const STANDBY_POLLS_APART: Duration = Duration::from_micros(500);
 /// The longest time between a standby's polls, in polling intervals. At the defaults it equals a fifth of the
 /// TTL.
@@ -78,9 +78,9 @@ pub struct Timing {
     /// How long one request to a voter may take while a quorum responds in that time; a twentieth of the TTL
     /// by default.
     pub voter_timeout: Duration,
-    /// The offset of polls and renewals from the multiples of `observe_interval`. Hundreds of elections of a
-    /// process share an offset, so that one request can cover many elections. Different processes use
-    /// different offsets.
+    /// How long polls and renewals are delayed after each multiple of `observe_interval`. Hundreds of elections of a
+    /// process share this offset, so that one request can cover many elections. Different processes use different
+    /// offsets.
     pub phase: Duration,
 }
 
@@ -98,8 +98,9 @@ impl Timing {
         }
     }
 
-    /// The voter timeout while a quorum needs slow voters: a quarter of the TTL, so that the three phases of
-    /// an attempt fit into a lease. A timeout below the default asks for quick failures, and stays as it is.
+    /// The voter timeout while no quorum responds within the usual timeout: a quarter of the TTL, so that the three
+    /// phases of an attempt fit into a lease. A configured timeout below the default is not raised, because the user
+    /// wants quick failures.
     #[must_use]
     pub fn slow_voter_timeout(&self) -> Duration {
         if self.voter_timeout < Self::from_ttl(self.ttl).voter_timeout {
@@ -118,7 +119,7 @@ impl Timing {
         Self { standby_interval, ..self }
     }
 
-    /// A multiple of `observe_interval` at which a standby still sees every renewal.
+    /// The longest time between a standby's polls: a multiple of `observe_interval` at which it still sees every renewal.
     pub(super) fn max_standby_interval(&self) -> Duration {
         let times = self.renew_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
         self.observe_interval * u32::try_from(times.clamp(1, MAX_STANDBY_INTERVAL)).unwrap_or(1)

@@ -38,6 +38,6 @@ impl fmt::Display for TrustServers {
     }
 }
 
-/// The remedy when a voter stores data of another mode.
+/// The advice to show when a voter's data was written with another `trustServers` mode.
 pub const TRUST_REMEDY: &str = "give all clients of a key prefix the same trustServers. To change it, stop them all and \
                                 run `quorate reset`, or use another key prefix";

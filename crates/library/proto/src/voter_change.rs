@@ -1,9 +1,9 @@
 //! The state machine of `quorate change-voters`: rules C5 to C7 of protocol.md §11.
 //!
-//! A change works in rounds. Send all of [`VoterChange::requests`], wait until each has a response or has
-//! failed, and pass the responses to [`VoterChange::on_round`]. Nothing is written before
-//! [`VoterChange::begin`]. A run may stop at any point: the next run reads from the voters where to resume.
-//! New voters get their floor and their age from candidates.
+//! A change works in rounds. Send all of [`VoterChange::requests`], wait until each has a response or has failed, and
+//! pass the responses to [`VoterChange::on_round`]. Nothing is written before [`VoterChange::begin`]. A run may stop
+//! at any point: the next run reads from the voters where to resume. Candidates, not this state machine, initialise
+//! the new voters.
 
 use std::time::Duration;
 
@@ -26,13 +26,13 @@ pub struct ChangeSettings {
     /// The dead voters that the change skips. They must be a minority of the former list, and not in the
     /// present list.
     pub gone: VoterSet,
-    /// The former voter that is marked first, so that of two different changes only one begins: the first by name
-    /// that is not gone.
+    /// The former voter to which the change is written first, so that only one of two competing changes begins. It is
+    /// the first voter by name that is not in `gone`.
     pub first: VoterIndex,
     /// The TTL of the configuration.
     pub ttl: Duration,
-    /// The longest TTL in use, as stated by the operator. This value replaces only the TTL that an epoch
-    /// reset has assumed.
+    /// The longest TTL in use, as stated by the operator. This value replaces only the maximum TTL, which an epoch
+    /// reset assumes if voters are unreachable.
     pub max_ttl: Option<Duration>,
     /// The safety rule that a test disables, if any.
     pub planted: Mutation,
@@ -43,22 +43,22 @@ pub struct ChangeSettings {
 pub enum ChangeStep {
     /// The change only reads the voters, until [`VoterChange::begin`] is called.
     Looking,
-    /// The change writes both lists to the first voter, which excludes competing changes.
+    /// The change writes the former and the present list of voters to the first voter, which excludes competing changes.
     Claiming,
-    /// The change writes both lists to all voters, and reads their terms (rule C5).
+    /// The change writes the former and the present list to all voters, and reads their terms (protocol.md §11, rule C5).
     Marking,
-    /// The change raises the term floors of all voters (rule C6).
+    /// The change raises each voter's lower bound for new terms to the highest term read (protocol.md §11, rule C6).
     Raising,
-    /// The change waits for the leases of the former list to expire (rule C7).
+    /// The change waits for the leases that the former voters granted to expire (protocol.md §11, rule C7).
     Waiting {
-        /// When the last floor was known to be raised.
+        /// When all voters had acknowledged the new lower bound for terms.
         since: Moment,
         /// How long to wait, counted from `since`.
         wait: Duration,
     },
-    /// The change writes the final version, with only the present list, to the voters.
+    /// The change tells the voters that only the present list of voters counts from now on.
     Finishing,
-    /// All voters of the present list store the final version.
+    /// All voters of the present list store that the change is complete.
     Done,
 }
 
@@ -72,9 +72,9 @@ pub enum ChangeObstacle {
     Odd,
     /// The voter is the same server process as the given other voter.
     SameServer(VoterIndex),
-    /// The voter has no term floor yet.
+    /// The voter is new or has lost its data, and no candidate has given it a bound on earlier terms yet.
     NoFloor,
-    /// The voter's memory must age by this much before the voter can grant a free name with the longest TTL
+    /// The voter started or lost its data too recently: it needs this much longer before it can grant the longest TTL
     /// in use.
     Young(Duration),
 }
@@ -125,7 +125,7 @@ impl VoterChange {
         self.needed().iter().filter_map(|voter| Some((voter, self.obstacles[voter]?)))
     }
 
-    /// An upper bound on the TTL of any lease of the former list, as of the last round.
+    /// An upper bound on the TTL of any lease that the former voters granted, as of the last round of requests.
     #[must_use]
     pub fn longest_ttl(&self) -> Duration {
         let ChangeSettings { ttl, max_ttl, planted, .. } = self.settings;
@@ -143,8 +143,8 @@ impl VoterChange {
         self.list.all().iter().filter(|&voter| self.shown[voter].is_some_and(assumes)).collect()
     }
 
-    /// Begins the change, or resumes an interrupted change. The call is safe at any time, but leaders step
-    /// down unless they have both lists and there are no obstacles.
+    /// Begins the change, or resumes an interrupted change. The call is safe at any time, but leaders step down
+    /// unless they are configured with both lists of voters and `obstacles` is empty.
     pub fn begin(&mut self) {
         if self.step == ChangeStep::Looking {
             let version = self.list.version();
@@ -182,7 +182,8 @@ impl VoterChange {
                 ChangeStep::Raising => {
                     Operation::Raise { instance: self.instance(voter)?, floor: self.floor() }
                 }
-                // Like every request that may write, this poll updates the voter's list version (rule C3).
+                // Like every request that may write, this poll updates the voter's stored list of voters (protocol.md
+                // §11, rule C3).
                 _ => Operation::observe(Some(randomness.bits_128())),
             };
             Some((voter, VoterRequest { list: Some(self.list.version()), ..operation.into() }))
@@ -225,8 +226,8 @@ impl VoterChange {
         let planted = self.settings.planted;
         let is_over = self.list.version().stage == ListStage::Present;
         match response {
-            // Do not wait for a floor: candidates with only the present list give no floor to a voter that
-            // returns with an earlier list version.
+            // In the last step, do not wait for the voter to get a term floor. Candidates without `formerVoters` give
+            // it none while it still stores an earlier list of voters.
             VoterResponse::Observed(_) | VoterResponse::Amnesia if is_over => None,
             VoterResponse::Observed(shown) => {
                 let is_duplicate = |&other: &VoterIndex| {
@@ -261,8 +262,8 @@ impl VoterChange {
                 let before = ListVersion { number: version.number - 1, stage: ListStage::Former };
                 (self.list, self.step) = (self.list.at(before), ChangeStep::Looking);
             }
-            // A voter lost its data, and the terms that it has stored since have not been read. So mark and
-            // read the voters again.
+            // A voter lost its data, and the terms that it has stored since have not been read. So go back to the
+            // step that reads all voters' terms.
             ChangeStep::Raising if meets(ChangeObstacle::NoFloor) => self.go_on(version, ChangeStep::Marking),
             ChangeStep::Claiming if is_complete => self.go_on(version, ChangeStep::Marking),
             ChangeStep::Marking if is_complete => {

@@ -1,4 +1,4 @@
-//! Which voters decide, and whether some of them are a quorum (protocol.md §11, rule C1).
+//! Defines which voters count, and which subsets of them form a quorum (protocol.md §11, rule C1).
 
 use super::event::VoterIndex;
 use super::list_version::{ListStage, ListVersion};
@@ -11,7 +11,7 @@ pub const fn quorum_of(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// The configured voters, the former ones if there are any, and which of the two lists decide.
+/// The configured voters, the former ones if there are any, and which of the two lists count for a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VoterList {
     former: VoterSet,
@@ -46,9 +46,9 @@ impl VoterList {
         Self { planted, ..self }
     }
 
-    /// The lists by which a candidate counts its grants and confirms. A lease needs both lists even before
-    /// the change has begun, because former voters may have been retired and then lost their data. No request
-    /// carries the returned version.
+    /// The lists of voters that count for winning or renewing a lease. A lease needs a majority of both lists even if
+    /// no change seems to have begun: the former voters may have been replaced, and then have lost the data that says
+    /// so. No request carries the returned version.
     #[must_use]
     pub fn for_leases(self) -> Self {
         let is_early =
@@ -106,13 +106,13 @@ impl VoterList {
         one.with(other)
     }
 
-    /// Whether these voters are a majority of each list that decides.
+    /// Whether these voters are a majority of each list of voters that currently counts.
     #[must_use]
     pub fn is_quorum(self, voters: VoterSet) -> bool {
         self.lists().into_iter().all(|list| self.is_majority(voters, list))
     }
 
-    /// Whether there is no quorum without these voters: they are a majority of a list that decides.
+    /// Whether there is no quorum without these voters: they are a majority of a list of voters that currently counts.
     #[must_use]
     pub fn blocks(self, voters: VoterSet) -> bool {
         self.lists().into_iter().any(|list| self.is_majority(voters, list))

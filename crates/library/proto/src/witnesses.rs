@@ -1,9 +1,9 @@
 //! Determines which server is a voter's primary from the reports of its witnesses: Sentinels, or nodes of a
 //! cluster (protocol.md §12).
 //!
-//! A request counts only if a majority names its server in response to a query that was sent no earlier than the
-//! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
-//! before the first use of the new one.
+//! A server's response counts only if a majority of witnesses names that server as the primary, when queried no
+//! earlier than the request was sent. Two majorities share a witness, and a witness never goes back to an older
+//! primary. So every lease at an old primary counts from before the first use of the new one.
 
 mod discovery;
 
@@ -13,11 +13,12 @@ pub use self::discovery::{Discovery, Peer, SentinelReport};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
-/// How long an epoch is remembered that no witness names any more. A Sentinel that has lost its state learns
-/// the epoch from the others within seconds; if they have all lost it, waiting longer does not help.
+/// How long the highest failover number (epoch) is remembered after the last witness has reported it. A Sentinel that
+/// has lost its state learns the epoch from the others within seconds; if they have all lost it, waiting longer does
+/// not help.
 const EPOCH_REMEMBERED: Duration = Duration::from_mins(1);
 
-/// A server that a witness reports as the primary, with the epoch of its promotion.
+/// A server that a witness reports as the primary, with the number of the failover that promoted it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Primary<Id> {
     /// The identifier of the primary's server.
@@ -64,18 +65,18 @@ impl Witnesses {
         if self.planted.has(Bug::OneWitnessIsEnough) { 1 } else { self.count / 2 + 1 }
     }
 
-    /// The highest epoch that a witness has named.
+    /// The highest failover number (epoch) that a witness has reported.
     #[must_use]
     pub const fn highest_epoch(&self) -> u64 {
         self.highest_epoch
     }
 
-    /// The primary on which a majority agrees, given the responses to one query so far. Call this after each
-    /// response, even after a verdict.
+    /// The primary on which a majority of witnesses agrees, given the responses to one query so far. Call this after
+    /// each response, even after a primary was returned.
     ///
-    /// A witness that has lost its state names an old primary, so an epoch below the highest does not count.
-    /// A lower epoch is accepted as a fresh start if all witnesses report it, or if no witness has reported
-    /// the highest epoch for a while.
+    /// A witness that has lost its state names an old primary, so a failover number (epoch) below the highest does
+    /// not count. A lower epoch is accepted as a fresh start if all witnesses report it, or if no witness has
+    /// reported the highest epoch for a while.
     pub fn verdict<'a, Id: Eq>(
         &mut self,
         now: Moment,

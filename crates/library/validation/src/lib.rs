@@ -1,7 +1,7 @@
 //! The validation rules that the program's configuration and the libraries share.
 //!
-//! A rule says whether a value is valid, and if not, why. The caller writes the message, because each surface
-//! has its own names: `timing.stopGrace` in a file is `stop_grace` in Rust and Python.
+//! A rule says whether a value is valid, and if not, why. The caller writes the message, because each interface names
+//! the settings differently: `timing.stopGrace` in a file is `stop_grace` in Rust and Python.
 //!
 //! The syntax of names and URLs is checked by `quorate_redis`, which builds keys and connections from them.
 
@@ -23,8 +23,7 @@ pub use self::voters::{
 /// The allowed range of a candidate's priority.
 pub const PRIORITY: RangeInclusive<u16> = 0..=1000;
 
-/// The allowed range of a member's weight in a set of elections. Programs whose capacities differ by more
-/// than this factor do not share a set.
+/// The allowed range of a candidate's weight, which is its relative share of a set of elections.
 pub const WEIGHT: RangeInclusive<u16> = 1..=1000;
 
 /// The allowed range of a lock's limit, which is the number of concurrent holders.

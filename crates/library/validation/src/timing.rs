@@ -1,8 +1,9 @@
 //! The durations of an election: their defaults, the range of each, and the inequality that they must satisfy together.
 //!
-//! The inequality is called the ladder (docs/configuration.md, Timing): a leader with the TTL L that misses
-//! one renewal must not be in jeopardy already, so
-//! `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`.
+//! The inequality is called the ladder (docs/configuration.md, Timing): a leader with the TTL L that misses one
+//! renewal must not be in jeopardy already, so
+//! `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`. D is how long the leader may rely on a
+//! renewal.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -22,14 +23,14 @@ pub const TTL: RangeInclusive<Duration> = MIN_TTL..=MAX_TTL;
 pub const RENEW_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Half };
 /// The range of the time between two polls.
 pub const OBSERVE_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
-/// The range of the timeout of one request.
+/// The range of the timeout of one request to a voter.
 pub const VOTER_TIMEOUT: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
-/// The range of the stop grace in a configuration. In the libraries only
+/// The range of `timing.stopGrace`, the time that the work gets to stop. In the libraries only
 /// [`ElectionTiming::survives_missed_renewal`] limits the stop grace.
 pub const STOP_GRACE: Bounds = Bounds { min: Duration::ZERO, max: ShareOfTtl::Half };
-/// The range of the fence margin.
+/// The range of the time between killing the work and the end of the lease.
 pub const FENCE_MARGIN: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
-/// The range of the drain timeout.
+/// The range of the time that the work may take to stop in a voluntary handover.
 pub const DRAIN_TIMEOUT: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_hours(1);
 
 /// An inclusive range of durations whose upper bound depends on the TTL.
@@ -72,7 +73,7 @@ pub fn is_valid_ttl(ttl: Duration) -> bool {
 /// All durations of one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ElectionTiming {
-    /// The durations that the core uses.
+    /// The TTL, intervals and timeouts of the lease protocol.
     pub core: Timing,
     /// How long the work may take to stop when leadership is being lost.
     pub stop_grace: Duration,

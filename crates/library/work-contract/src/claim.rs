@@ -1,4 +1,4 @@
-//! The instants at which a leadership must be given up, in their order.
+//! The deadlines of a leadership: when the work must begin to stop, when it must have stopped, and when the lease ends.
 
 use std::time::Duration;
 
@@ -23,7 +23,8 @@ pub struct Margins {
     pub fence_margin: Duration,
 }
 
-/// A leadership as of its last renewal. Each method takes the instant at which to evaluate the deadlines.
+/// The term and the deadlines of a leadership as of its last renewal. Each method takes the instant at which to
+/// evaluate the deadlines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The leadership's term, which is the fencing token.
@@ -42,12 +43,12 @@ pub struct Claim {
     pub sealed: bool,
 }
 
-/// Whether work that cannot resume after a stop has to stop.
+/// Whether the work has to stop, and why. Meant for work whose stop is final, even if a later renewal succeeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopDecision {
     /// The work may continue.
     Leads,
-    /// The work must stop because `soft` has passed. The caller has to notify the election.
+    /// The work must stop because the soft deadline has passed. The caller has to notify the election.
     RanOut,
     /// The work must stop because the election gives up the leadership, or is about to.
     GivenUp,
@@ -62,8 +63,8 @@ impl Claim {
         Self { term, since, since_wall_us, until, hard, soft, sealed: false }
     }
 
-    /// Returns the claim after a renewal was acknowledged at `now`. If `now` is past `hard`, the claim is
-    /// sealed: watchers have already seen the leadership end, so the work must not resume.
+    /// Returns the claim after a renewal was acknowledged at `now`. If `now` is past `hard`, the leadership is given
+    /// up and `soft` no longer moves: watchers have already seen the leadership end, so the work must not resume.
     #[must_use]
     pub fn extended(self, now: Moment, until: Moment, margins: Margins) -> Self {
         let renewed = Self::new(self.term, self.since, self.since_wall_us, until, margins);
@@ -73,7 +74,7 @@ impl Claim {
         renewed
     }
 
-    /// Returns the claim sealed, so that the work must begin to stop at `now` at the latest.
+    /// Returns the claim marked as given up, so that the work must begin to stop at `now` at the latest.
     #[must_use]
     pub fn given_up(self, now: Moment) -> Self {
         Self { soft: self.soft.earliest(now), sealed: true, ..self }
@@ -91,8 +92,8 @@ impl Claim {
         now.is_before(self.soft)
     }
 
-    /// Whether work that cannot resume after a stop has to stop. After [`StopDecision::RanOut`] the claim must be replaced
-    /// by [`Self::given_up`], before any renewal is applied.
+    /// Decides whether the work has to stop, for work whose stop is final. After [`StopDecision::RanOut`] the claim
+    /// must be replaced by [`Self::given_up`], before any renewal is applied.
     #[must_use]
     pub fn stop_decision(&self, now: Moment) -> StopDecision {
         if self.sealed {

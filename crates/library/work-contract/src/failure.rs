@@ -1,4 +1,4 @@
-//! Why work has failed, in a form that is short enough for a note at the voters.
+//! Why work has failed, in a form that is short enough to store at the voters.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,12 +19,12 @@ pub enum FailureCause {
     LivenessProbe,
     /// The work's health check failed.
     HealthCheck,
-    /// The work was not ready at the end of its revision's trial.
+    /// The work was not ready within the time that a rollout gives a new revision of the pods.
     Timeout {
         /// How long the work was given to become ready.
         seconds: u64,
     },
-    /// Any other cause, including causes that only a later version knows.
+    /// Any other cause, including causes that only a later version of Quorate knows.
     #[serde(other)]
     Other,
 }

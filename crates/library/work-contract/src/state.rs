@@ -9,18 +9,18 @@ words! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "camelCase")]
     pub enum WorkState {
-        /// The command does not run, or has not been promoted.
+        /// The command does not run, or runs as a standby that the `--promote` hook has not made active.
         Stopped = "stopped",
         /// The command runs, and has not been ready yet in this term.
         Starting = "starting",
-        /// The command runs, its promotion has succeeded, and its startup and readiness probes pass.
+        /// The command runs, any `--promote` hook has succeeded, and its startup and readiness probes pass.
         Ready = "ready",
         /// The command has been ready in this term, and now fails its readiness probe.
         Unready = "unready",
         /// The command has been asked to stop.
         Stopping = "stopping",
-        /// The command exited with an error, or was given up because of its probes, its hook or its
-        /// promotion.
+        /// The command exited with an error, or was given up because a probe, its `postStart` hook or its `--promote`
+        /// hook failed.
         Failed = "failed",
     }
 }

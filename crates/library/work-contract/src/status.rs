@@ -20,8 +20,7 @@ pub enum WorkEvent {
     Preparing(bool),
     /// Sets whether a sidecar's worker fails its health check.
     WorkerUnhealthy(bool),
-    /// Sets whether a leadership has ended while a gate, such as a pod label, is overdue to stop publishing
-    /// this candidate as the leader.
+    /// Sets whether a leadership has ended, but something that publishes it, such as a pod label, was not withdrawn in time.
     Stuck(bool),
     /// The work of this term has a new state. [`WorkState::Failed`] is final for the term.
     State(Term, WorkState),
@@ -31,16 +30,16 @@ pub enum WorkEvent {
     Crashed(Term, u8),
     /// The work has failed, and this candidate does not retry it before the given instant.
     RetryAt(Moment),
-    /// The command of this term has exited with 0. The command runs again after a pause, if the term lasts.
+    /// The command of this term has exited with 0. The command runs again after a delay, if the term lasts.
     Restarting(Term, Option<CutOff>),
     /// How the command of this term has ended. Reported before the lease is released.
     Result(Term, RunResult),
     /// The job of this term is not run again. Reported before the lease is released.
     JobEnded(Term, JobEnd),
-    /// A cooldown begins, with the given cause. While a requested cooldown is still running, the request
-    /// remains the cause.
+    /// The candidate stops campaigning for a while, for the given cause. If a cooldown from a resign request is still
+    /// running, that request remains the reported cause.
     Cooldown(CooldownCause),
-    /// The [`WorkResults`] so far have been counted for a rollout.
+    /// The [`WorkResults`] so far have been counted for a rollout, and are cleared.
     ResultsCounted,
 }
 
@@ -104,8 +103,8 @@ pub struct WorkResults {
 }
 
 impl WorkStatus {
-    /// Applies an event. Returns whether the state or the result of a term's work has changed, so that the
-    /// gates have to be updated.
+    /// Applies an event. Returns whether the state or the result of a term's work has changed, so that whatever
+    /// publishes the leader, such as a pod label, has to be updated.
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
         match (event, &mut self.command) {
             (WorkEvent::Preparing(is_so), _) => self.is_preparing = is_so,
@@ -148,8 +147,8 @@ impl WorkStatus {
         self.is_worker_unhealthy
     }
 
-    /// Whether the work of a leadership has ended, but a gate has not stopped publishing the leadership in
-    /// time. The lease is not renewed then.
+    /// Whether the work of a leadership has ended, but something that publishes the leadership, such as a pod label,
+    /// was not withdrawn in time. The lease is not renewed then.
     #[must_use]
     pub fn is_stuck(&self) -> bool {
         self.is_stuck
@@ -271,8 +270,8 @@ impl Command {
         self.is_tried = true;
         let Some(work) = self.latest.as_mut().filter(|work| work.term == term) else { return };
         work.run.cut_off = cut_off.or(work.run.cut_off);
-        // Count the run as completed, because every run of the command may be shorter than the time that
-        // proves a revision.
+        // Count the run as a success. Otherwise a command whose runs are all short would never stay ready for long
+        // enough to pass a rollout's trial.
         self.results.has_completed |= work.ready_at.is_some();
     }
 

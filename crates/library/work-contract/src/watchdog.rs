@@ -1,4 +1,4 @@
-//! How the hard deadline of a claim is enforced.
+//! How the deadline is enforced by which a leader's work must have stopped.
 
 use quorate_proto::words;
 use serde::{Deserialize, Serialize};
@@ -7,11 +7,11 @@ words! {
     /// What happens if work has not stopped near the end of the lease.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     pub enum Watchdog {
-        /// No watchdog: the process is not terminated.
+        /// No watchdog: the `quorate` process is not terminated.
         None = "none",
-        /// The process exits by itself, which works only if it is not suspended.
+        /// The `quorate` process exits by itself, which works only if it is not suspended.
         Exit = "exit",
-        /// The kernel kills the process, even if it is stopped or frozen.
+        /// The kernel kills the `quorate` process, even if it is stopped or frozen.
         Kill = "kill",
     }
 }

@@ -11,7 +11,7 @@ use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
 
 pub(crate) struct Configured {
     pub(crate) settings: ElectionSettings,
-    /// Receives the events of locks.
+    /// Receives the events of the agent's locks, for its metrics.
     pub(crate) lock_sink: Arc<dyn MetricsSink>,
 }
 

@@ -1,7 +1,8 @@
 //! Tells the program to stop leading an election of a set.
 //!
-//! Promise: each leadership gets at most one [`Assignment::Stop`]. The election's task sends it. If that task is behind when
-//! the lease lapses, the task that waits in [`Elections::next`](super::Elections::next) sends it, by a timer of its own.
+//! Promise: each leadership gets at most one [`Assignment::Stop`]. The election's task sends it. If that task is
+//! delayed when the lease lapses, the task that waits in [`Elections::next`](super::Elections::next) sends it, by a
+//! timer of its own.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -36,7 +37,7 @@ pub(super) struct StopSender {
 /// Watches the deadlines of the leaderships that the program has received, and sends each `Stop` on time.
 pub(super) struct StopTimer {
     senders: Vec<Weak<StopSender>>,
-    /// The earliest deadline that was read. Renewals only move deadlines later.
+    /// When to check next: the earliest deadline at the last check. Renewals only move deadlines later, so none is missed.
     next_check: Option<Moment>,
     runtime: runtime::Id,
     /// The fallback timer thread: when it wakes, and the token that it then cancels.
@@ -48,7 +49,7 @@ impl StopSender {
         Self { inner: leadership.inner(), term: leadership.term(), assignments, sent: Once::new() }
     }
 
-    /// Sends the stop, and returns true, unless the program has ended the leadership by itself.
+    /// Sends the `Stop` assignment and returns true, unless the program has ended the leadership by itself.
     pub(super) fn report(&self, reason: EndReason) -> bool {
         let is_news = reason != EndReason::Resigned || self.inner.handle.is_handed_over(self.term);
         if is_news {
@@ -83,7 +84,7 @@ impl StopSender {
 }
 
 impl StopTimer {
-    /// Must be called within the runtime of the elections.
+    /// Creates the timer. Must be called within the tokio runtime that runs the elections.
     pub(super) fn new() -> Self {
         Self { senders: Vec::new(), next_check: None, runtime: Handle::current().id(), timer_thread: None }
     }
@@ -95,7 +96,7 @@ impl StopTimer {
         }
     }
 
-    /// Sends each stop when it is due. Dropping the future loses nothing.
+    /// Sends each `Stop` assignment when it is due. Dropping the future loses nothing.
     pub(super) async fn run(&mut self) -> Infallible {
         while let Some(next) = self.next_check {
             self.sleep_until(next).await;

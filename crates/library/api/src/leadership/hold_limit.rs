@@ -22,7 +22,7 @@ pub(super) struct HoldLimit {
     longest: Duration,
     /// The instant at which the work must begin to stop.
     soft: Moment,
-    /// The end of the validity.
+    /// When the lock stops being valid and is released, whatever the renewals.
     until: Moment,
     /// Why the work had to stop; set before the release.
     reason: Arc<OnceLock<EndReason>>,
@@ -44,8 +44,8 @@ impl HoldLimit {
 }
 
 impl Leadership {
-    /// Tells the work to stop after `longest`, and releases the lease after the usual time to stop. Call it once, before
-    /// the program gets this leadership.
+    /// Tells the work to stop after `longest`, and releases the lease once the stop grace and the fence margin have
+    /// passed, too. Call it once, before the program gets this leadership.
     pub(crate) fn hold_at_most(&self, longest: Option<Duration>) {
         let Some(longest) = longest else { return };
         let margins = self.guard.inner.handle.candidate_info().margins;
@@ -73,11 +73,11 @@ impl Leadership {
 }
 
 impl LeadershipGuard {
-    /// Waits for the limit, ends the work, and returns why the work must stop. Returns `None` at once if
-    /// there is no limit.
+    /// Waits until `hold_at_most` has passed, tells the work to stop, and returns why the work must stop. Returns
+    /// `None` at once if there is no limit.
     pub(super) async fn reach_limit(&self) -> Option<EndReason> {
         let limit = self.limit.get()?;
-        // Boxed, so that the many waits without a limit stay small.
+        // Boxed, so that the futures of locks without `hold_at_most` stay small.
         Box::pin(pass(limit.soft, &self.inner.runtime)).await;
         self.stop_work(limit.longest, &limit.reason);
         limit.reason()

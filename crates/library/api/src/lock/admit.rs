@@ -1,5 +1,5 @@
-//! Passes requests for locks through the admission control of the process. A request starts a candidate only
-//! when it has a permit.
+//! Limits how many lock requests of the process run at once. A request starts its candidate only when admission
+//! control has given it a permit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub(crate) struct LockRequest {
 }
 
 impl LockBuilder {
-    /// Counts a request as open until the returned guard is dropped. Fails if too many requests are open.
+    /// Counts a lock request as open until the returned guard is dropped. Fails if too many requests are open.
     pub(super) fn take_place(&self, name: &str) -> Result<Place, Error> {
         self.voters.admission.places().take(name, 1).map_err(|full| {
             let lock = name.to_owned();
@@ -103,7 +103,7 @@ impl LockRequest {
         }
         let control = joined.task.control.clone();
         let (election, run) = Election::new(joined, voter_timeout);
-        // The permit is for the first attempt, which must not wait until the caller is polled.
+        // Campaign at once, so that the admission permit is not held idle until the caller's future is polled again.
         control.campaign();
         task::spawn(run.with_subscriber(SILENCE.clone()));
         election

@@ -1,7 +1,7 @@
 //! Queries the holder of a lock without taking the lock.
 //!
-//! The query polls each voter once, as `quorate status` does. No candidate is started, so the query does not
-//! count as a use of new servers, and delays no request for the lock. The result may be outdated as soon as
+//! The query polls each voter once, as `quorate status` does. No candidate is started, so the query does not lengthen
+//! the first lock's wait for new servers, and delays no request for the lock. The result may be outdated as soon as
 //! it is returned.
 
 use std::collections::BTreeMap;
@@ -106,7 +106,7 @@ impl Tally {
     fn add(&mut self, index: VoterIndex, voter: &str, Reply { response, details, error, .. }: Reply) {
         let shown = match response {
             VoterResponse::Observed(shown) => shown,
-            // A server without data, such as a new one.
+            // A server without data, such as a new one, stores no lease and counts as free.
             VoterResponse::Amnesia => return self.free.insert(index),
             _ => {
                 let cause = error.map_or_else(|| "no answer".to_owned(), |error| error.to_string());
@@ -118,7 +118,8 @@ impl Tally {
             (LeaseKey::Foreign { .. }, _) => self.foreign.insert(index),
             (LeaseKey::Holders { .. }, Some(ballot)) if !shown.seen.released => {
                 if let Some((_, holder, voters)) = self.held.iter_mut().find(|(known, ..)| *known == ballot) {
-                    // An adopted voter may store a later term. Each quorum has a voter that elected the holder.
+                    // The smallest term is the holder's: a re-admitted voter may store a later term, but each quorum
+                    // includes a voter that elected the holder.
                     holder.term = holder.term.min(shown.term);
                     voters.insert(index);
                 } else {

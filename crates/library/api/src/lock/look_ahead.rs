@@ -1,8 +1,8 @@
 //! Watches the later names of `lock_all` while it waits for an earlier name, so that a crashed holder costs
 //! one TTL in all, and not one for each name.
 //!
-//! Watching only stores marks at the voters, from which each name's candidate continues the wait. Watching
-//! takes no lease and joins no queue, so the order in which names are taken does not change.
+//! Watching only stores this host's waiting time at the voters, from which each name's candidate continues the wait.
+//! Watching takes no lease and joins no queue, so the order in which names are taken does not change.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -16,7 +16,8 @@ use quorate_runtime::{REQUESTS_OF_ONE_TRY, ScopedVoter};
 
 use super::LockBuilder;
 
-/// The names that some task of a program is watching, each with its key prefix. Other tasks skip these names.
+/// The lock names for which some `lock_all` call already stores waiting times at the voters, each with its key
+/// prefix. Other tasks skip these names.
 #[derive(Default)]
 pub(crate) struct WatchedNames(Mutex<HashSet<(String, String)>>);
 
@@ -59,8 +60,9 @@ impl<'a> LookAhead<'a> {
         self.next.store(index + 1, Ordering::Relaxed);
     }
 
-    /// Marks the later names as often as a holder renews them, because each renewal voids the mark. A call that gets
-    /// its names within a voter timeout sends nothing.
+    /// Stores at the voters that this host waits for the names that are not taken yet. Repeats that every renewal
+    /// interval, because each renewal by a holder restarts the wait. A call that gets its names within a voter
+    /// timeout sends nothing.
     pub(super) async fn keep_marking(&self) -> Infallible {
         tokio::time::sleep(self.timing.voter_timeout).await;
         loop {
@@ -70,8 +72,8 @@ impl<'a> LookAhead<'a> {
         }
     }
 
-    /// Marks the later names for the next try of this host. Returns when a quorum has the marks, so that a silent
-    /// voter does not delay the error.
+    /// Stores at the voters that this host waits for the remaining names, so that its next try continues the wait.
+    /// Returns when a quorum has responded, so that a silent voter does not delay the error.
     pub(super) async fn mark_once(&self) {
         let names = self.later_names();
         let list = self.lock.voters.node(self.lock.candidate.prefix()).lists().list();
@@ -100,7 +102,7 @@ impl<'a> LookAhead<'a> {
         voters.into_iter()
     }
 
-    /// Marks the held `names` at one voter. Returns the voter's index if all marks were stored.
+    /// Stores at one voter that this host waits for each of `names` that is held. Returns the voter's index on success.
     async fn mark_at(
         &self,
         (index, voter): (VoterIndex, ScopedVoter),

@@ -117,7 +117,7 @@ impl LockBuilder {
         }
     }
 
-    /// The term of each slot, if this task has taken them all.
+    /// The term of each slot of the lock, if this task has taken them all.
     fn own_terms(&self) -> Option<Vec<Term>> {
         let name = self.candidate.lock_name().ok()?;
         let taker = Taker::current();

@@ -62,7 +62,7 @@ pub struct Locks {
 }
 
 impl LocksBuilder {
-    /// Sets how admission control treats the caller. Only for the Python package.
+    /// Sets how the caller is treated when this process has to queue its lock requests. Only for the Python package.
     #[doc(hidden)]
     pub fn caller(mut self, caller: Caller) -> Self {
         self.each = self.each.caller(caller);

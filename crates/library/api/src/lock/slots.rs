@@ -14,8 +14,8 @@ use super::{IfHeld, Lock, LockBuilder, is_one_try};
 use crate::error::{Error, NotAcquired};
 
 impl LockBuilder {
-    /// Lets up to `holders` have the lock at a time: 1 to 64, 1 by default. Each holder has a [slot](Lock::slot) of its
-    /// own, and each slot has its own terms. Slot 0 is the lock without a limit.
+    /// Lets up to `holders` have the lock at a time: 1 to 64, 1 by default. Each holder has a [slot](Lock::slot) of
+    /// its own, and each slot has its own terms. Slot 0 is the same lease that a caller without a limit takes.
     ///
     /// A caller gets the lowest free slot, or waits for whichever is released first. If processes give
     /// different limits, the largest applies.
@@ -100,8 +100,8 @@ impl LockBuilder {
     }
 }
 
-/// The time that remains of the limit `wait` since `begun`. The result is zero only if the limit is zero,
-/// because zero means a single try, which may take longer.
+/// The time that remains of the limit `wait` since `begun`. A non-zero limit never shrinks to zero, because zero
+/// requests a single try, which could outlast the limit.
 pub(super) fn left_of(wait: Option<Duration>, begun: Moment) -> Option<Duration> {
     let waited = clock::now().at.leader_elapsed(begun);
     wait.map(|limit| limit.saturating_sub(waited).max(limit.min(Duration::from_millis(1))))

@@ -32,7 +32,7 @@ struct Room {
     turn_lock: Arc<tokio::sync::Mutex<()>>,
     /// The candidate of the first waiter, and when that candidate started.
     first: (Weak<SharedElection>, Moment),
-    /// The reason for a refusal that the previous waiter's candidate last saw.
+    /// Why the lock was unavailable, as last seen by the previous waiter's candidate.
     last_refusal: Option<Box<NotAcquired>>,
 }
 
@@ -68,7 +68,7 @@ impl WaitingRooms {
         let mut election = if let Some(started) = starting.as_mut().now_or_never() {
             started?
         } else {
-            // The earlier waiters' observations will be outdated by the time this waiter is admitted.
+            // Forget what the earlier waiters saw: it will be outdated by the time this waiter is admitted.
             waiter.with_room(|room| (room.first, room.last_refusal) = Default::default());
             starting.await?
         };

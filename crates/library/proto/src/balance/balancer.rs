@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::rule::{self, MemberId, Members, Order};
 
-/// What a member knows about one election.
+/// What a member of a set knows about the leader of one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seen {
     /// The given member leads the election.
@@ -18,31 +18,34 @@ pub enum Seen {
 
 /// Decides for one member whether to campaign in, watch or hand over each election of a set.
 ///
-/// `grace_period` is the delay of two decisions. A member hands an election over only after it has exceeded its share for that
-/// long. It adopts an election that is assigned to another member after that election has been free for that long. If
-/// `grace_period` is at least the time until a crashed member drops out of `members`, nothing is handed over to a crashed member.
+/// `grace_period` is the delay of two decisions. A member hands an election over only after it has exceeded its share
+/// for that long. It adopts (campaigns in) an election that is assigned to another member after that election has
+/// been free for that long. If `grace_period` is at least the time until a crashed member drops out of `members`,
+/// nothing is handed over to a crashed member.
 #[derive(Debug)]
 pub struct Balancer {
     members: Members,
     elections: Vec<TrackedElection>,
 }
 
-/// An adopted election is kept for this multiple of `grace_period`. The time doubles with each further adoption.
+/// For how many grace periods a member keeps an election that it adopted because the assigned member left it free.
+/// The time doubles with each further adoption.
 const KEPT: u32 = 4;
-/// How often the time to keep an adopted election doubles at most. By then the assigned member is unlikely
-/// ever to take the election.
+/// The most doublings of the time for which a member keeps an election that is assigned to another member. After that
+/// many, the assigned member is unlikely ever to take the election.
 const MAX_DOUBLINGS: u32 = 6;
 
 /// The balancer's state for one election. Instants are on a clock of the caller's choice.
 #[derive(Clone, Copy, Debug, Default)]
 struct TrackedElection {
-    /// Since when the rule has ordered a handover.
+    /// Since when the balancing rule has asked this member to hand the election over.
     surplus_since: Option<Duration>,
     /// Since when the election has had no leader.
     free_since: Option<Duration>,
-    /// How often this member has adopted the election since the members last changed.
+    /// How often this member has campaigned in place of the assigned member, since the set's members last changed.
     adopted: u32,
-    /// Until when an adopted election is kept. Otherwise it would be handed back to the assigned member again and again.
+    /// Until when this member keeps an election that it took in place of the assigned member. Otherwise it would be
+    /// handed back to the assigned member again and again.
     kept_until: Duration,
 }
 
@@ -53,7 +56,7 @@ impl Balancer {
         Self { members: Members::new(), elections: vec![TrackedElection::default(); elections] }
     }
 
-    /// Returns the order that the member `me` follows from `now` on, for each election in `seen`.
+    /// Returns, for each election in `seen`, whether the member `me` campaigns, watches or hands over from `now` on.
     pub fn decide(
         &mut self,
         now: Duration,

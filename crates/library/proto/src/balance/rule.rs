@@ -1,5 +1,5 @@
-//! The stateless balancing rule: computes one member's orders from the list of members and the leader of each
-//! election.
+//! The stateless balancing rule: computes what one member of a set does in each election, from the list of members
+//! and the leader of each election.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 /// Identifies a process that takes part in a set of elections. The process draws this number when it starts.
 pub type MemberId = u64;
 
-/// All members, with their weights. A weight of 0 counts as 1.
+/// All processes that take part in a set of elections, with their weights. A weight of 0 counts as 1.
 pub type Members = BTreeMap<MemberId, u16>;
 
-/// What a member does about one election.
+/// What a member of a set does about one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
     /// Request the lease as soon as the election is free, or keep leading.
@@ -34,7 +34,7 @@ struct Load {
     leads: usize,
 }
 
-/// Returns the order for the member `me` in each election, given the elections' leaders. A leader that is not
+/// Returns what the member `me` of a set must do in each election, given the elections' leaders. A leader that is not
 /// a member counts as no leader: it may have crashed. If `me` is not a member, it only watches.
 ///
 /// For each election exactly one standby campaigns: the member that should take over if the leader leaves, or

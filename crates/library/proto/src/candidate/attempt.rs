@@ -23,7 +23,8 @@ use crate::voter_set::VoterSet;
 /// The largest plausible Unix time in milliseconds (the year 2248). A wall clock beyond this limit is wrong,
 /// and would exhaust the range of terms.
 const MAX_WALL_MS: Term = 1 << 43;
-/// How far a term may be ahead of the clock, in ms, before attempts pause: half of what voters accept.
+/// How far a granted term may exceed the Unix time in ms before the attempt waits for the clock. Voters accept twice
+/// as much.
 const MAX_AHEAD_MS: Term = 250;
 /// How long an attempt pauses so that the wall clock catches up with the term. Terms follow the Unix time in
 /// milliseconds, but each grant adds at least one.
@@ -34,10 +35,10 @@ const PAUSE_AHEAD: Duration = Duration::from_millis(2);
 pub(super) struct Plan {
     /// Voters that are not asked, because they stayed silent in the last attempt.
     pub(super) spared: VoterSet,
-    /// The release that the attempt relies on, if a notification caused it.
+    /// The previous holder's release, if a release notification triggered this attempt.
     pub(super) release: Option<OngoingRelease>,
-    /// Whether `release` is the first release since the candidate's turn in the queue began. Other waiters
-    /// then send no grants (ADR 0016).
+    /// Whether `release` is the first release since the candidate's turn in a lock's queue began. Other waiters then
+    /// request no grants (ADR 0016).
     pub(super) is_in_turn: bool,
     /// The voters have not been polled: the election is only expected to be free.
     pub(super) expects_free: bool,
@@ -88,7 +89,8 @@ pub(super) struct Attempt {
     phase_begun: Moment,
     /// The timeout of each phase. Voters that stop responding during the attempt do not extend the timeout.
     timeout: Duration,
-    /// Set once a granted term is too far ahead of the clock: until then the attempt neither verifies nor gives up.
+    /// The end of a short delay that lets the wall clock catch up with a granted term. Until then the attempt neither
+    /// verifies nor gives up.
     paused_until: Option<Moment>,
     grants: Grants,
     /// The first quorum of voters that granted (W in protocol.md). Empty until that quorum is complete.
@@ -108,7 +110,7 @@ impl Attempt {
             is_after_release: plan.release.is_some(),
         });
         let grants = Grants::new(plan, cx.voters.indices().len());
-        // In this attempt release notifications replace polls, except where one may have been lost.
+        // Cancel the polls of voters that have sent a release notification: the grant request relies on the notification.
         cx.voters.iter_mut().for_each(VoterTracker::skip_poll_if_notified);
         if let Some(release) = plan.release {
             let hedge_at = grants.hedge_at(cx.voters, now);
@@ -146,7 +148,7 @@ impl Attempt {
         self.grants.plan()
     }
 
-    /// Voters to which a grant was sent.
+    /// Voters to which a grant request was sent.
     pub(super) fn asked(&self) -> VoterSet {
         self.grants.asked()
     }
@@ -218,7 +220,8 @@ impl Attempt {
     fn request_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
         let Some(basis) = cx.take_grant_basis(voter) else { return };
         self.grants.record_asked(voter);
-        // A poll may meanwhile have shown that the voter has a record of this election, such as a pinned one.
+        // A poll may meanwhile have shown that the voter has a record of this election, even a released one. The
+        // voter would then refuse `GrantTerm::Free`.
         let is_free = self.plan().expects_free && !cx.voters[voter].shows_a_record();
         let term = if is_free { GrantTerm::Free } else { GrantTerm::Proposed };
         cx.grant(voter, self.ballot, basis, term(self.proposed_term));

@@ -1,4 +1,4 @@
-//! The pause after a failed attempt.
+//! The delay between a failed attempt to be elected and the next attempt.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::time::Moment;
 /// The shortest backoff, in round trips. This time usually lets the candidate that asked first win, even if
 /// many candidates have asked the same voters.
 const MIN_PAUSE_ROUND_TRIPS: u32 = 8;
-/// The random part of the pause, in round trips; doubled with each further failure in a row.
+/// The random part of the backoff, in round trips; doubled with each further failure in a row.
 const PAUSE_ROUND_TRIPS: u32 = 4;
 /// How often the random part of the backoff is doubled at most.
 const MAX_DOUBLINGS: u32 = 6;
@@ -24,7 +24,8 @@ pub(super) struct Backoff {
 }
 
 impl Backoff {
-    /// Counts a failure, and returns the pause after it: the candidate that asked first should win undisturbed.
+    /// Counts a failed attempt, and returns the delay before the next one. The delay lets the candidate that asked
+    /// first win undisturbed.
     pub(super) fn next_pause(&mut self, cx: &mut Context<'_>) -> Duration {
         let ttl = cx.timing().ttl;
         if self.failed_at.is_none_or(|before| cx.now().leader_elapsed(before) >= ttl) {

@@ -26,7 +26,8 @@ pub(super) struct Campaign {
     cooldown: Duration,
     /// The candidate starts no attempt before this instant.
     resumes_at: Moment,
-    /// `resumes_at` ends a backoff, not a cooldown. Only for the log.
+    /// Whether the wait until `resumes_at` is a backoff after a failed attempt, not a cooldown after resigning. Only
+    /// for the log.
     is_backing_off: bool,
     backoff: Backoff,
     deferral: Deferral,
@@ -63,7 +64,7 @@ impl Campaign {
             return None;
         }
         let Some((eligible, release)) = self.free_quorum(cx.voters, now) else {
-            // A failed attempt of another candidate does not restart the deferral.
+            // Restart the delay that lets others go first only if a leader is seen, not after a rival's failed attempt.
             if self.deferral.has_begun() && holders::observed_leader(cx.voters, now).is_some() {
                 self.deferral.record_led();
             }
@@ -192,7 +193,7 @@ impl Campaign {
 }
 
 fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason {
-    // Polls from before a release still show this candidate's own ballot.
+    // Ignore this candidate's own released ballots, which polls from before the release still show.
     match holders::observed_leader(voters, now).filter(|&(ballot, ..)| !releaser.is_dead(ballot)) {
         Some((ballot, term, _)) => WaitReason::Held { ballot, term },
         None => WaitReason::TooFewEligible(eligibility::census(voters, now)),
@@ -202,9 +203,9 @@ fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason
 /// Requires fresh polls of all voters before the next attempt. A grant based on an old record version would
 /// be refused, and the resulting backoff would keep the whole queue waiting.
 ///
-/// A release notification from the last round trip is kept, because the holder's release may arrive before
-/// the turn that the holder's election caused. The previous holder's release is at least three round trips
-/// old.
+/// A release notification from the last round trip is kept. The turn begins when the waiter ahead is elected, but
+/// that waiter's release may be reported first. Any earlier holder's release is at least three round trips old, and
+/// is dropped.
 fn poll_before_asking(cx: &mut Context<'_>) {
     let now = cx.now();
     let recent = now.minus(cx.voters.round_trip());

@@ -74,8 +74,8 @@ impl Context<'_> {
         self.outbox.is_waiting(voter, self.now().minus(self.timing().voter_timeout), kind)
     }
 
-    /// Returns the record state that a grant to this voter must compare, or `None` if the voter cannot grant.
-    /// Consumes the voter's release notification, which serves for only one grant.
+    /// Returns the record version on which a grant request to this voter is conditional, or `None` if the voter
+    /// cannot grant. Consumes the voter's release notification, which serves for only one request.
     pub(super) fn take_grant_basis(&mut self, voter: VoterIndex) -> Option<GrantBasis> {
         let basis = grantable(self.voters, voter, self.now())?;
         self.voters[voter].forget_notified_release();
@@ -100,7 +100,7 @@ impl Context<'_> {
         self.send_request(voter, RequestKind::Release(ballot), Operation::Release { ballot });
     }
 
-    /// Sends a request, unless the voter is retired.
+    /// Sends a request, unless a completed change of voters has removed the voter.
     pub(super) fn send_request(&mut self, voter: VoterIndex, kind: RequestKind, operation: Operation) {
         if !self.voters.list().asked().contains(voter) {
             return;

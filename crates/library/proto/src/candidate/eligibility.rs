@@ -15,8 +15,7 @@ use crate::voter_set::VoterSet;
 pub(super) struct GrantBasis {
     /// The version that the record must still have for the grant to succeed.
     pub(super) seen: RecordVersion,
-    /// Whether the lease key still exists although the record stayed unchanged for twice the observer wait
-    /// (2·O, about two TTLs).
+    /// Whether the lease key still exists although nobody has renewed the lease for about two TTLs (2·O in protocol.md).
     pub(super) key_did_not_expire: bool,
 }
 
@@ -27,7 +26,7 @@ impl GrantBasis {
     }
 }
 
-/// Returns the basis for a grant, if polls show that the voter can grant the lease now.
+/// Returns the record version that a grant request must name, if polls show that the voter can grant the lease now.
 pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
     if !tracked.is_usable() || !tracked.polls.is_up_to_date() {
@@ -52,12 +51,11 @@ pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
     voters.indices().filter(|&voter| eligible(voters, voter, now).is_some()).collect()
 }
 
-/// Returns the basis for a grant if a notification reports the release of the voter, or the voter is
-/// eligible. The voter compares the basis with its record, so a false or late notification costs a failed
-/// attempt and nothing else.
+/// Like `eligible`, but also accepts a voter that has sent a release notification. The voter checks the returned
+/// version against its record, so a false or late notification only costs a failed attempt.
 pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
     let tracked = &voters[voter];
-    // The notified version is later than the observed one.
+    // Prefer the release notification: its record version is later than the version in the last poll.
     if let Some(release) = tracked.notified_release()
         && tracked.may_grant_after_release()
     {

@@ -1,4 +1,4 @@
-//! The state machine of a candidate: which rule gets an event, and every change of state.
+//! The state machine of a candidate: dispatches events to the protocol's rules, and makes every change of state.
 //!
 //! ```text
 //! Standby ──► Electing ──► Leading ──► Stopping
@@ -90,7 +90,7 @@ impl Engine {
         self.releaser.promise(leader, planted, now, at_most, fence_margin)
     }
 
-    /// Hands an event to its rule. Returns `false` if the event changes nothing for any other rule.
+    /// Dispatches an event to the component that handles it. Returns `false` if the event gives no reason to call `advance`.
     pub(super) fn on_event(&mut self, cx: &mut Context<'_>, event: &Event) -> bool {
         if let Some(Err(reason)) = self.state.leader().map(|leader| leader.check_time(cx.clocks)) {
             self.end_leadership(cx, reason);
@@ -250,7 +250,8 @@ impl Engine {
         }
         self.releaser.on_observed(cx, poll.voter, &shown.seen);
         let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
-        // An attempt may wait for a poll that was sent after a notification, whatever it shows.
+        // Even a poll that shows nothing new can unblock an attempt, which may need a poll sent after a release
+        // notification.
         let matters_to_attempt = self.state.role() == Role::Electing;
         let moves_round =
             polling::quiet_until(cx.voters, self.state.role()).is_some_and(|until| now.is_before(until));
@@ -277,11 +278,11 @@ impl Engine {
             version.would_undo(cx.voters.list().version()) && !cx.planted().has(Bug::LeaderGoesBackToFormer);
         cx.voters.follow(version);
         match &mut self.state {
-            // Former voters may have confirmed the lease after the change marked them, and `change-voters`
-            // does not wait for such a lease.
+            // Step down if the former list of voters decides again. Its voters may have renewed this lease after the
+            // change of voters began, and `change-voters` does not wait for such a lease to expire.
             State::Leading(_) if goes_back => self.end_leadership(cx, EndReason::Lost),
             State::Leading(leader) => leader.follow(cx),
-            // The attempt's grants carry the terms of a quorum of the previous list.
+            // Fail the attempt, because its term comes from a quorum of the previous list of voters.
             State::Electing(_) if !cx.planted().has(Bug::AttemptOutlivesList) => {
                 self.fail_attempt(cx, AttemptFailure::ListChanged);
             }
@@ -301,11 +302,12 @@ impl Engine {
             return;
         }
         if self.campaign.awaits_turn() && self.state.role() == Role::Standby {
-            // Do not poll now: the candidate polls when its turn begins.
+            // Do not poll now: the candidate polls when its turn in the lock's queue begins.
             return released.into_iter().for_each(|released| cx.voters[voter].record_release(now, released));
         }
-        // A leader adopts a voter only on the basis of its own polls. A candidate that backs off polls
-        // afterwards, because another candidate may have taken the lease by then.
+        // Two kinds of candidate must not base a grant on the notification. A leader takes further voters only after
+        // its own polls. A candidate that backs off must poll afterwards, because a rival may have taken the lease by
+        // then.
         let may_ask = self.state.role() != Role::Leading && !self.campaign.is_suspended(now);
         self.poller.on_release_notification(cx, voter, if may_ask { released } else { None });
     }
@@ -383,7 +385,8 @@ impl Engine {
         self.state = State::Stopping { ballot: leader.lease().ballot(), may_hold: leader.lease().may_hold() };
     }
 
-    /// Leading or Stopping → Standby, once the work has stopped and no promise lasts. Until then a leader renews.
+    /// Leading or Stopping → Standby, once the work has stopped and the time promised to clients has passed. Until
+    /// then a leader renews.
     fn release_if_due(&mut self, cx: &mut Context<'_>) {
         if self.releaser.is_due(cx, self.state.role()) {
             self.end_leadership(cx, EndReason::Resigned);

@@ -25,15 +25,15 @@ const EARLY_GRACE_ROUND_TRIPS: u32 = 4;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seed {
     pub(super) floor: Term,
-    /// The longest TTL that a leader may have.
+    /// The longest TTL of any leader that may still rely on the data that the voter lost.
     pub(super) ttl: Duration,
-    /// The initial age of the voter's memory: zero, except for a voter that a change of the list adds (rule
-    /// C4).
+    /// The age with which the voter's new data starts. Zero, except for a voter that a change of voters adds, which
+    /// may then vote sooner (protocol.md §11, rule C4).
     pub(super) age: Duration,
 }
 
-/// Whether a majority of voters lacks a term floor, so that an epoch reset is due. No candidate attempts
-/// meanwhile, because its term would seem to belong to a lost epoch.
+/// Whether a majority of voters is new or has lost its data, so that an epoch reset is due. No candidate starts an
+/// attempt meanwhile, because its term would be mistaken for a term from before a loss of data.
 pub(super) fn is_reset_due(voters: &Voters) -> bool {
     voters.list().blocks(voters.matching(|tracked| tracked.polls.is_reachable() && tracked.lacks_floor()))
 }
@@ -48,8 +48,8 @@ pub(super) fn grace_period(voters: &Voters) -> Duration {
     }
 }
 
-/// Returns the voter's memory if the voter needs a term floor: it responds, still has no floor after the last
-/// join, and shares its server with no other voter.
+/// Returns the current instance of the voter's data if the voter needs a term floor: it responds, still has no floor
+/// after the last join request, and shares its server with no other voter.
 pub(super) fn seen_joining(voters: &Voters, voter: VoterIndex) -> Option<Incarnation> {
     let tracked = &voters[voter];
     let responds = tracked.polls.is_reachable() || voters.planted().has(Bug::UnansweredPollCollected);
@@ -63,8 +63,8 @@ pub(super) fn quarantine(voters: &Voters) -> Duration {
     voters.settings().wait_for(voters.longest_ttl())
 }
 
-/// The time until a memory without a floor is two quarantines old (2·O(T)). From then on, unreadable voters
-/// can cause an epoch reset.
+/// The time until the voter's new data is about two TTLs old (2·O(T) in protocol.md). From then on, an epoch reset is
+/// allowed if too few other voters respond to compute this voter's term floor.
 pub(super) fn time_to_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> Duration {
     let tracked = &voters[voter];
     let shown = tracked.observation().map(|shown| shown.memory.age);
@@ -112,8 +112,8 @@ pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
 /// Finds a majority of voters that all lacked a term floor at the same instant, and returns them with that
 /// instant (the *double collect* of protocol.md §4.11).
 ///
-/// The proof is that the periods in which polls showed each voter without a floor overlap, and that each
-/// voter kept its memory instance throughout.
+/// The proof is that the periods in which polls showed each voter without a floor overlap, and that no voter lost its
+/// data again during its period.
 pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(VoterSet, Moment)> {
     let last_seen = |voter: VoterIndex| {
         let polls = &voters[voter].polls;
@@ -130,9 +130,9 @@ pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(Vote
     collects.max_by_key(|(at_once, _)| at_once.len())
 }
 
-/// Whether the other voters' floors have been unreadable for so long that waiting is useless: a quorum
-/// responds, but for a whole quarantine fewer than a quorum of other voters have responded with a floor. A
-/// lock relies on the age of the memory: during that time no other candidate could read the floors either.
+/// Whether to stop waiting for the other voters' term floors, and begin a new epoch. That is so if a quorum responds,
+/// but for about one TTL fewer than a quorum of other voters have shown a floor. A lock waits only briefly: the age
+/// of `voter`'s data shows that no other candidate could read the floors either.
 pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
     let planted = voters.planted();
     if planted.has(Bug::NoUnreadableReset) {
@@ -144,7 +144,7 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
     // Measure up to the last answered poll, because this process was certainly running then.
     let end = voters[voter].polls.responded().unwrap_or_default();
     let grace_period = grace_period(voters);
-    // A voter that has just come up may be part of a first epoch that another candidate is beginning.
+    // Do not count a voter that has just come up: another candidate may be initialising the voters for the first time.
     let is_settled = |incarnation: Incarnation| end.observer_elapsed(incarnation.since) >= grace_period;
     let answering =
         voters.matching(|tracked| tracked.is_usable() && tracked.incarnation().is_some_and(is_settled));

@@ -1,4 +1,4 @@
-//! Who holds the voters, as far as polls show it.
+//! Determines from the polls which ballot holds the lease at each voter.
 
 use super::voters::{VoterTracker, Voters};
 use crate::event::VoterIndex;

@@ -1,4 +1,4 @@
-//! Decides when a candidate is inert: it proposes nothing, because voters show another list of voters or an
+//! Decides when a candidate is inert: it does not try to be elected, because voters show another list of voters or an
 //! incompatible TTL (protocol.md §4.1).
 //!
 //! The condition is checked after each event, so the candidate resumes as soon as the cause is gone.
@@ -13,7 +13,7 @@ use crate::planted::Bug;
 use crate::record::{RecordLocation, VoterResponse};
 use crate::time::Moment;
 
-/// A voter whose last response showed another list of voters or another format.
+/// A voter whose last response showed another list of voters or another storage format.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OddVoter {
     responded: Moment,
@@ -81,18 +81,19 @@ impl Inertness {
     }
 }
 
-/// Whether any voter shows another list of voters or another format. A new epoch is then forbidden, because
-/// it could start a second, separate election.
+/// Whether any voter shows another list of voters or another storage format. An epoch reset is then forbidden,
+/// because it could start a second, separate election.
 pub(super) fn has_odd_voter(voters: &Voters) -> bool {
     voters.iter().any(|tracked| tracked.odd().is_some()) && !voters.planted().has(Bug::ResetNextToOddVoter)
 }
 
-/// Whether too few voters for a majority can show a term floor under this candidate's list of voters.
+/// Whether the voters that have usable data for this candidate's list of voters are fewer than a quorum. Data is
+/// usable if it has a term floor. A voter whose first poll has not ended counts as usable.
 pub(super) fn is_outvoted(voters: &Voters) -> bool {
     !voters.list().is_quorum(voters.matching(|tracked| tracked.polls.is_unheard() || tracked.has_floor()))
 }
 
-/// Returns a mismatch if a voter with another list shows a holder of this election, or if no majority shows
+/// Returns a mismatch if a voter with another list of voters shows a holder of this election, or if no majority shows
 /// this candidate's list. Otherwise such a voter only counts as silent.
 fn other_electorate(voters: &mut Voters, now: Moment) -> Option<Mismatch> {
     let first = voters.iter().position(|tracked| tracked.odd().is_some())?;
@@ -111,7 +112,7 @@ fn other_electorate(voters: &mut Voters, now: Moment) -> Option<Mismatch> {
     Some(Mismatch::Electorate { voter })
 }
 
-/// The TTL of the name's last holder at this voter, if it is more than twice or less than half this candidate's.
+/// The TTL of the election's last holder at this voter, if it is more than twice or less than half this candidate's.
 fn ttl_apart(voters: &Voters, voter: VoterIndex) -> Option<Duration> {
     let shown = voters[voter].observation()?;
     let ours = voters.timing().ttl;

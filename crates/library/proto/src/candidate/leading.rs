@@ -38,7 +38,7 @@ pub(super) struct Leader {
     postponed: Option<Box<PostponedGrants>>,
     /// The work was asked to stop.
     is_stopping: bool,
-    /// The clocks at the last renewal.
+    /// This host's clocks at the last renewal, kept to detect a suspend or a step of the wall clock.
     clocks: Option<Now>,
 }
 
@@ -86,8 +86,8 @@ impl Leader {
         self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
     }
 
-    /// Whether an acknowledged confirm would only extend the lease: no other rule waits for the confirm, and
-    /// the next wake-up does not depend on the end of validity.
+    /// Whether a successful renewal would only extend the lease, so that the engine can skip its other rules. That is
+    /// so if no rule waits for the renewal, and the next wake-up does not depend on the end of validity.
     pub(super) fn only_renews(&self, voters: &Voters) -> bool {
         self.verifications.is_empty()
             && self.renewals.next().is_before(self.lease.until())
@@ -150,7 +150,7 @@ impl Leader {
         self.renewals.hurry_to(cx.now());
     }
 
-    /// Repeats a confirm that the voter has not carried out.
+    /// Repeats a renewal that the voter rejected because it has a later version of the list of voters.
     pub(super) fn repeat_confirm(&self, cx: &mut Context<'_>, voter: VoterIndex, ballot: Ballot) {
         if self.lease.ballot() == ballot {
             self.lease.confirm(cx, voter);
@@ -219,7 +219,7 @@ impl Leader {
     pub(super) fn on_observed(&mut self, cx: &mut Context<'_>, poll: &PendingRequest) -> bool {
         let voter = poll.voter;
         if self.lease.is_taken_after(voter, poll.sent) {
-            // The observation is outdated.
+            // Ignore the poll: the voter may have granted the lease after the poll was sent.
             return true;
         }
         if !cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(self.lease.ballot())) {

@@ -1,8 +1,8 @@
 //! Decides when a poll reads or writes marks. A mark records at a voter how long this host has waited, so
 //! that the host's later processes need not start the wait again (protocol.md §3).
 //!
-//! The voter marks its memory for any caller that has seen that memory. A record is marked only on request,
-//! because most records are renewed a moment later.
+//! A voter stores a mark for the age of its data whenever the caller has seen that data before. A mark for the wait
+//! on one election's record is stored only on request, because most records are renewed a moment later.
 
 use super::context::Context;
 use super::state::Role;
@@ -34,11 +34,11 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
     let record = if counts { unmarked_record(tracked) } else { None };
     let unchanged = record.and_then(|watch| {
         let unchanged = now.observer_elapsed(watch.unchanged_since);
-        // Mark a record only after half a TTL, within which a live leader would have renewed.
+        // Store the waiting time in the final poll, or after half a TTL, within which a live leader would have renewed.
         (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
     });
-    // A candidate needs no marks for a record that it has watched itself. A lock that expected a free name
-    // has not watched any record.
+    // Read this host's stored waiting times only if they can shorten the wait. They add nothing for a lease that the
+    // candidate has watched itself, but a lock that skipped its first poll has watched no lease.
     let reads_marks = voters.settings().policy.hands_on_waiting() && role.is_contending();
     let may_learn = |watch: &WatchedRecord| {
         !memory_age::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
@@ -77,8 +77,8 @@ pub(super) fn awaits_last_mark(tracked: &VoterTracker) -> bool {
     }
 }
 
-/// The voter's record, if the record is held, has no mark of this host, and has the highest version seen at
-/// this voter.
+/// The voter's record, if this host's waiting time should be stored for it: the lease is held, no waiting time is
+/// stored yet, and the record has the highest version seen at this voter.
 fn unmarked_record(tracked: &VoterTracker) -> Option<&WatchedRecord> {
     let watch = tracked.record().filter(|watch| watch.is_held() && !watch.is_marked)?;
     tracked.high_water().is_some_and(|seen| seen.version == watch.observation.seen.version).then_some(watch)

@@ -1,5 +1,5 @@
-//! How old a voter's memory must be before the voter may vote, and how candidates add to that age
-//! (protocol.md §4.11).
+//! How long a voter must have kept its data (its *memory*) before it may vote, and how candidates add their waiting
+//! time to that age (protocol.md §4.11).
 
 use std::time::Duration;
 
@@ -13,40 +13,41 @@ use crate::record::{Memory, Observation, Operation, ServerUse, Standing};
 use crate::time::{Moment, whole_ms};
 use crate::trust::TrustServers;
 
-/// How often per TTL a candidate adds to the age of a young memory, for hosts that have no mark there.
+/// How often per TTL a candidate reports its waiting time to a voter whose data is too new for it to vote. The
+/// reports shorten the wait of hosts that have stored no waiting time of their own there.
 const COUNTS_PER_TTL: u32 = 10;
-/// An exiting process adds its waiting time to a memory's age only if that time is at least the TTL divided
-/// by this number.
+/// An exiting process adds its waiting time to the age of a voter's data only if that time is at least the TTL
+/// divided by this number.
 const LAST_COUNTS_PER_TTL: u32 = 1000;
-/// The longest time between two updates of a memory's age. Each update also removes stale records from one
-/// page of the memory.
+/// The longest time between two updates of the age of a voter's data. Each update also removes stale records from one
+/// page of that data.
 const MAX_COUNT_INTERVAL: Duration = Duration::from_mins(1);
-/// The largest amount by which a mark understates the elapsed time, because its clock readings are whole
-/// milliseconds.
+/// The largest amount by which a host's waiting time, as stored at a voter, understates the elapsed time, because its
+/// clock readings are whole milliseconds.
 const MARK_ROUNDING: Duration = Duration::from_millis(2);
 
-/// Whether an election that has no record in this memory counts as free, because no leader can still rely on
+/// Whether an election that has no record in the voter's data counts as free, because no leader can still rely on
 /// data that the voter lost.
 pub(super) fn is_free(voters: &Voters, memory: &Memory) -> bool {
     memory.has_floor && (missing_age(voters, memory).is_zero() || voters.planted().has(Bug::NoQuarantine))
 }
 
-/// How much older the memory must be before an election without a record counts as free.
+/// How much older the voter's data must be before an election without a record counts as free.
 pub(super) fn missing_age(voters: &Voters, memory: &Memory) -> Duration {
     let uptime =
         if voters.settings().policy.counts_unused_uptime() { memory.unused_for } else { Duration::ZERO };
     required_age(voters, memory).saturating_sub(memory.age.saturating_add(uptime))
 }
 
-/// How old a memory must be before a name without a record is free: the observer wait for the longest TTL
-/// that this candidate or the voter knows, but at most for twice this candidate's TTL.
+/// How old a voter's data must be before an election without a record counts as free: slightly more than the longest
+/// TTL that this candidate or the voter knows. That TTL is capped at twice this candidate's TTL.
 pub(super) fn required_age(voters: &Voters, memory: &Memory) -> Duration {
     let theirs =
         if voters.planted().has(Bug::LongestTtlWithoutHints) { Duration::ZERO } else { memory.lost_ttl };
     voters.settings().wait_for(voters.longest_ttl().max(theirs).min(2 * voters.timing().ttl))
 }
 
-/// Polls a voter when this host's mark will make its memory old enough, if that is before the next regular poll.
+/// Schedules a poll for when the voter's data will be old enough for it to vote, if that is before the next regular poll.
 pub(super) fn poll_when_old_enough(
     voters: &mut Voters,
     voter: VoterIndex,
@@ -57,7 +58,7 @@ pub(super) fn poll_when_old_enough(
         return;
     }
     let missing = missing_age(voters, &shown.memory);
-    // No sooner than a tenth of the interval: the age may not grow, if the server's clock is stopped.
+    // Wait at least a tenth of the polling interval, to avoid a busy loop if the server's clock has stopped.
     let interval = voters.timing().observe_interval;
     if !missing.is_zero() && missing < interval {
         voters[voter].polls.schedule(received.plus((missing + MARK_ROUNDING).max(interval / 10)));
@@ -74,8 +75,8 @@ pub(super) fn wonders_if_unused(voters: &Voters, voter: VoterIndex) -> bool {
         && tracked.incarnation().is_some_and(|incarnation| incarnation.server_use.is_none())
 }
 
-/// How long all voters' servers had been running without any grant when their memories began. The shortest
-/// uptime counts: a voter that has just restarted may have had a holder, whose other voters were replaced.
+/// How long all voters' servers had been running without any grant when Quorate initialised them. The shortest uptime
+/// counts: a voter that has just restarted may have had a holder, whose other voters were replaced.
 pub(super) fn unused_for(voters: &Voters) -> Duration {
     let uses = voters.list().asked().iter().map(|voter| voters[voter].incarnation()?.server_use);
     let counted = if voters.planted().has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
@@ -85,12 +86,12 @@ pub(super) fn unused_for(voters: &Voters) -> Duration {
     }
 }
 
-/// Adds this candidate's waiting time to the age of each voter's memory, if an update is due.
+/// Adds this candidate's waiting time to the age of each voter's data, if an update is due.
 pub(super) fn count_waiting(cx: &mut Context<'_>) {
     cx.voters.indices().for_each(|voter| count(cx, voter, COUNTS_PER_TTL));
 }
 
-/// Adds the time since the last update or the first poll to each memory's age before the process exits, so
+/// Adds the time since the last update or the first poll to the age of each voter's data before the process exits, so
 /// that the waits of short-lived processes add up.
 pub(super) fn count_before_the_end(cx: &mut Context<'_>) {
     cx.voters.indices().for_each(|voter| count(cx, voter, LAST_COUNTS_PER_TTL));
@@ -103,7 +104,8 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
     }
 }
 
-/// Returns the voter's memory, and how long this candidate must wait before it next adds to the memory's age.
+/// Returns the current instance of the voter's data, and how long this candidate must wait before it next adds to
+/// that data's age.
 fn next_count(
     voters: &Voters,
     tracked: &VoterTracker,
@@ -114,23 +116,24 @@ fn next_count(
     let shows_last_count = tracked.counted().is_none_or(|count| tracked.polls.is_answered_after(count));
     let often = voters.timing().ttl / counts_per_ttl;
     let step = match required_age(voters, memory).saturating_sub(incarnation.waited) {
-        // The memory is old enough for this candidate. Keep updating its age, less and less often: other
+        // The voter's data is old enough for this candidate. Keep updating its age, less and less often: other
         // candidates may have a longer TTL, and each update removes stale records.
         Duration::ZERO => often.max(incarnation.waited / 4).min(MAX_COUNT_INTERVAL),
         missing => missing.min(often),
     };
-    // The voter keeps whole milliseconds.
+    // Round up, because the voter stores whole milliseconds.
     let step = Duration::from_millis(whole_ms(step)) + Duration::from_millis(1);
     (tracked.is_usable() && shows_last_count).then_some((incarnation, step))
 }
 
-/// Adds to the age of the voter's memory. If several candidates add the same time, the voter accepts only one.
+/// Adds this candidate's waiting time to the age of the voter's data. If several candidates add the same time, the
+/// voter accepts only one.
 fn count(cx: &mut Context<'_>, voter: VoterIndex, counts_per_ttl: u32) {
     let now = cx.now();
     let tracked = &cx.voters[voter];
     let Some((incarnation, step)) = next_count(cx.voters, tracked, counts_per_ttl) else { return };
-    // An update would write the former list to this new voter. That list may have been retired before all new
-    // voters lost their data.
+    // Skip an empty voter that a change of voters adds. An update would store the former list of voters there,
+    // although the change may have completed before all new voters lost their data.
     if !cx.voters.list().deciding().contains(voter) && tracked.lacks_floor() {
         return;
     }

@@ -7,16 +7,16 @@ use crate::record::{Ballot, RecordVersion};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// A release that a notification reported and no observation has shown yet.
+/// A release that a notification reported and no poll has shown yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NotifiedRelease {
-    /// What an observation would show, if the notification is true.
+    /// The record version that a poll would show, if the notification is true.
     pub(super) seen: RecordVersion,
     pub(super) received: Moment,
 }
 
-/// A lease that is being released. All standbys are notified at the same time, so the first voter decides which of them
-/// goes on (ADR 0014).
+/// A lease that is being released. All standbys are notified at the same time, so they all ask the same voter first,
+/// and only the standby that gets its grant goes on (ADR 0014).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OngoingRelease {
     holder: Ballot,
@@ -26,8 +26,8 @@ pub(super) struct OngoingRelease {
 }
 
 impl NotifiedRelease {
-    /// Whether a poll supersedes this notification: the poll was sent after the notification arrived, or
-    /// shows at least the notified version, or shows another memory instance.
+    /// Whether a poll supersedes this notification: the poll was sent after the notification arrived, or shows at
+    /// least the notified version, or shows that the voter has lost its data.
     pub(super) fn is_outdated_by(&self, sent: Moment, seen: &RecordVersion) -> bool {
         !sent.is_before(self.received)
             || seen.instance != self.seen.instance
@@ -48,7 +48,7 @@ impl OngoingRelease {
         let follows = |&voter: &VoterIndex| {
             let tracked = &voters[voter];
             let shown = tracked.observation().map(|shown| shown.seen);
-            // A voter that was seen free has been taken by the same holder since, or is still free.
+            // Also count a voter that was last seen free: it has been taken by the same holder since, or is still free.
             let is_to_come = |shown: RecordVersion| shown.holder == seen.holder || shown.released;
             tracked.may_grant_after_release()
                 && (tracked.notified_release().is_some()

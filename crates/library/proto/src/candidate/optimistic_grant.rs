@@ -1,9 +1,10 @@
-//! A name that nobody holds has no record at any voter. So a candidate that knows the voters from other elections of
-//! its process sends grants without a poll. A voter grants only if it has no record of the name and has removed none
-//! since the process last polled it: otherwise a late grant could take the voter after others have held the name.
+//! Lets a lock skip its first poll. A name that nobody holds has no record at any voter. So a candidate that knows
+//! the voters from other elections of its process requests grants without a poll. A voter grants only if it has no
+//! record of the name and has removed none since the process last polled it: otherwise a late grant could take the
+//! voter after others have held the name.
 //!
-//! The time that a process has waited also counts for its later candidates, because each candidate may live
-//! for less than a TTL.
+//! The time that a process has waited for new or restarted voters also counts for its later candidates, because each
+//! candidate may live for less than a TTL.
 
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use crate::time::Moment;
 /// What earlier candidates of this process have seen of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownVoter {
-    /// The voter's memory, as last observed.
+    /// The state that the voter keeps for the whole key prefix, as of the last poll.
     pub memory: Memory,
     /// When `memory.waited` was first received with this value.
     pub waited_since: Moment,
@@ -48,7 +49,7 @@ impl KnownVoter {
         Self { memory, waited_since, run, round_trip, reading }
     }
 
-    /// Updates the known memory from the response to a request other than a poll. A short lock may be
+    /// Updates the known state of the voter from the response to a request other than a poll. A short lock may be
     /// released before a poll would show the change.
     pub fn record_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
         let memory = &mut self.memory;
@@ -64,7 +65,7 @@ impl KnownVoter {
         }
     }
 
-    /// What an observation would show if nobody holds the name.
+    /// What a poll of this voter would show if nobody holds the name.
     fn without_record(&self) -> Observation {
         let blank = Observation::without_record(self.memory, self.run);
         let seen = RecordVersion { version: self.memory.removals, ..blank.seen };
@@ -72,8 +73,8 @@ impl KnownVoter {
     }
 }
 
-/// Takes over the time that earlier candidates of the process have waited for each voter's memory. Returns
-/// `true` if any voter is known.
+/// Takes over the time that earlier candidates of the process have waited for each voter's data to become old enough.
+/// Returns `true` if any voter is known.
 pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
     let mut knows_any = false;
     for (voter, known) in asked(voters, known) {
@@ -84,8 +85,8 @@ pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option
     knows_any
 }
 
-/// Assumes that the election is free at each known voter whose memory is old enough. Returns `false`, and
-/// changes nothing, unless those voters form a quorum.
+/// Assumes that the election is free at each known voter whose data is old enough for it to vote. Returns `false`,
+/// and changes nothing, unless those voters form a quorum.
 pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
     let free: Vec<_> =
         asked(voters, known).filter(|(_, known)| memory_age::is_free(voters, &known.memory)).collect();
@@ -95,14 +96,14 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
     for (voter, known) in free {
         voters.assume(now, voter, &known.without_record(), known.round_trip);
     }
-    // Poll the remaining voters now, because a lock may be released before the next round. A voter rejoins
-    // only if candidates see its memory, and a voter with another list may have a holder.
+    // Poll the remaining voters now, because a lock may be released before the next round. A voter that lost its data
+    // rejoins only if candidates poll it, and a voter with another list of voters may have a holder.
     let others = voters.iter_mut().filter(|tracked| !tracked.polls.is_reachable());
     others.for_each(|tracked| tracked.polls.schedule(now));
     true
 }
 
-/// The known voters that are not retired.
+/// The voters in `known`, except those that a completed change of voters has removed.
 fn asked<'a>(
     voters: &Voters,
     known: &'a [Option<KnownVoter>],

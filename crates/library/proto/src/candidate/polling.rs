@@ -10,14 +10,14 @@ use crate::record::{LeaseKey, Operation};
 use crate::released::ReleasedRecord;
 use crate::time::Moment;
 
-/// After a notification or the end of a wait, each standby polls after a random part of this many round trips, so that
-/// several of them seldom split the vote.
+/// The longest random delay of a standby's poll after a lease was released or has expired, in round trips. The delay
+/// keeps standbys from asking at the same time and splitting the vote.
 const SPREAD_ROUND_TRIPS: u32 = 1;
 /// A release notification delays the poll by this many round trips, because a grant usually makes the poll
 /// unnecessary.
 const NOTIFIED_ROUND_TRIPS: u32 = 4;
-/// A poll that is timed to follow a renewal allows the renewal to be late by the polling interval divided by
-/// this number.
+/// The polling interval divided by this number is the slack for a late renewal, when a standby times its poll to
+/// follow the leader's next renewal.
 const LATE_RENEWAL_OF_INTERVAL: u32 = 10;
 
 /// The instants at which several voters are polled together.
@@ -25,7 +25,7 @@ const LATE_RENEWAL_OF_INTERVAL: u32 = 10;
 pub(super) struct Poller {
     next_round: Moment,
     /// The random instant at which to poll all voters that may have become free together, because of release
-    /// notifications or because a wait has ended.
+    /// notifications or because the holder's lease has expired.
     spread_to: Moment,
 }
 
@@ -145,7 +145,7 @@ pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
         }
         let polled = tracked.polls.responded()?;
         let to_renewal = timing.renew_interval.checked_sub(shown.ttl?.saturating_sub(left))?;
-        // `tick` rounds to the nearest instant.
+        // Add half a polling interval, because `tick` may round down by that much, to an instant before the renewal.
         let margin = timing.observe_interval / 2 + timing.observe_interval / LATE_RENEWAL_OF_INTERVAL;
         Some(timing.tick(polled, (to_renewal + margin).min(longest)))
     };
@@ -164,7 +164,7 @@ pub(super) fn poll_scheduled(cx: &mut Context<'_>, role: Role) {
     }
 }
 
-/// Observes one voter now, or as soon as one of the polls under way has ended.
+/// Polls one voter now, or as soon as one of the polls under way has ended.
 pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     let now = cx.now();
     // While this process runs, polls are at most one interval and one timeout apart. The limit is twice that
@@ -176,7 +176,7 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     }
     let proposal = cx.randomness.proposal();
     let options = marks::poll_options(cx.voters, role, voter, now);
-    // An inert candidate only reads, except to leave a mark on a holder whose TTL does not fit.
+    // An inert candidate only reads, except to store how long it has waited for a holder with an incompatible TTL.
     let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
     cx.send_request(voter, RequestKind::Observe, Operation::Observe { proposal, options });

@@ -1,7 +1,7 @@
-//! Lets voters that lost their data vote again, by a reseed or an epoch reset, or halts until an operator
-//! acts (protocol.md §4.11).
+//! Lets voters that lost their data vote again, by giving them a term floor: a bound on all earlier terms. The floor
+//! comes from the other voters (a *reseed*) or from an epoch reset, which may need an operator (protocol.md §4.11).
 //!
-//! `floor` decides when a reseed or a reset is safe. Inert and withdrawn candidates do not take part.
+//! The module `floor` decides when a reseed or a reset is safe. Inert and withdrawn candidates do not take part.
 
 use std::time::Duration;
 
@@ -38,13 +38,13 @@ impl Rejoin {
         self.is_halt_reported = false;
     }
 
-    /// Sends the join requests that are due and safe to voters that lost their data.
+    /// Sends join requests to the voters that lost their data, as soon as that is safe.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
         memory_age::count_waiting(cx);
         if !cx.voters.any_lacks_floor() {
             self.is_halt_reported = false;
-            // Another election's candidates may have given the voters a floor. This candidate stays halted
-            // until its own election has had a leader.
+            // Another election's candidates may have reset the voters. This candidate stays halted until its own
+            // election has had a leader.
             self.is_halted &= !cx.voters.iter().any(VoterTracker::shows_a_record);
         }
         let joining: VoterSet =
@@ -64,12 +64,14 @@ impl Rejoin {
         if !memories.all(|memory| list_change::may_begin_epoch(cx.voters, memory.since)) {
             return;
         }
-        // A late voter, or a repeated join, belongs to the reset that has begun.
+        // Within about one TTL of a reported epoch reset, a late voter or a repeated join request is not reported as
+        // a new reset.
         let has_begun = self
             .reset_reported
             .is_some_and(|reported| cx.now().observer_elapsed(reported) < floor::quarantine(cx.voters));
         if kind != ResetKind::First && cx.voters.settings().on_epoch_reset == ResetPolicy::Halt {
-            // If two candidates begin the first epoch at once, the other one's term is not a sign of lost data.
+            // Do not halt during this candidate's own reset. If two candidates initialise new voters at once, the
+            // other one's term is not a sign of lost data.
             if !has_begun && !std::mem::replace(&mut self.is_halt_reported, true) {
                 self.is_halted |= kind == ResetKind::Forgotten;
                 cx.report(Action::Halted { kind });
@@ -78,7 +80,7 @@ impl Rejoin {
         }
         let floor = floor::outside_floor(cx.voters, cx.wall_ms());
         let ttl = match kind {
-            // Only the unreadable voters may know the leader's TTL.
+            // Assume the maximum TTL, because the leader's real TTL may be known only to the unreachable voters.
             ResetKind::Unreadable if !cx.planted().has(Bug::UnreadableTtlIgnored) => MAX_TTL,
             _ => floor::longest_ttl_told(cx.voters),
         };
@@ -99,9 +101,9 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
     }
 }
 
-/// Schedules the polls that are needed to compute a term floor for `voter`. Every kind of floor relies on
-/// polls that are sent after the new memory was seen. A lock also polls ahead of the regular rounds, to find
-/// out sooner that other voters are unreadable.
+/// Schedules the polls that are needed to compute a term floor for `voter`. Every kind of floor relies on polls that
+/// are sent after the loss of data was seen. A lock also polls ahead of the regular rounds, to find out sooner that
+/// other voters are unreachable.
 pub(super) fn poll_for_floor(voters: &mut Voters, voter: VoterIndex, is_new_memory: bool, now: Moment) {
     if is_new_memory {
         let after = now.plus(Duration::from_nanos(1));
@@ -125,7 +127,8 @@ fn due_reset(voters: &Voters, joining: VoterSet, now: Moment) -> Option<(VoterSe
         return (!waits).then_some((lost, kind));
     }
     if !voters.knows_a_term() && voters.list().blocks(joining) {
-        // The voters seem to start for the first time, one after the other: the double collect will soon find them.
+        // The voters seem to start for the first time, one after the other. Wait: the next polls will let
+        // `double_collect` prove that a majority is empty.
         return None;
     }
     let lost: VoterSet = joining.iter().filter(|&voter| floor::is_unreadable(voters, voter, now)).collect();
@@ -140,8 +143,8 @@ fn awaits_a_voter(voters: &Voters) -> bool {
     })
 }
 
-/// Sends a join request that gives the voter's memory a term floor, unless a join is in flight. Returns
-/// `true` if a request was sent.
+/// Sends a join request that gives the voter a term floor (a bound on all earlier terms), unless a join is in flight.
+/// Returns `true` if a request was sent.
 fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
     let Some(Incarnation { instance, .. }) = seen_joining(cx.voters, voter) else { return false };
     if cx.is_asking(voter, |asked| asked == RequestKind::Join) {
@@ -150,8 +153,8 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
     let operation = Operation::Join {
         instance,
         floor: Some(seed.floor),
-        // The age is added only as the first change of `:waited`, which the removal of stale records does not
-        // count as elapsed time.
+        // With `waited` zero, the voter adds this age only if it has counted no time yet. Its cleanup of stale
+        // records ignores that first addition, so an inherited age cannot make a live record look stale.
         add: seed.age,
         waited: Duration::ZERO,
         ttl: seed.ttl.min(MAX_TTL),

@@ -1,7 +1,8 @@
 //! Releases a ballot once the work has stopped and all promises to clients have expired (protocol.md §4.10).
 //!
-//! A promise (rule 12) follows rule 2 of [`crate::lease`]: it is never taken back, and never reaches beyond the
-//! validity. So it holds after a crash, too, and only a release could break it.
+//! A promise tells a client for how long nobody else leads (protocol.md §4.12). It follows rule 2 of
+//! [`crate::lease`]: it is never taken back, and never reaches beyond the validity. So it holds after a crash, too,
+//! and only a release could break it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -22,16 +23,16 @@ use crate::voter_set::VoterSet;
 /// An older ballot is treated like the ballot of any crashed candidate: its lease has to expire.
 const MAX_DEAD_BALLOTS: usize = 256;
 
-/// Tracks the promises that delay the next release, and the ballots that were already released.
+/// Tracks the time promised to clients, which delays the next release, and the ballots that were already released.
 #[derive(Debug, Default)]
 pub(super) struct Releaser {
     /// The latest deadlines that were promised to any client after a verification.
     promised: Deadlines,
-    /// The work has stopped, and only a promise keeps the ballot from being released.
+    /// The work has stopped, and only the time promised to a client keeps the ballot from being released.
     is_waiting: bool,
     dead_ballots: VecDeque<Ballot>,
-    /// Whether the candidate shares its waiting time for the voters' memories with earlier and later
-    /// candidates of its process.
+    /// Whether the candidate shares its waiting time for new or restarted voters with earlier and later candidates of
+    /// its process.
     shares_waiting: bool,
 }
 
@@ -95,7 +96,7 @@ impl Releaser {
     }
 
     /// Releases the ballot at the voters in `may_hold` only: more requests would load the voters while another
-    /// candidate is being elected. `is_last`: the candidate has withdrawn.
+    /// candidate is being elected. `is_last` means that the candidate has withdrawn.
     pub(super) fn release(
         &mut self,
         cx: &mut Context<'_>,
@@ -108,9 +109,9 @@ impl Releaser {
             self.dead_ballots.pop_front();
         }
         self.dead_ballots.push_back(ballot);
-        // Update the memories' ages before releasing, because only a voter whose memory is old enough removes
-        // the released record. A process with many locks skips the update: each short update would invalidate
-        // the longer wait that another process is counting.
+        // Update the age of each voter's data before releasing, because only a voter whose data is old enough removes
+        // the released record. A process with many locks skips the update: each short update would invalidate the
+        // longer wait that another process is counting.
         if is_last && !self.shares_waiting && !cx.is_inert() {
             memory_age::count_before_the_end(cx);
         }

@@ -1,7 +1,7 @@
 //! One poll for all elections that a process leads. A leader polls the voters that it holds only to check that they
-//! have kept their memory, and that its own clocks run: this is the same for all its elections.
+//! have kept their data, and that its own clocks run: this is the same for all its elections.
 //!
-//! Each election still renews by itself, and so learns of a loss. Nothing that the proof relies on is shared.
+//! Each election still renews by itself, and so learns of a loss. Nothing that the safety proof relies on is shared.
 
 use std::time::Duration;
 
@@ -21,10 +21,9 @@ pub struct SharedPolls {
 }
 
 impl SharedPolls {
-    /// Returns the voter's last clock reading, if another election has polled in the current interval.
-    /// Returns `None` if this election has to poll, which includes an old reading from a voter that has
-    /// stopped responding. A voter that has recently `responded` to other requests only has a backlog, which
-    /// one poll per election would make worse.
+    /// Returns the voter's last clock reading if another election has polled in the current interval, or `None` if
+    /// this election has to poll. An old reading is shared only if the voter has recently `responded` to other
+    /// requests: the voter then just has a backlog, which one poll per election would make worse.
     pub fn share(
         &mut self,
         now: Moment,
@@ -44,13 +43,14 @@ impl SharedPolls {
     }
 }
 
-/// The memory instance of a voter that the leader holds. Returns `None` if a rule needs this election to poll
-/// the voter itself.
+/// The instance of the voter's data that another election's poll must show to replace this leader's poll. Returns
+/// `None` if a rule needs this election to poll the voter itself.
 pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
     let tracked = &voters[voter];
     let required_age = memory_age::required_age(voters, &tracked.observation()?.memory);
     let incarnation = tracked.incarnation().filter(|incarnation| incarnation.waited >= required_age)?;
-    // During a change of voters, rule C4 needs this election's own polls.
+    // While a change of voters is pending, a voter that lost its data may rejoin only after this election's own polls
+    // (protocol.md §11, rule C4).
     let is_joining = |tracked: &VoterTracker| {
         tracked.observation().is_some_and(|shown| shown.standing == Standing::Joining)
     };

@@ -30,7 +30,7 @@ const KEY_ROUNDING: Duration = Duration::from_millis(2);
 /// A voter is asked last if its round trip exceeds the round trip of the quickest quorum by this factor.
 const SLOW_TIMES: u32 = 4;
 
-/// All voters of a candidate, by index.
+/// A candidate's view of all its voters, indexed by their position in the configuration.
 pub(super) struct Voters {
     settings: CandidateSettings,
     /// The list of voters, at the version that requests carry.
@@ -77,7 +77,7 @@ impl Voters {
         self.list
     }
 
-    /// Whether the grants or confirms of these voters make a lease.
+    /// Whether the grants or confirms of these voters are enough to win or renew a lease.
     pub(super) fn is_lease_quorum(&self, voters: VoterSet) -> bool {
         self.list.for_leases().is_quorum(voters)
     }
@@ -114,8 +114,8 @@ impl Voters {
         self.knows_a_term
     }
 
-    /// The longest of this candidate's TTL and all TTLs read since this process started. The TTLs in the
-    /// voters' `:told` fields are not included.
+    /// The longest of this candidate's TTL and all TTLs read since this process started. The longest TTL that each
+    /// voter stores for the whole key prefix (its `:told` field) is not included.
     pub(super) fn longest_ttl(&self) -> Duration {
         if !self.planted().has(Bug::LongestTtlWithoutMemory) {
             return self.longest_ttl;
@@ -223,7 +223,7 @@ impl Voters {
         self.list = self.list.at(version);
     }
 
-    /// Invalidates earlier polls and schedules new polls. Attempts, floors and adoptions must rely on polls
+    /// Invalidates earlier polls and schedules new polls. Attempts, term floors and re-admissions must rely on polls
     /// under a single version of the list of voters.
     pub(super) fn poll_anew(&mut self, now: Moment) {
         self.forget_retired();
@@ -247,7 +247,7 @@ impl Voters {
         }
     }
 
-    /// Resets the state of retired voters, which count as silent from now on.
+    /// Resets the state of the voters that a completed change of voters has removed. They count as silent from now on.
     fn forget_retired(&mut self) {
         for voter in self.list.all().without(self.list.asked()).iter() {
             self[voter] = VoterTracker::default();
@@ -277,7 +277,8 @@ impl Voters {
         let Memory { has_floor, highest, age, unused_for, .. } = shown.memory;
         self.record_term(shown.term);
         self.largest_term = self.largest_term.max(highest);
-        // The floor of a young memory may belong to a first epoch that another candidate is just beginning.
+        // A term in recently initialised data does not prove an earlier leader: another candidate may just have set
+        // it as the floor at the voters' first start.
         let is_new = has_floor && age + unused_for < self.settings.wait_for(self.timing().ttl);
         self.knows_a_term |= highest > 0 && !is_new;
         let is_hint = shown.location == RecordLocation::Nowhere;
@@ -290,7 +291,7 @@ impl Voters {
         }
     }
 
-    /// Stores the observation, and since when the version has stayed unchanged.
+    /// Stores the observation, and since when the version of the election's record has stayed unchanged.
     fn watch(&mut self, voter: VoterIndex, received: Moment, shown: &Observation) {
         let same_version = |watch: &&WatchedRecord| {
             watch.observation.seen == shown.seen && watch.observation.standing == shown.standing
@@ -313,10 +314,11 @@ impl Voters {
         }
     }
 
-    /// When the holder's lease key expires, if the voter then releases the record (protocol.md §10).
+    /// When the holder's lease key expires. `None` except with `trustServers: all`, where the expiry frees the lease
+    /// (protocol.md §10).
     fn trusted_expiry(&self, received: Moment, shown: &Observation) -> Option<Moment> {
         let LeaseKey::Holders { left } = shown.key else { return None };
-        // No sooner than a tenth of the interval: the key does not expire if the server's clock is stopped.
+        // Wait at least a tenth of the polling interval, to avoid a busy loop if the server's clock has stopped.
         let soonest = self.timing().observe_interval / 10;
         let left = left.min(self.ttl_of(shown)).max(soonest) + KEY_ROUNDING;
         (self.settings.trust_servers == TrustServers::All).then(|| received.plus(left))

@@ -14,9 +14,10 @@ use crate::time::Moment;
 /// How long and why a standby must wait before an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitEstimate {
-    /// How long until a quorum can be eligible, unless the name is released or renewed before.
+    /// How long until a quorum of voters can grant, unless the lease is released or renewed before.
     pub wait: Duration,
-    /// Whether a holder blocks a voter that the quorum needs. If `false`, that voter's memory is too young.
+    /// Whether a holder blocks a voter that the quorum needs. If `false`, that voter started or lost its data too
+    /// recently to vote.
     pub is_held: bool,
     /// The blocked voter, if the holder has a record there. `None` despite `is_held` means that the holder is
     /// another kind of Redis lock.
@@ -90,8 +91,8 @@ fn expects_news(voters: &Voters, outbox: &Outbox, voter: VoterIndex, now: Moment
     tracked.polls.is_unheard() || tracked.polls.is_reachable() && !is_known
 }
 
-/// Estimates the time until the voter gets a term floor: zero if a reseed or an epoch reset is under way.
-/// Returns `None` if an operator has to act.
+/// Estimates the time until a voter that lost its data gets a term floor: zero if the other voters can supply it, or
+/// an epoch reset is under way. Returns `None` if an operator has to act.
 fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
     let may_show_floor = |tracked: &VoterTracker| {
         tracked.polls.is_unheard() || tracked.polls.is_reachable() && !tracked.lacks_floor()
@@ -105,8 +106,8 @@ fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Dura
     (!inert::has_odd_voter(voters)).then_some(wait)
 }
 
-/// The time since the holder's last renewal, from the holder's mark or else from the remaining TTL of the
-/// lease key.
+/// The time since the holder's last renewal, from the renewal time that the voter stores, or else from the remaining
+/// TTL of the lease key.
 fn renewed_ago(watch: &WatchedRecord) -> Option<Duration> {
     let shown = &watch.observation;
     match (shown.renewed_us, shown.key) {

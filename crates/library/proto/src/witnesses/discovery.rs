@@ -23,7 +23,7 @@ const GONE_AFTER: Duration = Duration::from_mins(1);
 pub struct Peer<Id> {
     /// The identifier that the peer gives itself.
     pub id: Id,
-    /// The age of the peer's last response to a ping, or of its last configuration if that is older.
+    /// The time since the peer last answered a ping or last announced its configuration, whichever is longer.
     pub silent_for: Duration,
     /// Whether the reporting Sentinel considers the peer down, or has never had a response from the peer.
     pub is_down: bool,
@@ -112,7 +112,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
         }
     }
 
-    /// The witnesses, with their number at the last call of [`Self::verdict`].
+    /// The state of the Sentinels as witnesses. Their count is the estimate from the last call of [`Self::verdict`].
     #[must_use]
     pub const fn witnesses(&self) -> &Witnesses {
         &self.witnesses
@@ -141,7 +141,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
     /// The primary on which a majority agrees, given the responses to one query so far. Call this after each
     /// response and each failure.
     ///
-    /// A majority of the configured addresses must also report that primary, because older versions query
+    /// A majority of the configured addresses must also report that primary, because older versions of Quorate query
     /// only those addresses.
     pub fn verdict(&mut self, now: Moment, reports: &[SentinelReport<Id>]) -> Option<Primary<Id>> {
         if reports.is_empty() {
@@ -164,8 +164,8 @@ impl<Id: Clone + Ord> Discovery<Id> {
         let mut up = 0;
         for &id in ids {
             let is_up = reports.iter().any(|report| report.shows_up(id));
-            // A Sentinel learns only of running peers. So a Sentinel that started or was reset after a peer's
-            // death does not list that peer.
+            // A Sentinel learns only of running peers. So a Sentinel that started or was reset after a peer's death
+            // does not list that peer. A peer that is down and missing from such a list counts as replaced.
             let is_unknown_to_one = reports.iter().any(|report| report.ids().all(|other| other != id));
             let known = self.known.entry(id.clone()).or_default();
             known.is_replaced = !is_up && (known.is_replaced || is_unknown_to_one);

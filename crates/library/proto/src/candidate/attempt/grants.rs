@@ -11,9 +11,8 @@ use crate::time::Moment;
 use crate::voter_list::VoterList;
 use crate::voter_set::VoterSet;
 
-/// For this many round trips an attempt asks only as many voters as make a quorum: fewer voters have to refuse other
-/// candidates, and servers that share a machine work only on what is needed. After that it asks the rest, too, so that
-/// it does not wait for the slowest voter.
+/// For how many round trips an attempt asks only a bare quorum, which causes fewer conflicts with other candidates
+/// and less load. After that the attempt asks all voters, so that one slow voter does not delay it.
 const HEDGE_ROUND_TRIPS: u32 = 2;
 /// After a release notification, an attempt waits this many round trips before it asks all voters. The wait
 /// is longer than usual, because the first voter has to respond to all standbys.
@@ -21,8 +20,8 @@ const CONTEST_ROUND_TRIPS: u32 = 8;
 /// After a refusal an attempt waits no longer than this many round trips for silent voters: otherwise two candidates
 /// with one voter each would wait together for a third voter that may be dead.
 const RIVALRY_ROUND_TRIPS: u32 = 16;
-/// If candidates split the vote, one of them waits this many round trips: long enough to get the voters that the others
-/// release, although each measures round trips of its own.
+/// For how many round trips the winner of a split vote waits for the losers to release their voters. The value
+/// exceeds `RIVALRY_ROUND_TRIPS`, the losers' wait, by a margin, because each candidate measures its own round trips.
 const OUTLASTING_ROUND_TRIPS: u32 = 32;
 
 /// A voter that granted.
@@ -118,7 +117,8 @@ impl Grants {
         self.has_rivals = true;
     }
 
-    /// When to ask all voters: early enough for responses within the phase, even if the measured round trip is too long.
+    /// When the attempt asks all voters instead of a bare quorum. The delay is at most half the timeout, so that
+    /// responses can arrive in time even if the round trip was overestimated.
     pub(super) fn hedge_at(&self, voters: &Voters, begun: Moment) -> Moment {
         let round_trips = if self.is_contested() { CONTEST_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
         let delay = voters.round_trip() * round_trips;
@@ -161,7 +161,8 @@ impl Grants {
         Ok(if is_late { fresh } else { self.wanted(list, voters.quick_ones_first(fresh)) })
     }
 
-    /// Which of the `fresh` voters to ask while responses are quick.
+    /// Which of the `fresh` voters, which can grant and have no open request, to ask now. Applies until the attempt
+    /// falls back to asking all voters.
     fn wanted(&self, list: VoterList, fresh: impl Iterator<Item = VoterIndex>) -> VoterSet {
         let open = self.open();
         if self.asks_first_voter_alone() && self.granted.is_empty() {
@@ -183,8 +184,8 @@ impl Grants {
         self.is_contested() && !self.plan.is_in_turn
     }
 
-    /// Whether a refusing voter precedes all granting voters in the list. If the vote is split, this is true
-    /// for all candidates but one, which waits for the voters that the others release.
+    /// Whether this candidate loses the tie-break: a refusing voter precedes all granting voters in the list. If the
+    /// vote is split, this is true for all candidates but one, which waits for the voters that the others release.
     fn is_beaten(&self) -> bool {
         let first_granted = self.granted_voters().iter().next();
         let first_denied = self.denied.iter().next();

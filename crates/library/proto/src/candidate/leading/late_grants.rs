@@ -1,7 +1,7 @@
-//! Grants for the voters that an attempt did not need. These grants compare the record versions that were
-//! known when the attempt won, so to a voter they look like requests that the network has delayed. Unlike an
-//! adopt they need neither a poll nor confirms, which a bare quorum cannot give once one of its voters is
-//! dead.
+//! A new leader's grant requests to the voters outside the quorum that elected it. The requests name the record
+//! versions that were known at the election, so to a voter they look like delayed requests of the attempt. Unlike
+//! re-admission, they need no new poll and no renewal by a quorum, which fails if one voter of a bare quorum has
+//! died.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use crate::record::GrantTerm;
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// How long a lock holds only a bare quorum before it asks the other voters. Shorter work causes no requests
-/// to those voters. A longer delay makes refusals more likely, because another name of the same group may be
+/// How long a lock holds only a bare quorum before it asks the other voters. Shorter work causes no requests to those
+/// voters. A longer delay makes refusals more likely, because a voter refuses if a name in the same hash bucket was
 /// released meanwhile.
 const POSTPONED_BY: Duration = Duration::from_millis(20);
 
-/// The late grants of a candidate that expected a free name.
+/// Grant requests for the voters outside the electing quorum, which a lock that was taken without polling sends later.
 #[derive(Debug)]
 pub(super) struct PostponedGrants {
     due: Moment,
@@ -38,7 +38,7 @@ impl PostponedGrants {
 
     pub(super) fn send(self, cx: &mut Context<'_>, lease: &mut OwnLease) {
         for (voter, basis) in self.grants {
-            // The leader may have adopted the voter meanwhile.
+            // Skip a voter that the leader has meanwhile asked to store its lease.
             if !lease.may_hold().contains(voter) {
                 lease.grant(cx, voter, basis, GrantTerm::Free(lease.term()));
             }
@@ -46,9 +46,9 @@ impl PostponedGrants {
     }
 }
 
-/// The voters that get a late grant. A voter qualifies only if its record was known at `verified`. The whole
-/// granting quorum acknowledged a request sent at that instant, so no newer leadership was complete when the
-/// record was read (the condition for adopting, protocol.md §4.7).
+/// The voters outside the electing quorum that the new leader asks for a grant. A voter qualifies only if its record
+/// was known at `verified`. The whole granting quorum acknowledged a request sent at that instant, so no newer
+/// leadership was complete when the record was read (the condition for adopting, protocol.md §4.7).
 pub(super) fn rest(cx: &Context<'_>, attempt: &Attempt, verified: Moment) -> VoterSet {
     let known = cx
         .voters

@@ -13,17 +13,17 @@ use crate::time::Moment;
 use crate::voter_list::VoterList;
 use crate::voter_set::VoterSet;
 
-/// Whether a voter's latest response denied this ballot, and when the request was sent.
+/// Whether a voter's latest response said that this ballot does not hold its lease, and when the request was sent.
 #[derive(Clone, Copy, Debug)]
 struct Verdict {
     is_lost: bool,
     sent: Moment,
 }
 
-/// The latest responses of one voter. They are kept when the ledger removes the voter's entry.
+/// The latest responses of one voter. They are kept even when the voter stops counting for the lease.
 #[derive(Clone, Copy, Debug, Default)]
 struct Responses {
-    /// The voter's latest verdict on the ballot. `None` if the ballot has never held the voter.
+    /// Whether the voter last reported the lease as held or as lost. `None` if the ballot has never held the voter.
     verdict: Option<Verdict>,
     /// When the latest acknowledged confirm was sent.
     confirmed: Option<Moment>,
@@ -38,7 +38,7 @@ pub(in crate::candidate) struct OwnLease {
     /// The end of the lease's validity, which never moves earlier.
     until: Moment,
     responses: Box<[Responses]>,
-    /// Voters that the ballot may hold, because a grant or an adopt was sent to them.
+    /// Voters that may store this lease and so need a release, because a grant or an adopt request was sent to them.
     may_hold: VoterSet,
     planted: Mutation,
 }
@@ -124,8 +124,8 @@ impl OwnLease {
         cx.grant(voter, self.ballot, basis, term);
     }
 
-    /// Sends an adopt request. Removes the voter from the ledger, because the time from which the ballot
-    /// holds the voter is now unknown.
+    /// Asks a voter that the leader does not hold to store the lease. The voter stops counting for the lease until it
+    /// responds, because the time from which the ballot holds the voter is now unknown.
     pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
         let now = cx.now();
         self.ledger.remove_entry(voter, now);
@@ -169,7 +169,7 @@ impl OwnLease {
         }
     }
 
-    /// Moves the end of validity later if the ledger allows; `true` if it did.
+    /// Extends the lease as far as the voters' acknowledgements allow. Returns `true` if the end of validity moved.
     pub(super) fn extend(&mut self, validity: Duration) -> bool {
         let Some(until) = self.ledger.renewed_at().map(|b| b.plus(validity)) else { return false };
         let is_later = self.until.is_before(until);

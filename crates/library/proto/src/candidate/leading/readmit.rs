@@ -1,4 +1,4 @@
-//! Re-admission: a leader adopts the voters that its ballot does not hold (protocol.md §4.7).
+//! Re-admission: a leader adopts each voter that lacks its lease, by storing the lease there (protocol.md §4.7).
 
 use std::time::Duration;
 
@@ -16,22 +16,22 @@ use crate::record::{Observation, Standing, Term};
 use crate::time::Moment;
 use crate::voter_set::VoterSet;
 
-/// If no quorum confirms within the TTL divided by this number, the leader adopts a voter that lost its data
-/// with the floor of a new epoch.
+/// The TTL divided by this number is how long a leader waits for a quorum of renewals before it re-admits a voter
+/// that lost its data. After that it re-admits the voter anyway, with a term as high as in an epoch reset.
 const FLOOR_ADOPTION_OF_TTL: u32 = 3;
 
 /// The leader's next step towards adopting a voter that its ballot does not hold.
 enum Remedy {
     Adopt(GrantBasis, Term),
-    /// First confirm a quorum, after the instant at which the voter's record was seen.
+    /// First renew the lease at a quorum, by requests sent after this instant, at which the voter's record was seen.
     ConfirmAfter(Moment),
 }
 
 /// The re-admissions of one leadership.
 #[derive(Debug, Default)]
 pub(super) struct Readmission {
-    /// Voters for whose adoption confirms were sent at once. This happens once per voter, so that a client that keeps
-    /// writing to voters cannot cause endless confirms.
+    /// Voters whose re-admission has already triggered an immediate renewal. Each voter triggers only one, so that a
+    /// client that keeps writing to voters cannot cause endless renewals.
     hurried_for: VoterSet,
 }
 
@@ -60,7 +60,8 @@ impl Readmission {
             renewals.renew_soon(cx);
         } else {
             self.hurried_for.insert(voter);
-            // Confirms prove something only if they are sent after the change was seen.
+            // Renew strictly after the voter's record was seen: only then does the renewal prove that no newer leader
+            // wrote it.
             renewals.renew_by(seen.plus(Duration::from_nanos(1)).latest(cx.now()));
         }
     }
@@ -110,8 +111,8 @@ fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remed
     })
 }
 
-/// Whether the voter's term proves that it has elected no newer leader. A newer leader would have left a
-/// larger term in the record, or in the group summary that replaces a removed record.
+/// Whether the voter's term proves that it has elected no newer leader. A newer leader would have left a larger term
+/// in the record, or in the summary that the voter keeps of removed records.
 fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, shown: &Observation) -> bool {
     shown.standing == Standing::Member
         && (shown.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))

@@ -43,7 +43,7 @@ impl Renewals {
     }
 
     /// Sends a round of renewals if one is due: by default every fifth of the TTL. When a voter waits to be
-    /// adopted, a round is due at once, and then about every polling interval.
+    /// re-admitted, a round is due at once, and then about every polling interval.
     pub(super) fn renew_if_due(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
         let now = cx.now();
         if !self.next.is_at_or_before(now) {
@@ -73,7 +73,8 @@ impl Renewals {
         }
     }
 
-    /// Moves the next renewal to an instant that other elections of the process may share.
+    /// Brings the next renewal forward to `due`. Other elections of the process may do the same, so the renewal after
+    /// that one is staggered again.
     pub(super) fn hurry_to(&mut self, due: Moment) {
         self.next = due;
         self.is_hurried = true;

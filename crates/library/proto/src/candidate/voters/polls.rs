@@ -14,7 +14,7 @@ const MAX_NOTIFIED_POLLS: u8 = 16;
 /// the others.
 const MAX_ROUND_TRIPS: usize = 4;
 
-/// A series of consecutive polls in which the voter has not shown a term floor.
+/// A series of consecutive polls in which the voter was silent, or had no term floor after losing its data.
 #[derive(Clone, Copy, Debug)]
 struct MemberSilence {
     /// When the first poll of the series was sent.
@@ -51,7 +51,7 @@ pub(in crate::candidate) struct Polls {
     due: Option<Moment>,
     /// Whether the poll at `due` serves only to measure the round trip.
     is_only_to_measure: bool,
-    /// A poll was wanted while too many were under way.
+    /// Whether a poll waits to be sent, because too many polls were in flight when it was due.
     is_queued: bool,
     /// How many polls notifications have caused since the last round.
     notified: u8,
@@ -95,7 +95,7 @@ impl Polls {
         self.outdated.is_none_or(|outdated| self.is_answered_since(outdated))
     }
 
-    /// Since when no poll of the voter has shown a term floor.
+    /// Since when the voter has been silent, or without a term floor after losing its data.
     pub fn silent_since(&self) -> Option<Moment> {
         self.member_silence.map(|silence| silence.first)
     }
@@ -224,7 +224,7 @@ impl Polls {
         self.record_round_trip(round_trip);
     }
 
-    /// Records that the voter has shown a term floor, which ends its period of silence.
+    /// Records that the voter has responded with a term floor, which resets `silent_since`.
     pub fn end_silence(&mut self) {
         self.member_silence = None;
     }

@@ -16,7 +16,7 @@ use crate::released::ReleasedRecord;
 use crate::time::Moment;
 use crate::trust::TrustServers;
 
-/// A candidate's view of one voter: its polls, clock, record and memory.
+/// A candidate's view of one voter: its polls, its clock, its record of the election, and the age of its data.
 #[derive(Debug, Default)]
 pub(in crate::candidate) struct VoterTracker {
     pub polls: Polls,
@@ -26,17 +26,17 @@ pub(in crate::candidate) struct VoterTracker {
     incarnation: Option<Incarnation>,
     high_water: Option<HighWater>,
     notified_release: Option<Box<NotifiedRelease>>,
-    /// Set while the voter shows another list of voters or another format.
+    /// Set while the voter shows another list of voters or another storage format.
     odd: Option<OddVoter>,
     /// Whether the voter stores the name of another voter of the list.
     is_misnamed: bool,
     /// Another voter that shows the same server process. Neither voter counts for a quorum.
     same_server: Option<VoterIndex>,
-    /// When the last join was answered; older observations do not show its effect.
+    /// When the last join request was answered; older observations do not show its effect.
     join_responded_at: Option<Moment>,
-    /// When this candidate last added to the memory's age; older observations do not show that.
+    /// When this candidate last added to the age of the voter's data; older observations do not show that.
     counted: Option<Moment>,
-    /// When the leader last sent an adopt request to this voter.
+    /// When the leader last asked this voter to store its lease, to re-admit the voter.
     adopt_sent: Option<Moment>,
 }
 
@@ -87,12 +87,12 @@ impl VoterTracker {
         self.polls.is_reachable() && self.same_server.is_none()
     }
 
-    /// Whether the voter's last observation shows a memory without a term floor.
+    /// Whether the last poll showed that the voter is new or lost its data, and has no bound on earlier terms (floor) yet.
     pub fn lacks_floor(&self) -> bool {
         self.observation().is_some_and(|shown| !shown.memory.has_floor)
     }
 
-    /// Whether the voter's last observation shows a memory with a term floor.
+    /// Whether the last poll showed that the voter has a term floor: a bound on the terms in any data that it has lost.
     pub fn has_floor(&self) -> bool {
         self.observation().is_some_and(|shown| shown.memory.has_floor)
     }
@@ -102,7 +102,7 @@ impl VoterTracker {
         self.observation().is_some_and(|shown| shown.location != RecordLocation::Nowhere)
     }
 
-    /// Whether the last observation is recent enough to show the effect of the last join.
+    /// Whether the last observation is recent enough to show the effect of the last join request.
     pub fn shows_last_join(&self) -> bool {
         self.join_responded_at.is_none_or(|join| self.polls.is_answered_after(join))
     }
@@ -139,8 +139,7 @@ impl VoterTracker {
         has_settled && self.polls.is_up_to_date() && self.observation().is_some_and(shows_nothing_new)
     }
 
-    /// Whether the observation shows a different memory instance than the last observation, or is the first
-    /// observation.
+    /// Whether the observation is the first one, or shows that the voter has lost its data since the last one.
     pub fn is_new_memory(&self, shown: &Observation) -> bool {
         self.incarnation.is_none_or(|incarnation| incarnation.instance != shown.memory.instance)
     }
@@ -166,16 +165,17 @@ impl VoterTracker {
             && settings.trust_servers == TrustServers::Data
             && let Some(watch) = &mut self.record
         {
-            // Since the last response, the server may have lost renewals and gone back to the same version.
+            // Restart the wait for the lease to expire. While the server was unreachable, it may have accepted
+            // renewals and lost them again, so an unchanged record version proves nothing.
             watch.unchanged_since = received;
             watch.is_marked = false;
         }
         self.odd = None;
         self.is_misnamed = false;
         if self.polls.last_round_trip().is_none() {
-            // The first poll included connecting, so measure the round trip with a second poll, after an
-            // election would have finished. A leader needs that poll only if a voter lacks a floor, because a
-            // reseed requires new polls of the other voters.
+            // The first poll included connecting, so measure the round trip with a second poll, after an election
+            // would have finished. A leader needs that poll only if a voter lost its data, because that voter's term
+            // floor requires new polls of the other voters.
             self.polls.schedule_measuring(now.plus(settings.timing.observe_interval / 10));
         }
         self.polls.record_reachable(received.leader_elapsed(sent));
@@ -223,13 +223,14 @@ impl VoterTracker {
         self.same_server = other;
     }
 
-    /// Initialises the tracker with a memory that other elections of the process have seen.
+    /// Initialises the tracker with the instance and age of the voter's data that other elections of the process have seen.
     pub fn inherit(&mut self, incarnation: Incarnation) {
         self.incarnation = Some(incarnation);
         self.high_water = Some(HighWater { instance: incarnation.instance, version: 0 });
     }
 
-    /// Forgets that the voter showed another list or format, if that response is at least `age` old.
+    /// Forgets that the voter showed another list of voters or another storage format, if that response is at least
+    /// `age` old.
     pub fn expire_odd(&mut self, now: Moment, age: Duration) {
         self.odd.take_if(|odd| odd.age(now) >= age);
     }
