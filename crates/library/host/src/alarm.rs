@@ -1,7 +1,7 @@
 //! Wakes a task at an instant of the boot clock, with an error of some ten microseconds on Linux.
 //!
-//! tokio's timers stop while the host is suspended and count whole milliseconds; the core pauses for a few hundred
-//! microseconds. Waking early or twice is harmless here. The task that waits measures how late it wakes.
+//! tokio's timers stop while the host is suspended and count whole milliseconds, but the protocol needs delays of a few
+//! hundred microseconds. Waking early or twice is harmless here. The task that waits measures how late it wakes.
 //!
 //! All alarms of a runtime share one timer, because a process may have as many alarms as elections.
 
@@ -40,7 +40,7 @@ struct Armed {
 }
 
 impl Alarm {
-    /// An alarm that is not armed. Create it within the tokio runtime that will wait for it.
+    /// Creates an alarm that is not armed. Create it within the tokio runtime that will wait for it.
     ///
     /// # Errors
     ///
@@ -58,8 +58,8 @@ impl Alarm {
         Ok(Self { timer_queue: TimerQueue::present(|| Ok(Timer::polling()))?, armed: None })
     }
 
-    /// Returns when a clock that was before `instant` at `now` reaches it. Dropping the future and calling this again
-    /// with the same instant does not move the alarm.
+    /// Waits until the boot clock or the raw clock reaches `instant`, ignoring a clock that had already reached
+    /// it at `now`. Dropping the future and calling this again with the same instant does not move the alarm.
     ///
     /// # Errors
     ///
@@ -75,7 +75,7 @@ impl Alarm {
         Ok(())
     }
 
-    /// Locks the queue only to add the alarm, and once it is due.
+    /// Polls whether the alarm has fired. Locks the shared timer queue only to add the alarm, and when the alarm is due.
     fn poll_fired(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
         let boot_ns = match &self.armed {
             Some(armed) if self.timer_queue.has_fired(armed.timer_key) => return Poll::Ready(Ok(())),
@@ -102,7 +102,7 @@ impl Drop for Alarm {
     }
 }
 
-/// When an alarm fires that is set for `instant` at `now`.
+/// The time at which an alarm for `instant` fires, if it is set at `now`.
 #[must_use]
 pub fn wake_time(instant: Moment, now: Moment) -> Moment {
     now.plus(pause(instant, now))

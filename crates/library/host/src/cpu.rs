@@ -57,14 +57,14 @@ impl Quota {
         })
     }
 
-    /// The processes that share the quota, as far as this PID namespace shows them.
+    /// The PIDs of the processes that share the CPU quota, as far as this PID namespace shows them.
     #[must_use]
     pub fn members(&self) -> Option<Vec<i32>> {
         let list = fs::read_to_string(self.0.join("cgroup.procs")).ok()?;
         Some(list.lines().filter_map(|pid| pid.parse().ok()).filter(|&pid| pid > 0).collect())
     }
 
-    /// Whether the group has used up its quota in most periods since the last sample.
+    /// Whether the control group has used up its CPU quota in most periods since the last sample.
     pub fn sample_throttling(&self) -> Option<bool> {
         let stat = fs::read_to_string(self.0.join("cpu.stat")).ok()?;
         let counter = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
@@ -81,7 +81,7 @@ impl Quota {
     }
 }
 
-/// A log hint with cause and remedy, if the CPU quota is throttling this process.
+/// A message for the log with cause and remedy, if the CPU quota is throttling this process.
 #[must_use]
 pub fn throttling() -> Option<&'static str> {
     Quota::of_this_process()?.sample_throttling()?.then_some(THROTTLING)

@@ -1,9 +1,11 @@
 //! Admission control: which candidates of a process send requests now, and which wait (docs/architecture.md, "Scheduling").
 //!
-//! A standby needs a permit to poll or to attempt, and keeps it until a quorum has responded. A leader needs no permit to renew,
-//! but waits for its batch. To the protocol, a candidate that waits here is a process that runs late.
+//! A standby needs a permit to poll or to attempt, and keeps it until a quorum has responded. A leader needs no
+//! permit to renew, but waits for its turn in a batch of renewals. To the protocol, a candidate that waits here
+//! is a process that runs late.
 //!
-//! `policy` decides who runs and who is shed. [`Admission`] gives it the time and wakes the tasks that it has chosen.
+//! `policy` decides which candidates run, and which leaders are *shed*: their renewal comes last, so their
+//! lease may expire. [`Admission`] passes the time to the policy, and wakes the chosen tasks.
 
 mod dispatcher;
 mod fair_queue;
@@ -65,9 +67,9 @@ pub enum Caller {
 /// The right to send requests to the voters. Dropping the permit passes it on.
 pub struct Permit {
     admission: Admission,
-    /// The window's period in which the permit was issued.
+    /// The measurement period in which the permit was issued. Response times from earlier periods are ignored.
     period: u64,
-    /// The latest response under this permit.
+    /// The response time of the latest request that was sent under this permit.
     pub(crate) sample: Option<Sample>,
 }
 
@@ -116,7 +118,7 @@ impl Admission {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// Returns the permit with which a lock starts its candidate, unless the lock has to wait for it.
+    /// Returns the permit that a new lock request needs to start campaigning. `None` if the request has to wait.
     #[must_use]
     pub fn try_permit_to_start(&self, caller: &Caller) -> Option<Permit> {
         if matches!(caller, Caller::Paced(pace) if pace.is_behind()) { None } else { self.try_permit() }
@@ -128,7 +130,7 @@ impl Admission {
         Some(self.permit(period))
     }
 
-    /// Waits for the permit with which a lock starts its candidate.
+    /// Waits for the permit that a new lock request needs to start campaigning.
     ///
     /// Poll the future in a task of its own: if it is not polled any more, no other lock gets its permit.
     pub async fn permit_to_start(&self, name: &str, caller: &Caller) -> Permit {

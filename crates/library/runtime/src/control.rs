@@ -22,7 +22,7 @@ pub struct DesiredState {
 }
 
 impl DesiredState {
-    /// A candidate campaigns until told otherwise.
+    /// The state of a new candidate, which campaigns without delay.
     pub(crate) const INITIAL: Self = Self { campaign: true, over: 0, defer: Duration::ZERO };
 }
 
@@ -44,15 +44,15 @@ pub struct ElectionProgress {
     /// The candidate is a lock that is still campaigning, or has given up and is finishing its last requests,
     /// such as storing how long it has waited.
     pub is_trying: bool,
-    /// How a voter's record conflicts with the configuration, while the conflict keeps this candidate from
-    /// being elected.
+    /// How a voter's election record conflicts with the configuration, while the conflict keeps this candidate
+    /// from being elected.
     pub foreign: Option<ForeignRecord>,
     /// This candidate cannot be elected, and no majority agrees with its voter list. An operator has to
     /// intervene.
     pub is_outvoted: bool,
 }
 
-/// How a record differs from the configuration of this candidate.
+/// How an election's record at a voter differs from the configuration of this candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ForeignRecord {
     /// The record was written for another voter list. Contains that list's generation and names.
@@ -125,7 +125,7 @@ impl CandidateControl {
     }
 
     /// Like [`Self::defer`], but does not wake the election's task. A leader needs the value only after its
-    /// leadership ends, and a new member of a set changes the value for thousands of elections.
+    /// leadership ends, and a process that joins a set changes the value for thousands of elections.
     pub fn defer_after_leadership(&self, by: Duration) {
         self.inbox.defer_quietly(by);
     }

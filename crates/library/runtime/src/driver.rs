@@ -68,14 +68,14 @@ use super::verify::Rounds;
 use super::voter_health::VoterHealth;
 use super::{ElectionSettings, LockLog};
 
-/// How many events one turn handles before the loop waits for new ones; the core's contract needs two.
+/// The most events that one call of `turn` passes to the protocol core, including follow-up events. The core needs two.
 const MAX_STEPS_PER_TURN: usize = 16;
 
 /// The parts of a driver that exist before its task runs.
 pub(crate) struct TaskInputs {
     pub(crate) handle: DriverHandle,
     pub(crate) progress: watch::Sender<ElectionProgress>,
-    /// The number by which the other members of a set recognize this candidate.
+    /// The id by which other processes that share a set of elections recognize this candidate.
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) turns: Option<Box<Turns>>,
@@ -95,7 +95,7 @@ struct Driver<W> {
     poll_duty: PollDuty,
     last_turn: Moment,
 
-    // What the owner has asked for.
+    // What the code that started the candidate has asked for.
     /// The desired state that was last applied to the core.
     desired: DesiredState,
     rounds: Rounds,
@@ -105,11 +105,11 @@ struct Driver<W> {
     queueing: Queueing,
     attempts: Attempts,
     leadership: Leadership<W>,
-    /// The last release, until its result is logged; for longer if a voter has missed it.
+    /// The latest release of a lease. Kept until its result is logged, or longer if it is retried at a voter that missed it.
     releasing: Option<Box<Releasing>>,
     linger: Linger,
 
-    // What is reported. No decision of the core depends on these.
+    // State for logs, metrics and the status. No decision of the protocol core depends on these fields.
     reporter: Reporter,
     predecessor: Predecessor,
     inertness: Inertness,
@@ -183,7 +183,7 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Runs a step, and checks the deadlines of the claim against the new reading of the clocks.
+    /// Passes one event to the core, and checks the leadership's deadlines against the new reading of the clocks.
     fn step_at_new_time(&mut self, now: Now, event: Event) {
         self.begin_step(now);
         self.step(now, event);

@@ -105,15 +105,15 @@ impl ElectionHandle {
         self.shared.term(now)
     }
 
-    /// When the claim ends unless it is renewed.
+    /// When this candidate's leadership ends unless it is renewed.
     #[must_use]
     pub fn until(&self) -> Option<Moment> {
         self.shared.claim.load().as_ref().map(|claim| claim.until)
     }
 
-    /// The liveness check: whether the election's task ran within the last TTL, and has no claim past the
-    /// hard deadline. Always true while the process sheds load, because tasks are then delayed on purpose,
-    /// and a restart would lose the remaining leases.
+    /// The liveness check: whether the election's task ran within the last TTL, and has no leadership past the
+    /// hard deadline. Always true while the process sheds load, because tasks are then delayed on purpose, and
+    /// a restart would lose the remaining leases.
     #[must_use]
     pub fn is_alive(&self, now: Moment) -> bool {
         let stepped = self.shared.stepped_boot_ns.load(Ordering::Relaxed);
@@ -355,8 +355,8 @@ impl ElectionHandle {
         self.shared.events.get().is_some_and(|events| events.receiver_count() > 0)
     }
 
-    /// When to call [`WorkHandle::report_jeopardy`]: at the claim's soft deadline. `None` if the deadline is
-    /// after `limit`, or has already been reported.
+    /// When to call [`WorkHandle::report_jeopardy`]: at the leadership's soft deadline. `None` if the deadline
+    /// is after `limit`, or has already been reported.
     #[must_use]
     pub fn next_jeopardy(&self, limit: Moment) -> Option<Moment> {
         let soft = self.shared.claim.load().as_ref()?.soft;

@@ -26,7 +26,7 @@ use super::randomness::SystemRandomness;
 /// two polls and a renewal, plus a grant and a release per attempt. Attempts skip unresponsive voters and
 /// back off. A request beyond the limit fails at once as unanswered, and the core retries if necessary.
 const IN_FLIGHT_PER_VOTER: usize = 16;
-/// A renewal waits for a slow voter for the TTL divided by this number. By then the work has had to stop.
+/// A renewal waits for a slow voter for the TTL divided by this number. After that time the work has had to stop.
 const SLOW_RENEWAL_OF_TTL: u32 = 2;
 
 #[derive(Clone, Copy, Debug)]
@@ -59,8 +59,8 @@ pub(super) enum Handling {
     Confirmation,
     /// A leader's confirm request, which gets a longer timeout at a slow voter.
     Renewal,
-    /// A join that gives a voter its floor. The pauses are copied to the voter first, because candidates rely
-    /// on its list of pauses afterwards.
+    /// A request that re-admits a voter after a data loss. The pauses are copied to the voter first, because
+    /// candidates rely on its list of pauses afterwards.
     Floor(CopyPlan),
 }
 

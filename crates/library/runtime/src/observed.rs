@@ -127,7 +127,7 @@ struct LastObservation {
     is_released: bool,
     term: Term,
     version: u64,
-    /// How many polls have shown a new version with this holder.
+    /// How many polls have shown that this holder has changed the election's record.
     changes: u8,
 }
 

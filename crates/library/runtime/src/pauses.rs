@@ -34,13 +34,13 @@ pub trait Pauses: Send + Sync {
 pub struct CopyPlan {
     /// The voter that has lost its data.
     pub target: VoterIndex,
-    /// Identifies the new data that the target has stored since the loss.
+    /// The random id of the target's data, which is new after each data loss. The pauses are copied once per id.
     pub memory: Instance,
     /// The voter list, which defines the quorums.
     pub list: VoterList,
     /// The reachable voters from which the pauses are read.
     pub sources: VoterSet,
-    /// The other voters that have already joined (have a floor), and therefore store the pauses.
+    /// The other voters that may already vote, and therefore store the pauses.
     pub informed: VoterSet,
     /// Whether the pauses must be read from a quorum. If false, the voters that respond are enough.
     pub needs_quorum: bool,

@@ -33,8 +33,7 @@ struct PreviousLeader {
     /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
     /// which a crashed leader may have left behind.
     was_seen_alive: bool,
-    /// Each voter's data instance when it last showed the leader's record. The instance changes if data is
-    /// lost.
+    /// The id of each voter's data when the voter last showed the leader's record. The id changes if data is lost.
     records: BTreeMap<VoterIndex, Instance>,
     /// Whether a voter has cleaned up the leader's record, because the record was not renewed within its TTL.
     is_cleared_up: bool,
@@ -167,7 +166,8 @@ impl Predecessor {
             return;
         }
         let is_its_own = shown.holder == Some(seen.ballot);
-        // After a released record is removed, the voter may show the holder of another election.
+        // A record that has vanished without a data loss was released and then removed. Ignore the holder in
+        // that case: without a record, the voter reports a summary that several elections share.
         let is_removed =
             observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&life);
         if !is_its_own && !is_removed {
@@ -190,8 +190,8 @@ impl Predecessor {
         }
     }
 
-    /// Records that the leader with `ballot` last renewed no later than `latest`. A mark that an earlier
-    /// process left at a voter may prove a time before this candidate's first poll.
+    /// Records that the leader with `ballot` last renewed no later than `latest`. A clock reading that an
+    /// earlier process left at a voter may prove a time before this candidate's first poll.
     pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
         if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
             seen.last_seen_alive = seen.last_seen_alive.earliest(latest);

@@ -93,7 +93,8 @@ words! {
         Ttl = "ttl",
         /// A majority of voters lost its data, and `onEpochReset` is `halt`.
         Halted = "halted",
-        /// The candidate's last leadership was not cleaned up in time: one of its gates has not closed.
+        /// The candidate's last leadership was not cleaned up in time: stopping its work, or withdrawing its
+        /// publication as leader, has not finished.
         Stuck = "stuck",
     }
 }

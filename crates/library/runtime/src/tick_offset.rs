@@ -1,4 +1,4 @@
-//! Chooses the time offset of an election's polls and renewals.
+//! Chooses the *offset* of an election: the point within each interval at which it polls and renews.
 //!
 //! Elections with the same offset share Redis commands, so a process gives one offset to a whole group of
 //! elections. Groups have a limited size, because thousands of simultaneous requests would delay each other.
@@ -11,11 +11,11 @@ use quorate_host::process_local::ProcessLocal;
 use quorate_host::random;
 use quorate_proto::MAX_TTL;
 
-/// How many elections share an offset. Groups are large, because each group wakes up with cold CPU caches.
-/// Admission control and the pacing of renewals limit the requests in flight.
+/// How many elections poll and renew at the same instants. The number is large because each separate wakeup
+/// starts with cold CPU caches. Admission control and the pacing of renewals limit the requests in flight.
 const GROUP_SIZE: u32 = 1000;
-/// The distance between consecutive groups' offsets, as a fraction of the poll interval. The golden ratio
-/// spreads any number of groups evenly.
+/// The time between the polls of one group of elections and those of the next group, as a fraction of the poll
+/// interval. The golden ratio spreads any number of groups evenly.
 const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
 
 static RUNNING_ELECTIONS: ProcessLocal<AtomicU32> = ProcessLocal::new(AtomicU32::new(0));
@@ -30,7 +30,7 @@ impl TickOffset {
         Self { group: RUNNING_ELECTIONS.with(|running| running.fetch_add(1, Ordering::Relaxed)) / GROUP_SIZE }
     }
 
-    /// The value for [`quorate_proto::Timing::phase`].
+    /// The point within each interval at which this election polls: the value for [`quorate_proto::Timing::phase`].
     pub(super) fn phase(&self, observe_interval: Duration) -> Duration {
         phase_of_process() + observe_interval.mul_f64((f64::from(self.group) * GOLDEN_RATIO).fract())
     }

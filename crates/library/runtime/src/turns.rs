@@ -24,8 +24,8 @@ use crate::releases::ReleaseListener;
 /// How often a waiter checks whether the first waiter has stalled. A stalled waiter delays the queue by this
 /// interval plus the grace period in `queue.lua`.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// The check interval per waiter ahead in a long queue. Keeps all waiters together at a few hundred requests
-/// per second.
+/// In a long queue, a waiter's time between two checks is this value times the number of waiters ahead of it.
+/// All waiters together then send only a few hundred requests per second.
 const CHECK_INTERVAL_PER_PLACE: Duration = Duration::from_millis(4);
 /// The longest time between a waiter's requests to the queue, well below the queue's expiry time.
 const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
@@ -42,7 +42,7 @@ pub(crate) struct Queues {
     hasher: KeyedHasher,
     process: u64,
     tickets: AtomicU32,
-    /// Hashes of names that this process has held.
+    /// Hashes of the lock names that this process has held.
     held: [AtomicU64; MAX_RECENT_NAMES],
     /// When a queue request last failed at each voter.
     failed: Mutex<Vec<Option<Moment>>>,
@@ -69,8 +69,8 @@ impl Queues {
         let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
         let has_failed =
             |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN);
-        // Use only the deciding voters: before a change of voters begins, some waiters may not know the new
-        // voters.
+        // Use only the voters that currently count for a quorum: before a change of voters begins, some waiters
+        // may not know the new voters.
         let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());

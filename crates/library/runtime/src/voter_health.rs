@@ -69,7 +69,7 @@ struct OngoingError {
     operation: OperationKind,
     since: Moment,
     last: Moment,
-    /// The kind that was last logged since this error began.
+    /// The kind of error that was last logged since the voter began to fail.
     logged_kind: Option<VoterErrorKind>,
 }
 
@@ -224,7 +224,8 @@ impl VoterHealth {
             }
             None => {}
         }
-        // Only read-only polls get `Amnesia`. A candidate's poll would have initialized the empty voter.
+        // Only read-only polls get the response `Amnesia` (the voter has no data). A candidate's poll would
+        // have initialized the empty voter.
         if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
             entry.record_empty(&self.log_source, (sent.voter, reply.received), report);
         }

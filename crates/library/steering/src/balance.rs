@@ -1,5 +1,5 @@
-//! The share of a process in a set of elections: each member writes its weight to every voter, and reads those of the
-//! others.
+//! Spreads a set of elections over the processes that take part in it, its *members*. Each member writes its
+//! weight to every voter, and reads the weights of the others.
 
 use std::time::Duration;
 
@@ -15,19 +15,21 @@ use crate::placement::{SteeringEntries, SteeringEntry};
 use crate::roster::store::RosterStore;
 use crate::roster::{Roster, member_id, note_name};
 
-/// How many notes a member writes per TTL. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a TTL. So when the
-/// lease of a crashed member ends, the others know already which of them takes over.
+/// How often per TTL a member of a set writes its weight to the voters. The entry lasts for
+/// [`NOTE_TTL_INTERVALS`] intervals, which is less than a TTL. So when the lease of a crashed member ends, the
+/// others know already which of them takes over.
 const NOTES_PER_TTL: u32 = 4;
-/// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
+/// The shortest interval between two writes of a process's weight is this value times the number of processes
+/// in the set. A voter then gets at most a hundred such writes a second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
 
-/// Work counts as healthy once another member has led it for the TTL divided by this value.
+/// Work counts as healthy once another process has led its election for the TTL divided by this value.
 const LASTING_PART_OF_TTL: u32 = 2;
 
-/// The members as each voter lists them.
+/// The processes that share the set of elections, as each voter lists them.
 pub(crate) struct MembersRead {
     responses: Responses,
-    /// Whether this member has asked for a share.
+    /// Whether this process has asked for a share of the set's elections.
     wants_share: bool,
 }
 
@@ -36,13 +38,13 @@ pub(crate) struct Rebalancer {
     weight: u16,
     ttl: Duration,
     elections: usize,
-    /// All members at the last read, including this one if it wants a share.
+    /// All processes that shared the set at the last read, including this one if it wants a share.
     members: Members,
-    /// `None` until the first read of the members after the election names have changed.
+    /// Assigns elections to processes. `None` until the set's members have been read for the current election names.
     balancer: Option<Balancer>,
     /// No voter responded to the last request.
     is_cut_off: bool,
-    /// When a process whose work only fails may ask for a share again.
+    /// When a process whose work only fails may ask for a share of the elections again.
     retries: Retries,
     has_sound_work: bool,
     checked: Moment,
@@ -68,17 +70,19 @@ impl Rebalancer {
         (self.elections, self.balancer) = (elections, None);
     }
 
-    /// How long to wait between two notes.
+    /// The time between two writes of this process's weight to the voters.
     pub(crate) fn interval(&self) -> Duration {
         (self.ttl / NOTES_PER_TTL).max(self.shortest_interval())
     }
 
-    /// The shortest interval between two notes that keeps the group's load on the voters within the limit.
+    /// The shortest time between two writes of this process's weight, so that the whole set writes at most 100
+    /// times a second.
     pub(crate) fn shortest_interval(&self) -> Duration {
         INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
     }
 
-    /// Announces this member, if it wants a share, or else removes its note. Reads the members, for [`Self::learn`].
+    /// Writes this process's weight to the voters if it wants a share of the elections, or else removes the
+    /// weight. Also reads the set's members, for [`Self::learn`].
     pub(crate) fn renew(
         &self,
         roster_store: RosterStore,
@@ -88,7 +92,7 @@ impl Rebalancer {
         async move { MembersRead { responses: roster_store.members(&note).await, wants_share } }
     }
 
-    /// Takes the members from the voters that responded. If none did, nothing changes.
+    /// Updates the set's members from the voters that responded. If none did, nothing changes.
     pub(crate) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
         let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.lists().is_empty());
@@ -115,14 +119,14 @@ impl Rebalancer {
         }
     }
 
-    /// This member's note. An empty `text` removes the member from the list.
+    /// This process's entry in the voters' list of the set's members. An empty `text` removes the entry.
     fn note(&self, text: String) -> Note {
         Note { name: note_name(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
     }
 
-    /// Whether this process gives up its share for a while, because all its work fails while that of other
-    /// members runs. Otherwise they would keep stopping healthy work to hand it over. If work fails
-    /// everywhere, all members keep their shares.
+    /// Whether this process gives up its share of the elections for a while, because all its work fails while
+    /// the work of other processes runs. Otherwise they would keep stopping healthy work to hand it over. If
+    /// work fails everywhere, all processes keep their shares.
     pub(crate) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
         let checked = std::mem::replace(&mut self.checked, now);
         let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
@@ -156,13 +160,13 @@ impl Rebalancer {
         self.members.len()
     }
 
-    /// Whether another member of the set is missing from `roster`.
+    /// Whether another member of the set is missing from `roster`, the list of candidates.
     pub(crate) fn has_unlisted(&self, roster: &Roster, now: Moment) -> bool {
         let listed = roster.priorities(now);
         self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))
     }
 
-    /// Spreads the elections over the members that have this priority, once all elections have joined.
+    /// Spreads the elections over the set's members that have this priority, once all elections have joined.
     pub(crate) fn rebalance(
         &mut self,
         entries: &mut SteeringEntries,
@@ -170,8 +174,8 @@ impl Rebalancer {
         priority: u16,
         now: Moment,
     ) {
-        // After this time no member counts a crashed one any more, even if it read the note just before its
-        // expiry.
+        // After this time no process counts a crashed member of the set, even if it read that member's entry
+        // just before its expiry.
         let grace_period = self.interval() * (NOTE_TTL_INTERVALS + 1);
         let balancer = match &mut self.balancer {
             Some(balancer) if entries.len() == self.elections => balancer,
@@ -214,13 +218,13 @@ fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
     }
     match entry.handle.leading_member(now) {
         Some(leader) => Seen::Led(leader),
-        // A paused election must not count as one that its member has failed to take.
+        // A paused election must not count as one that its assigned process has failed to take.
         None if entry.handle.is_free(now) && !entry.handle.is_paused() => Seen::Free,
         None => Seen::Unclear,
     }
 }
 
-/// The member and its weight, if the note is valid.
+/// Parses an entry of the list of a set's members into the member's ID and weight. `None` if the entry is invalid.
 fn member(note: &Note) -> Option<(MemberId, u16)> {
     Some((member_id(&note.name)?, note.text.parse().ok()?))
 }

@@ -1,4 +1,5 @@
-//! Reads the notes of all elections of a key prefix, for a command that lists them. Writes nothing.
+//! Reads the candidates, operator requests and history of all elections of a key prefix, for a command that
+//! lists them. Writes nothing.
 //!
 //! A voter that fails once is not asked again, so a stopped server costs one timeout however many elections there are.
 
@@ -19,10 +20,10 @@ use crate::roster::{CandidateStatus, note_name, ranked};
 
 /// How many candidate lists of single elections one request reads: a few milliseconds of a voter's time.
 const SHORT_LISTS_PER_REQUEST: usize = 200;
-/// How many candidate lists of sets one request reads. Each may have a hundred notes.
+/// How many candidate lists of sets one request reads. Each may have a hundred entries.
 const LONG_LISTS_PER_REQUEST: usize = 8;
 
-/// Reads many lists of notes from the same voters.
+/// Reads the candidates, operator requests and history of many elections from the same voters.
 pub struct BulkReader<'a> {
     store: &'a NoteStore,
     /// The voters that have responded to every request so far.
@@ -107,7 +108,7 @@ impl ListedSet {
     }
 }
 
-/// The name and error of each voter at which the requests, the candidates or the history cannot be read.
+/// The name and error of each voter at which the operator requests, the candidates or the history cannot be read.
 pub async fn unreadable_voters(store: &NoteStore) -> Vec<(String, VoterError)> {
     let read = store.read(|scope| {
         let history = Bucket::Earlier.key(scope, &Selection::All);

@@ -1,4 +1,5 @@
-//! Steers one candidacy: publishes its status, and decides when its elections campaign or hand over.
+//! Steers one *candidacy*, a process's participation in one election or one set of elections: publishes its
+//! status, and decides when its elections campaign or hand over.
 //!
 //! [`Steering`] has no task and no timer. The scheduler calls it, and runs the futures that it returns.
 
@@ -40,7 +41,7 @@ use crate::roster::reading::{Announcement, NotesRead};
 use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
 
-/// The TTL of the final note, in which a stopping process passes on news about its revision.
+/// How long voters keep the final status of a stopping process, which reports the result of its revision's trial.
 const LAST_NOTE_TTL: Duration = Duration::from_secs(1);
 
 /// A change of the elections of a candidacy.
@@ -63,9 +64,10 @@ pub(crate) struct SteeringSettings {
 }
 
 pub(crate) struct Steering {
-    /// Replaced when the election names change, because each list of names has its own roster.
+    /// Access to the list of candidates at the voters. Replaced when the election names change, because the
+    /// list's key depends on them.
     roster_store: RosterStore,
-    /// The previous roster, from which this candidate has yet to remove its notes.
+    /// The list of candidates for the previous election names, from which this candidate has yet to remove itself.
     left_store: Option<Box<RosterStore>>,
     switchovers: SwitchoverQueue,
     directory: Directory,
@@ -76,16 +78,16 @@ pub(crate) struct Steering {
     rebalancer: Option<Box<Rebalancer>>,
     /// `None` unless the process runs a command.
     work: Option<Box<WorkSteering>>,
-    /// The switchover to request at the end of the present read.
+    /// The switchover to request once the current read from the voters has ended.
     wanted_move: Option<Box<Move>>,
     view: VoterView,
     clusters: ClusterWatch,
     pending_actions: PendingActions,
-    /// The time of the last decision, if that was for a set without operator requests.
+    /// When `decide` last ran, if that was for a set without pauses or switchovers. Limits such decisions under load.
     routine_decision: Option<Moment>,
-    /// The status of this candidate has changed since its last note.
+    /// The status of this candidate has changed since it was last written to the voters.
     is_note_outdated: bool,
-    /// Cancelled when the candidacy removes its note from the voters.
+    /// Cancelled when the candidacy removes its status from the voters.
     unlisted: CancellationToken,
     /// When dropped, tells the elections that nobody steers them any more.
     _ended: DropGuard,
@@ -102,16 +104,16 @@ pub(crate) enum Need {
 
 /// The result of [`Steering::begin_read`].
 pub(crate) enum ReadStart {
-    /// A job that must finish before the next note is written. Begin the read again afterwards.
+    /// A job that must finish before the candidate's next status is written. Begin the read again afterwards.
     After(BoxFuture<'static, ()>),
     Announced(PendingRead),
 }
 
 /// A candidacy's part in a read that waits for a quorum. [`Steering::on_quorum`] consumes it.
 pub(crate) struct PendingRead {
-    /// The position of the candidacy's announcement in the batch.
+    /// The position of this candidacy's status update in the batched request to the voters.
     index: usize,
-    /// The audience of the announcement's hint, if it has one.
+    /// Which candidates the status update notifies through Pub/Sub, if any.
     notified: Option<Audience>,
 }
 
@@ -170,7 +172,7 @@ impl Steering {
         self.roster_store.notes.timeout()
     }
 
-    /// Whether the next decision may differ although nothing was read.
+    /// Whether `decide` may reach another result even without new data from the voters.
     pub(crate) fn may_change(&self) -> bool {
         self.pending_actions.may_change
     }
@@ -193,7 +195,7 @@ impl Steering {
                 Need::Decision
             }
             Change::Event(handle, event) if self.entries.on_event(&handle, &event, requests) => Need::Read,
-            // Each new leader of a set needs a successor.
+            // Decide again when an election of a balanced set has a new leader, to choose which process would succeed it.
             Change::Event(_, event)
                 if self.pending_actions.may_change || is_spread && event.leader.is_some() =>
             {
@@ -231,8 +233,8 @@ impl Steering {
         }
     }
 
-    /// Returns whether `new` requests, read by another candidacy, concern this one. If so, outdates the
-    /// roster.
+    /// Returns whether the `new` operator requests, which another candidacy has read, concern this candidacy.
+    /// If so, marks its list of candidates as outdated.
     pub(crate) fn on_requests(&mut self, new: &Topics) -> bool {
         let is_concerned = self.entries.are_concerned_by(new);
         if is_concerned {
@@ -241,17 +243,17 @@ impl Steering {
         is_concerned
     }
 
-    /// Whether hints name this candidacy's roster or one of its elections.
+    /// Whether the Pub/Sub notifications in `hinted` name this candidacy's set or one of its elections.
     pub(crate) fn is_called_by(&self, hinted: &Topics) -> bool {
         hinted.names(self.roster_store.topic()) || self.entries.are_concerned_by(hinted)
     }
 
-    /// Whether another candidate may be of version 0.2.0 or earlier.
+    /// Whether another candidate may run Quorate 0.2.0 or earlier.
     pub(crate) fn has_earlier_rival(&self) -> bool {
         self.view.roster.may_have_earlier_version()
     }
 
-    /// The smallest audience for a hint that reaches all other candidates.
+    /// The narrowest Pub/Sub channel on which a notification reaches all other candidates.
     pub(crate) fn audience(&self) -> Audience {
         if self.is_election_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
     }
@@ -296,7 +298,8 @@ impl Steering {
         if is_informed && let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
-        // A member that is in no roster may run 0.1.0-pre2, which reuses reads for half an interval.
+        // A member of the set that is missing from the list of candidates may run Quorate 0.1.0-pre2. That
+        // version caches its reads for half an interval, so it needs that much longer to notice a pause.
         let has_unlisted =
             self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(roster, now));
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
@@ -310,7 +313,8 @@ impl Steering {
             is_roster_current: self.view.is_roster_current(),
             awaits_roster: self.view.awaits_roster(),
             is_informed,
-            // The core starts this delay when the voters are back, which leaves time to read a pause.
+            // Delay campaigns until the pauses have been read once. The delay starts only when voters respond,
+            // so it leaves time for that read.
             min_defer: if self.view.has_read() {
                 Duration::ZERO
             } else {
@@ -347,7 +351,7 @@ impl Steering {
         }
     }
 
-    /// The usual interval between two reads.
+    /// The usual interval between two reads of the candidates and operator requests.
     fn interval(&self) -> Duration {
         let longest = interval(self.directory.candidate_info().ttl);
         self.rebalancer.as_ref().map_or(longest, |rebalancer| {
@@ -359,7 +363,8 @@ impl Steering {
         self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
     }
 
-    /// Refreshes the status. Returns a job that must finish before the next note is written, if there is one.
+    /// Refreshes the candidate's status. Returns a job that must finish before the status is written to the
+    /// voters, if there is one.
     fn prepare_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<BoxFuture<'static, ()>> {
         self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
@@ -371,11 +376,12 @@ impl Steering {
             };
             return Some(removing.boxed());
         }
-        // A trial is counted, stored and published before it is requested.
+        // Save the trial counts first: a revision's trial must be counted, stored and published before it is requested.
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// Adds the candidate's next note to `batch`, with a hint if the other candidates must be notified.
+    /// Adds the candidate's next status update to `batch`, with a Pub/Sub notification if the other candidates
+    /// must read it at once.
     pub(crate) fn begin_read(
         &mut self,
         requests: &KnownRequests,
@@ -445,7 +451,8 @@ impl Steering {
         self.view.learn(now.at, read, index, &self.directory);
         self.view.end_read();
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
-        // Repeat the hint on the prefix's channel, because versions up to 0.2.0 ignore the election's.
+        // Repeat the notification on the key prefix's channel, because Quorate up to 0.2.0 ignores it on the
+        // election's channel.
         self.pending_actions.calls |= notified == Some(Audience::Election) && self.has_earlier_rival();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
@@ -453,7 +460,8 @@ impl Steering {
         if !self.view.awaits_roster() {
             let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
             if self.has_earlier_rival() {
-                // A leader of version 0.2.0 cannot see these switchovers, so it would never end them.
+                // A leader that runs Quorate 0.2.0 cannot see switchovers in the election's own key, so end
+                // them on its behalf.
                 finished.extend(self.entries.outlived_switchovers(requests, now.at));
             }
             notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
@@ -464,18 +472,19 @@ impl Steering {
         notes
     }
 
-    /// Prepares the candidacy's end. Returns a job that saves the ledger, if the ledger has changed.
+    /// Prepares the candidacy's end. Returns a job that saves the results of rollout trials, if they have changed.
     pub(crate) fn prepare_end(&mut self, requests: &KnownRequests) -> Option<BoxFuture<'static, ()>> {
         self.wanted_move = None;
-        // Work that has just failed may have withdrawn a proof.
+        // Refresh first: if the work has just failed, its revision may no longer count as proven.
         self.refresh_work(requests, clock::now().at);
         Some(self.work.as_mut()?.save()?.boxed())
     }
 
-    /// The announcement that removes the candidate's note, or replaces it with news about its revision.
+    /// The write that removes the candidate's status from the voters, or replaces it with the result of its
+    /// revision's trial.
     pub(crate) fn tombstone(&mut self) -> Option<Announcement> {
         self.unlisted.cancel();
-        // The others may not have read a verdict that was published a moment ago.
+        // Keep a trial's result readable for a moment, because the other candidates may not have read it yet.
         let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update)
             || self.local.candidate.revision.as_ref().is_some_and(RevisionNote::has_own_report);
         let note =

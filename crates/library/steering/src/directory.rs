@@ -100,7 +100,7 @@ pub enum Mode {
     One,
     /// A set, which may be empty for a while.
     Set {
-        /// The capacity of this candidate compared to the others, if the elections are spread over them.
+        /// The relative size of this candidate's share of the elections. `None` if the elections are not balanced.
         weight: Option<u16>,
     },
 }
@@ -171,7 +171,7 @@ impl Directory {
         entry
     }
 
-    /// Adds an election that has entered another directory. [`leave`](Self::leave) removes it.
+    /// Adds an election that is already listed in another directory. [`leave`](Self::leave) removes it.
     pub fn list(&self, entry: Arc<ElectionEntry>) {
         let name = entry.handle.candidate_info().election.clone();
         self.shared.entries.send_modify(|entries| {

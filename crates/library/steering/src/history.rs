@@ -19,19 +19,20 @@ use crate::notes::shorten_to_fit;
 
 /// The end reason of a leadership that has a successor, but no recorded end.
 const EXPIRED: &str = "expired";
-/// How long a leader may take to record why its term ended: twice the delay before candidates read.
+/// How long a leader may take to record why its term ended: twice the delay before candidates read the history.
 const SETTLES_AFTER_US: u64 = 2_000_000;
-/// How many characters are left of an identity that does not fit into a note.
+/// How many characters of a leader's identity are kept if its history entry is too long to store.
 const SHORTENED: usize = 60;
-/// How far a measured gap may differ from the leaders' timestamps, due to release latency and clock skew.
+/// How far a measured time without a leader may differ from the leaders' timestamps, due to release latency and clock skew.
 const GAP_TOLERANCE_MS: f64 = 50.0;
 
-/// Converts a leadership to and from a note, and infers its end if the leader has recorded none.
+/// Converts a leadership to and from its history entry at the voters, and infers its end if the leader has recorded none.
 pub(crate) trait StoredTenure: Sized {
-    /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
+    /// The history entry for this leadership, which replaces any earlier entry for the term. Long names are cut
+    /// or left out until it fits.
     fn note(&self) -> Note;
 
-    /// Parses a note, and makes its texts printable, because they are untrusted.
+    /// Parses a history entry, and makes its texts printable, because they are untrusted.
     fn read(note: &Note) -> Option<Self>;
 
     /// Whether the leadership counts as expired, but so recently that its leader may still record a reason.
@@ -109,7 +110,7 @@ pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure>
     for tenure in notes.filter_map(Tenure::read) {
         let key = (tenure.election.clone(), tenure.term);
         let before = known.entry(key).or_insert_with(|| tenure.clone());
-        // A voter may have missed the end.
+        // Prefer the copy that has the leadership's end, because a voter may have missed that update.
         if before.to.is_none() {
             *before = tenure;
         }
@@ -117,7 +118,7 @@ pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure>
     known.into_values().collect()
 }
 
-/// Whether the leader has written its end into this note.
+/// Whether this history entry records the end of its leadership.
 pub(crate) fn has_end(note: &Note) -> bool {
     Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
 }

@@ -1,4 +1,5 @@
-//! Notes are short texts with a TTL, of which every voter stores a copy. This layer knows no feature.
+//! Notes are short texts with a TTL, of which every voter stores a copy. They hold candidates' statuses,
+//! operator requests and the history, but this module does not interpret them.
 
 pub(crate) mod digest;
 pub(crate) mod store;

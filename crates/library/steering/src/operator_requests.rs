@@ -1,9 +1,9 @@
 //! Operator requests: a pause, in which nobody leads for a while, or a switchover to a certain candidate.
 //!
-//! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws
-//! it. A note lasts at least as long as the one that it replaces, or a voter that was unreachable could
-//! revive the old request. Ended requests take no room from others: voters drop the oldest of them first, and
-//! candidates go on remembering them.
+//! Each request is a note at every voter, with a growing number; the newest counts. A request is withdrawn by
+//! writing a newer note. A note lasts at least as long as the one that it replaces, or a voter that was
+//! unreachable could revive the old request. Ended requests take no room from others: voters drop the oldest of
+//! them first, and candidates go on remembering them.
 //!
 //! All elections of a key prefix share one list, except for switchovers that are *stored apart*, in a key of
 //! their election. Rollouts store their switchovers apart, because there may be hundreds at a time.
@@ -28,10 +28,10 @@ use crate::notes::store::Responses;
 /// How long an ended request is remembered: a voter that was unreachable, or whose clock is behind, may still
 /// show it.
 pub(crate) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
-/// How much longer the note that ends a pause lasts than the pause.
+/// How long voters keep the entry that ends a pause, beyond the time at which the pause would have expired.
 const TOMBSTONE_EXTRA_TTL: Duration = Duration::from_mins(10);
-/// The TTL of the note that ends a switchover. All candidates have read and remembered the note by then. The
-/// TTL is short because each of many elections may have such a note.
+/// The TTL of the entry that ends a switchover. All candidates have read and remembered the entry by then. The
+/// TTL is short because each of many elections may have such an entry.
 const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
 /// With this many requests in force, a further pause is refused. The rest of [`MAX_NOTES`] is left to
 /// switchovers.
@@ -43,13 +43,13 @@ const MAX_REQUESTS: usize = MAX_NOTES * 19 / 20;
 /// How much the end of a pause may differ between voters because of response times alone.
 const PAUSE_END_TOLERANCE: Duration = Duration::from_secs(1);
 
-/// The JSON text of a request's note.
+/// A pause or switchover request in the JSON form that voters store.
 #[derive(Serialize, Deserialize)]
 struct RequestDocument<T> {
     number: u64,
     /// The request; `None` withdraws the previous request.
     wish: Option<T>,
-    /// For how many milliseconds the note lasts after the request has ended.
+    /// For how many milliseconds voters keep the entry after the request has ended.
     #[serde(default)]
     outlives_ms: u64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -77,9 +77,9 @@ struct Written {
     number: u64,
     text: String,
     first_read: Moment,
-    /// When the note expires.
+    /// When the request's entry expires at the voters.
     ends: Moment,
-    /// When the request ends; `None` if the note withdraws one.
+    /// When the request ends; `None` if this entry withdraws an earlier request.
     request_ends: Option<Moment>,
     storage: Storage,
 }
@@ -116,7 +116,7 @@ impl Written {
 #[derive(Clone, Debug, Default)]
 pub struct OperatorRequests(BTreeMap<String, Written>);
 
-/// The name of the note about a pause of one election, or of all.
+/// The name under which voters store the pause of one election, or of all elections.
 fn pause_of(election: Option<&str>) -> String {
     election.map_or_else(|| "pause".to_owned(), |election| format!("pause {election}"))
 }
@@ -126,8 +126,8 @@ fn switchover_of(election: &str) -> String {
 }
 
 impl OperatorRequests {
-    /// Merges notes from voters. Returns the election of each new request; `None` for a pause of all
-    /// elections.
+    /// Merges the requests that were read from voters. Returns the election of each new request; `None` for a
+    /// pause of all elections.
     pub fn learn<'a>(
         &mut self,
         now: Moment,
@@ -161,7 +161,8 @@ impl OperatorRequests {
         elections
     }
 
-    /// Forgets the switchovers that are in none of these responses, except those of elections that `is_own`.
+    /// Forgets the switchovers that are in none of these responses, except those of elections for which
+    /// `is_own` returns true.
     pub(crate) fn forget_vanished(
         &mut self,
         now: Moment,
@@ -187,7 +188,8 @@ impl OperatorRequests {
         for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
             match stored.get(name) {
                 Some(text) if **text == known.text => {}
-                // The end of a switchover that is stored apart also ends the shared request that it replaced.
+                // The shared list still has an older request. Overwrite it with the ended request, even if that
+                // is stored in the election's own key.
                 Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
                     lacking.push((name, known));
                 }
@@ -204,7 +206,8 @@ impl OperatorRequests {
         lacking.into_iter().map(|(name, known)| known.note(name, now)).collect()
     }
 
-    /// The note for the election's own key: a switchover that is stored apart, or the end of any switchover.
+    /// The entry to write to the election's own key: a switchover that belongs there instead of in the shared
+    /// list, or the end of any switchover.
     pub(crate) fn stored_apart(&self, election: &str, now: Moment) -> Option<Note> {
         let (name, known) = self.0.get_key_value(&switchover_of(election))?;
         let belongs_there = known.storage == Storage::Apart || !known.is_in_force(now);
@@ -215,17 +218,17 @@ impl OperatorRequests {
         self.0.values().filter(|known| known.storage == Storage::Shared && known.is_in_force(now)).count()
     }
 
-    /// The names of the notes whose requests have not ended.
+    /// The names of the stored requests that have not ended.
     fn in_force(&self, now: Moment) -> impl Iterator<Item = &str> {
         self.0.iter().filter(move |(_, known)| known.is_in_force(now)).map(|(name, _)| name.as_str())
     }
 
-    /// Whether the request of the note with this name has not ended.
+    /// Whether the stored request with this name has not ended.
     pub(crate) fn is_in_force(&self, name: &str, now: Moment) -> bool {
         self.0.get(name).is_some_and(|known| known.is_in_force(now))
     }
 
-    /// Whether a voter's `notes` include the latest known note with this name.
+    /// Whether a voter's `notes` include the latest known request with this name.
     pub(crate) fn is_latest_among(&self, name: &str, notes: &[Note]) -> bool {
         self.0
             .get(name)
@@ -242,7 +245,7 @@ impl OperatorRequests {
         !has_request(std::slice::from_ref(note)) && has_request(stored)
     }
 
-    /// Whether the election would be paused after these notes were added.
+    /// Whether the election would be paused once the requests in `notes` are merged with the known requests.
     pub(crate) fn is_paused_with(&self, notes: &[Note], election: &str, now: Moment) -> bool {
         let names = [pause_of(None), pause_of(Some(election))];
         let known = names.iter().filter_map(|name| Some((name.clone(), self.0.get(name)?.clone())));
@@ -329,27 +332,27 @@ impl OperatorRequests {
         wish.zip(known.request_ends)
     }
 
-    /// The note that pauses an election, or all of them.
+    /// The entry to write to the voters to pause an election, or all of them.
     #[must_use]
     pub fn to_pause(&self, now: Now, election: Option<&str>, request: &PauseRequest) -> Note {
         let lasts = request.ends.observer_elapsed(now.at);
         self.note(now, pause_of(election), Some(request), lasts, Storage::Shared)
     }
 
-    /// The note that ends the pause of an election, or the pause of all elections.
+    /// The entry to write to the voters to end the pause of an election, or the pause of all elections.
     #[must_use]
     pub fn to_resume(&self, now: Now, election: Option<&str>) -> Note {
         self.to_end(now, pause_of(election))
     }
 
-    /// The note that requests a switchover.
+    /// The entry to write to the voters to request a switchover.
     #[must_use]
     pub fn to_switch(&self, now: Now, election: &str, switchover: &Switchover, lasts: Duration) -> Note {
         self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Shared)
     }
 
-    /// Like [`Self::to_switch`], but for the election's own key. Only its candidates after 0.2.0 read that
-    /// key.
+    /// Like [`Self::to_switch`], but for the election's own key. Only that election's candidates read the key,
+    /// and only if their Quorate is newer than 0.2.0.
     pub(crate) fn to_switch_apart(
         &self,
         now: Now,
@@ -360,10 +363,10 @@ impl OperatorRequests {
         self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Apart)
     }
 
-    /// The note that ends a switchover.
+    /// The entry to write to the voters to end a switchover.
     #[must_use]
     pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
-        // Use the next number instead of the clock, so that an operator's concurrent request wins.
+        // Use the next sequence number instead of the clock, so that an operator's concurrent request wins.
         let now = Now { wall_us: 0, ..now };
         Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.to_end(now, switchover_of(election)) }
     }
@@ -374,7 +377,7 @@ impl OperatorRequests {
         Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
     }
 
-    /// The note that withdraws the request in `wish`.
+    /// The entry to write to the voters to withdraw the request in `wish`.
     #[must_use]
     pub(crate) fn to_undo(wish: &Note) -> Note {
         let mut requests = Self::default();
@@ -391,7 +394,8 @@ impl OperatorRequests {
         storage: Storage,
     ) -> Note {
         let before = self.0.get(&name);
-        // Voters forget ended requests before candidates do. Then only the clock gives a number that is large enough.
+        // The sequence number must exceed that of any request that a candidate remembers. Voters may have
+        // forgotten such a request, so use at least the wall clock.
         let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
         let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
         let outlives_ms = whole_ms(left.saturating_sub(lasts));

@@ -5,26 +5,28 @@ use std::time::Duration;
 
 use quorate_runtime::admission::Load;
 
-/// The longest interval between two reads of the notes, which is otherwise one TTL. Regular reads bring
-/// operator requests to candidates that have missed the hint.
+/// The longest interval between two reads of the candidates and operator requests, which is otherwise one TTL.
+/// Regular reads bring operator requests to candidates that have missed the Pub/Sub notification.
 const MAX_INTERVAL: Duration = Duration::from_secs(10);
-/// How many intervals a note about a candidate lasts: two updates may be missed.
+/// For how many update intervals voters keep a candidate's status, so that two updates may be missed.
 pub(crate) const NOTE_TTL_INTERVALS: u32 = 3;
-/// How many voter timeouts a new candidate waits for the notes before it asks for the lease. So a pause outlasts the
-/// restart of all candidates.
+/// How many voter timeouts a new candidate waits to read the pauses before it asks for the lease. So a pause
+/// outlasts the restart of all candidates.
 const FIRST_READ_TIMEOUTS: u32 = 4;
 /// How many voter timeouts the current read and the next may take together if voters are silent.
 const SLOW_READ_TIMEOUTS: u32 = 3;
-/// How long it may take to write the last notes of a process.
+/// The timeout for a stopping process's final writes of its status and history.
 pub(crate) const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(200);
-/// The delay after a hint, so that the operator's write reaches the other voters first. The delay also
-/// batches bursts of events and new elections.
+/// The delay between a Pub/Sub notification and the read that it triggers, so that the operator's write reaches
+/// the other voters first. The delay also batches bursts of events and new elections.
 pub(crate) const DEBOUNCE: Duration = Duration::from_millis(10);
 /// Interval of checks that need no voter: whether a candidate is able to lead, and what has expired.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
-/// The gap between checks of a set, per election. A check takes about 1 µs per election, or 2 % of the gap.
+/// The shortest time between two checks of a set is this value times its number of elections. A check takes
+/// about 1 µs per election, or 2 % of that time.
 const CHECK_GAP_PER_ELECTION: Duration = Duration::from_micros(50);
-/// Reads that are not regular are kept to 5000 a second, a tenth of what a voter can answer.
+/// The shortest time between a candidacy's extra reads is this value times the number of candidacies. That
+/// allows 5000 reads a second, a tenth of what a voter can answer.
 const READ_GAP_PER_CANDIDACY: Duration = Duration::from_micros(200);
 /// How many idle candidacies are checked per tick.
 const IDLE_CHECKS_PER_TICK: usize = 2500;
@@ -32,10 +34,10 @@ const IDLE_CHECKS_PER_TICK: usize = 2500;
 /// times share requests.
 const INSTANTS_PER_INTERVAL: u32 = 10;
 
-/// When the notes of a candidacy have to be read again, counted from the end of the last read.
+/// When a candidacy next writes its status and reads from the voters, counted from the end of the last read.
 #[derive(Clone, Copy)]
 pub(crate) enum NextRead {
-    /// The candidacy has a changed status or a hint to publish.
+    /// The candidacy has a changed status or a notification for other candidates to publish.
     News(Duration),
     /// The candidacy polls for voters or other candidates, at least as often as its `regular` interval.
     Waiting {
@@ -60,17 +62,17 @@ impl NextRead {
     }
 }
 
-/// The interval between two reads of the notes.
+/// The interval between two reads of the candidates and operator requests.
 pub(crate) fn interval(ttl: Duration) -> Duration {
     ttl.min(MAX_INTERVAL)
 }
 
-/// After this time every running candidate has read the notes, even if it gets no notifications.
+/// After this time every running candidate has read a new operator request, even if it gets no notifications.
 pub(crate) fn all_have_read_after(ttl: Duration, voter_timeout: Duration) -> Duration {
     interval(ttl) + voter_timeout * SLOW_READ_TIMEOUTS
 }
 
-/// How long a new candidate waits for the notes, from its first request on.
+/// How long a new candidate waits to read the pauses, from its first request on.
 pub(crate) fn first_read_limit(voter_timeout: Duration) -> Duration {
     voter_timeout * FIRST_READ_TIMEOUTS
 }

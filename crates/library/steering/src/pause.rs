@@ -49,7 +49,7 @@ impl Pauses for PauseRules {
         join: BoxFuture<Reply>,
     ) -> BoxFuture<Reply> {
         let store = NoteStore::new(voters.to_vec(), timeout);
-        // A task, because the copy may take longer than a short lock lives.
+        // Spawn a task, because copying the pauses may take longer than a short lock lives.
         let joining = task::spawn(copy::before(plan, join, voters[plan.target].voter.clone(), store));
         Box::pin(async { joining.await.unwrap_or_else(|_| Reply::unsent()) })
     }

@@ -38,12 +38,13 @@ pub(crate) struct EntryId {
 /// The elections of a candidacy, by name.
 #[derive(Default)]
 pub(crate) struct SteeringEntries {
-    /// Boxed, because a node of the map has room for eleven entries, and most candidacies have one.
+    /// The entries are boxed, because a node of the map has room for eleven entries, and most candidacies have one.
     all: BTreeMap<EntryId, Box<SteeringEntry>>,
-    /// The roster when this leader first wanted to fail back, plus newcomers: the baseline for heartbeats.
+    /// The candidates' statuses when this leader first wanted to fail back, plus those of later arrivals. A
+    /// candidate whose heartbeat has grown since then is alive.
     failback_requested: Option<Roster>,
     /// When the election names last changed while a higher-priority candidate could lead. That candidate is
-    /// missing from the new roster until it has loaded the same names.
+    /// missing from the new list of candidates until it has loaded the same names.
     reserved_since: Option<Moment>,
     unlisted_preferred: UnlistedPreferred,
 }
@@ -80,16 +81,17 @@ impl SteeringEntries {
         self.all.retain(|id, _| names.contains(&id.election));
     }
 
-    /// Reserves newly added elections for a higher-priority candidate, if the previous roster
-    /// `has_preferred`.
+    /// Reserves newly added elections for a higher-priority candidate, if there was such a candidate before the
+    /// names changed (`has_preferred`).
     pub(crate) fn reserve_new_names(&mut self, has_preferred: bool, now: Moment) {
         if has_preferred {
             self.reserved_since = Some(now);
         }
     }
 
-    /// Reserves elections for a higher-priority member that is missing from the roster because its list of
-    /// names differs. This candidate only stands in for the elections that it wins meanwhile.
+    /// Reserves elections for a higher-priority process that is configured with other election names, and is
+    /// therefore missing from the list of candidates. If this candidate wins a reserved election, it hands over
+    /// once that process is listed again.
     fn reserve_for_unlisted(&mut self, inputs: &DecisionInputs<'_>) {
         let DecisionInputs { now, me, roster, .. } = *inputs;
         let Some(ttl) = self.iter().next().map(|entry| entry.handle.candidate_info().ttl) else { return };
@@ -113,7 +115,7 @@ impl SteeringEntries {
         }
     }
 
-    /// Whether any request is about one of the elections.
+    /// Whether any pause or switchover is about one of the elections.
     pub(crate) fn have_requests(&self, requests: &KnownRequests, now: Moment) -> bool {
         requests.pause_of_all(now).is_some() || self.all.keys().any(|id| requests.names(&id.election))
     }
@@ -168,7 +170,7 @@ impl SteeringEntries {
         pending_actions
     }
 
-    /// Records an event. Returns whether to read the notes at once.
+    /// Records an election event. Returns whether to read the candidates and operator requests at once.
     pub(crate) fn on_event(
         &mut self,
         handle: &SteeringHandle,
@@ -187,7 +189,8 @@ impl SteeringEntries {
             }
             (ElectionEventKind::LeaderChanged, term) => {
                 entry.failbacks.record_success(now, term.is_some());
-                // The leader may have been the candidate to which this one defers.
+                // Reread the candidates: the leader that has just gone may be the candidate for which this one
+                // delays its campaign.
                 term.is_none() && entry.defers
             }
             _ => false,
@@ -210,7 +213,8 @@ impl SteeringEntries {
         finished.map(|(id, _)| id.election.clone()).collect()
     }
 
-    /// The elections whose switchover is stored apart, and in which another candidate leads a later term.
+    /// The elections whose switchover is stored in the election's own key, and in which another candidate leads
+    /// a later term.
     pub(crate) fn outlived_switchovers(&self, known: &KnownRequests, now: Moment) -> Vec<String> {
         let is_outlived = |election: &str, entry: &SteeringEntry| {
             known.all().stored_apart(election, now)?;

@@ -41,13 +41,14 @@ pub struct Facts<'a> {
     pub is_able: bool,
     /// Why the candidate is inert in an election that it does not lead.
     pub inert_reason: Option<InertReason>,
-    /// The candidate has a set whose list of names is empty.
+    /// The candidate has a set whose list of election names is empty.
     pub has_no_names: bool,
-    /// The request is about more than one election.
+    /// The readiness check is about more than one election.
     pub has_several_elections: bool,
     /// The health check of the candidate's worker fails.
     pub is_worker_unhealthy: bool,
-    /// The command has failed in each election. One broken shard must not stop the rollouts of all.
+    /// The command has failed in every election. Failures in only some do not count, so that one broken shard
+    /// cannot block a rollout.
     pub has_command_failed: bool,
     /// The progress of the work's start. The default value never delays readiness.
     pub startup: Startup<'a>,
@@ -92,8 +93,8 @@ impl Reason<'_> {
     #[must_use]
     pub fn is_ready(self) -> bool {
         match self {
-            // Both reasons outlast the current leader, so a rollout of such candidates must stop while
-            // the old ones still lead.
+            // A mismatch of voters or format outlasts the current leader, so a rollout of such candidates must
+            // stop while the old ones still lead.
             Self::Inert(reason) => !matches!(reason, InertReason::Electorate | InertReason::Format),
             other => other == Self::Ready,
         }
@@ -111,7 +112,7 @@ pub fn decide<'a>(role: Role, facts: &Facts<'a>) -> Reason<'a> {
         Role::LeaderPod => work.or(facts.unproven_revision()).or(needs(facts.lease == Lease::Leading)),
         Role::Standby => needs(facts.is_able && facts.lease == Lease::None).or(inert),
         Role::Candidate => {
-            // An empty list of names must not stop a rollout.
+            // An empty list of election names must not stop a rollout.
             let unable =
                 if facts.has_no_names { None } else { facts.command_obstacle().or(needs(facts.is_able)) };
             let work = if facts.startup.is_awaited() { work } else { None };

@@ -1,4 +1,4 @@
-//! The standing of a candidate's revision, as published in its note and as shown to operators.
+//! Whether a candidate's revision has passed its trial, as published at the voters and as shown to operators.
 
 pub(crate) mod ledger;
 pub(crate) mod reports;
@@ -80,7 +80,7 @@ impl RevisionStatus {
         let known = present.iter().flat_map(|one| &one.others);
         let mut absent: Vec<_> =
             known.filter(|other| present.iter().all(|one| one.name != other.name)).collect();
-        // Some candidates may not have read the latest verdict yet.
+        // Keep the latest trial result of each revision, because some candidates may still report an older one.
         absent.sort_by_key(|one| (&one.name, Reverse((one.attempts, one.cause))));
         absent.dedup_by(|later, first| later.name == first.name);
         absent.into_iter().cloned().collect()
@@ -193,12 +193,12 @@ impl RevisionNote {
         self.reports.get(self.id()).is_some()
     }
 
-    /// Keeps only the first `count` reports, to make the note shorter.
+    /// Keeps only the first `count` trial reports, so that the candidate's status fits the voters' size limit.
     pub(crate) fn keep_reports(&mut self, count: usize) {
         self.reports.truncate(count);
     }
 
-    /// Leaves out the other revisions that have no report, to make a note shorter.
+    /// Leaves out the other revisions that have no trial report, so that the candidate's status fits the voters' size limit.
     pub(crate) fn shorten(&mut self) {
         self.ledger = self.ledger.only(self.reports.iter().map(TrialReport::id).chain([self.id()]));
     }

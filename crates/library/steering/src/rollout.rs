@@ -86,12 +86,12 @@ pub(crate) struct OtherElection<'a> {
     pub(crate) has_request: bool,
 }
 
-/// What a candidate knows at one instant, after it has read the notes.
+/// What a candidate knows at one instant, after it has read the other candidates' statuses and the operator requests.
 #[derive(Clone, Copy)]
 pub(crate) struct Facts<'a> {
     pub(crate) now: Moment,
     pub(crate) me: &'a CandidateStatus,
-    /// The other candidates, first the one that wrote its note last.
+    /// The other candidates, the most recently updated first.
     pub(crate) others: &'a [&'a CandidateStatus],
     pub(crate) own_work: &'a [OwnWork<'a>],
     /// May be left empty unless [`Rollout::watches_leaders`].

@@ -20,9 +20,9 @@ use self::work::{Listing, WorkNote};
 use crate::notes::shorten_to_fit;
 use crate::revision::{RevisionNote, RevisionStatus};
 
-/// What this version writes as [`CandidateStatus::notes_version`].
+/// What this version of Quorate writes as [`CandidateStatus::notes_version`].
 pub(crate) const NOTES_VERSION: u8 = 1;
-/// The value of [`CandidateStatus::unable`] during a handover. Version 0.2.0 compares this text, so it must stay.
+/// The value of [`CandidateStatus::unable`] during a handover. Quorate 0.2.0 compares this text, so it must stay.
 pub(crate) const HANDING_OVER: &str = "it is handing over";
 
 /// The status that a candidate shares with the others.
@@ -41,7 +41,7 @@ pub struct CandidateStatus {
     /// The candidate's workload or namespace, unless it shares the election with others on purpose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// The fingerprint of the candidate's cluster. `None` if unknown, and up to version 0.2.0.
+    /// The fingerprint of the candidate's cluster. `None` if unknown, or if the candidate runs Quorate 0.2.0 or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub cluster: Option<Box<ClusterMark>>,
@@ -51,7 +51,7 @@ pub struct CandidateStatus {
     /// Why the candidate could not lead now: a message without a full stop.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unable: Option<String>,
-    /// The candidate is unable to lead only because of a handover. Up to 0.2.0, only `unable` says so.
+    /// The candidate is unable to lead only because of a handover. Up to Quorate 0.2.0, only `unable` says so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
     /// The candidate's renewals are late, so it could not keep further elections of its set.
@@ -60,18 +60,18 @@ pub struct CandidateStatus {
     /// The candidate's failback delay has passed, so a leader with a lower priority should hand over to it.
     #[serde(default)]
     pub wants_back: bool,
-    /// How many notes the candidate has written. After a crash, the last note stays for a while with the same
-    /// count. Always 0 for early versions, which do not count.
+    /// How often the candidate has written its status. After a crash, the last status stays for a while with
+    /// the same count. Always 0 for early versions of Quorate, which do not count.
     #[serde(default)]
     pub heartbeat: u64,
     /// The candidate is configured with `formerVoters`, so it keeps working during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
-    /// The note format. From 1 on, the candidate understands hints on the channel of its election, and reads
-    /// the history that is stored by election. Up to version 0.2.0 the value is 0.
+    /// The version of the status format. From 1 on, the candidate understands notifications on the channel of
+    /// its election, and reads the history that is stored by election. Up to Quorate 0.2.0 the value is 0.
     #[serde(default)]
     pub notes_version: u8,
-    /// The state of the candidate's work. `None`: it has no command, or is of an earlier version.
+    /// The state of the candidate's work. `None`: it has no command, or runs an earlier version of Quorate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub(crate) work: Option<WorkNote>,
@@ -94,8 +94,8 @@ impl CandidateStatus {
         self.work.as_ref()?.state(election, term)
     }
 
-    /// Finds `leader` among `candidates`. Prefers a note that lists the leader's term, because the note of a
-    /// crashed process with the same name may still exist.
+    /// Finds `leader` among `candidates`. Prefers a status that lists the leader's term, because the status of
+    /// a crashed process with the same name may still exist.
     pub fn for_leader<'a>(
         candidates: impl Iterator<Item = &'a Self>,
         election: &str,
@@ -118,7 +118,7 @@ impl CandidateStatus {
             .is_none_or(|why| self.is_handing_over || self.notes_version == 0 && why == HANDING_OVER)
     }
 
-    /// Serializes the status, dropping the least important fields until it fits into a note.
+    /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, lasts: Duration) -> Note {
         let shorten: [fn(&mut Self); 8] = [
             |status| status.owner = None,
@@ -133,12 +133,12 @@ impl CandidateStatus {
         Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: lasts }
     }
 
-    /// Whether the candidate has written a note after `heartbeat`. True for versions without a heartbeat.
+    /// Whether the candidate has updated its status since `heartbeat`. True for versions of Quorate without a heartbeat.
     pub(crate) fn has_responded_since(&self, heartbeat: u64) -> bool {
         self.heartbeat == 0 || self.heartbeat > heartbeat
     }
 
-    /// The empty note that removes the candidate from the voters' list.
+    /// The empty entry that removes the candidate from the voters' list.
     pub(crate) fn tombstone(&self) -> Note {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
     }
@@ -156,13 +156,12 @@ impl CandidateStatus {
     }
 }
 
-/// The candidates from the last read, each with the expiry of its note. Clones share the memory.
+/// The candidates from the last read, each with the expiry of its status at the voters. Clones share the memory.
 #[derive(Clone, Debug, Default)]
 pub struct Roster(Arc<[(CandidateStatus, Moment)]>);
 
 impl Roster {
-    /// Replaces the roster with the voters' lists. Without any response, known candidates stay until they
-    /// expire.
+    /// Replaces the known candidates with the voters' lists. Without any response, known candidates stay until they expire.
     pub(crate) fn learn(&mut self, now: Moment, responses: &[Vec<Note>]) {
         if responses.is_empty() {
             return;
@@ -174,7 +173,7 @@ impl Roster {
             .into_iter()
             .filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))))
             .collect();
-        // Prefer the highest heartbeat, because a delayed note expires later than its successor.
+        // Prefer the highest heartbeat, because an old status that arrived late expires after the newer status.
         known.sort_by(|(a, _), (b, _)| (&a.id, b.heartbeat).cmp(&(&b.id, a.heartbeat)));
         known.dedup_by(|(later, _), (first, _)| later.id == first.id);
         self.0 = known.into();
@@ -186,17 +185,17 @@ impl Roster {
         self.0 = self.0.iter().chain(newcomers).cloned().collect();
     }
 
-    /// Whether there are so many candidates that voters may drop the notes of some.
+    /// Whether there are so many candidates that voters may drop some from their list.
     pub(crate) fn is_full(&self) -> bool {
         self.0.len() >= MAX_NOTES
     }
 
-    /// Whether a candidate may be of version 0.2.0 or earlier.
+    /// Whether a candidate may run Quorate 0.2.0 or earlier.
     pub(crate) fn may_have_earlier_version(&self) -> bool {
         self.is_full() || self.0.iter().any(|(candidate, _)| candidate.notes_version == 0)
     }
 
-    /// How many notes a candidate had written, if it is known.
+    /// How often the candidate had written its status when this list was read. `None` if it is not listed.
     pub(crate) fn heartbeat(&self, of: &CandidateStatus) -> Option<u64> {
         self.0.iter().find(|(candidate, _)| candidate.id == of.id).map(|(candidate, _)| candidate.heartbeat)
     }
@@ -206,7 +205,8 @@ impl Roster {
         self.present(now).filter_map(|one| Some((member_id(&one.id)?, one.priority))).collect()
     }
 
-    /// All candidates but `id`, the latest note expiry first: that candidate is least likely to have crashed.
+    /// All candidates but `id`, starting with the one whose status expires last: that candidate is least likely
+    /// to have crashed.
     pub(crate) fn others(&self, id: &str, now: Moment) -> Vec<&CandidateStatus> {
         let mut others: Vec<_> =
             self.0.iter().filter(|(one, ends)| one.id != id && now.is_before(*ends)).collect();
@@ -219,13 +219,13 @@ impl Roster {
         CandidateStatus::for_leader(self.present(now), election, leader)?.work_state(election, leader.term)
     }
 
-    /// The candidates whose notes have not expired.
+    /// The candidates whose status has not expired.
     pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
         self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
     }
 }
 
-/// The name of a member's notes.
+/// The name under which voters store a candidate's status and weight.
 pub(crate) fn note_name(member: MemberId) -> String {
     format!("{member:016x}")
 }

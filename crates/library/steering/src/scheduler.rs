@@ -1,8 +1,8 @@
 //! The one task that steers all candidacies of a node: one subscription, one timer, and one copy of the operator requests.
 //!
-//! Promise: a request that any read brings is applied at once to all candidacies, also to those that wait for their turn
-//! to read. Candidacies that are due together share one request to each voter. The task never waits for a voter: requests
-//! run as jobs, whose results come back to the loop.
+//! Promise: an operator request that any read returns is applied at once to all candidacies, also to those that
+//! wait for their turn to read. Candidacies that are due together share one request to each voter. The task
+//! never waits for a voter: requests run as jobs, whose results come back to the loop.
 
 mod candidacies;
 pub(crate) mod ports;
@@ -31,16 +31,18 @@ use crate::pacing::{self, DEBOUNCE, LAST_NOTES_TIMEOUT, TICK};
 use crate::pause::check::PauseCheck;
 use crate::roster::reading::{NotesRead, Reading};
 
-/// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
+/// How many candidacies share one request to a voter. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
-/// How many batches may await a quorum at once, and so queue ahead of a renewal. One silent voter delays
-/// none.
+/// How many batched reads may await a quorum at once, and so queue ahead of a renewal. A single silent voter
+/// delays no batch.
 const MAX_BATCHES: usize = 4;
-/// How long the removal of notes waits for a free batch, so that a process without a quorum exits in time.
+/// How long ended candidacies wait for their turn to remove their status from the voters. Limited, so that a
+/// process without a quorum exits in time.
 const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
 /// How many commands are handled before the task polls its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
-/// The capacity of the queue of hints. If it fills up, hints may be lost, so all candidacies read.
+/// How many Pub/Sub notifications may be queued. A full queue may have lost some, so all candidacies then read
+/// from the voters.
 const MAX_HINTS: usize = 4096;
 
 /// The number of a candidacy in its scheduler.
@@ -56,7 +58,7 @@ pub(crate) enum Command {
 
 /// The result of a job.
 enum Done {
-    /// This candidacy can write its next note.
+    /// This candidacy can write its next status to the voters.
     Prepared(CandidacyId),
     /// A quorum of voters has responded to these candidacies, or all requests have ended without one.
     Quorum(Vec<(CandidacyId, PendingRead)>, Reading),
@@ -71,7 +73,7 @@ struct Scheduler {
     pause_check: Arc<PauseCheck>,
     candidacies: Candidacies,
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
-    /// The jobs that write the last notes of candidacies. The task does not end before them.
+    /// The jobs that write the final status and history of ended candidacies. The task does not end before them.
     tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
     /// Limits `tombstones` to [`MAX_BATCHES`] at a time. The limit is separate, so they delay no read of a
     /// pause.
@@ -80,15 +82,15 @@ struct Scheduler {
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
     requests_due: Option<Duration>,
-    /// When the hinted candidacies must write a new note, and the topics of the hints.
+    /// When the notified candidacies must write a new status, and the elections and sets that the notifications named.
     hinted: Option<(Duration, Topics)>,
-    /// When all candidacies must write a new note, after a hint without a topic.
+    /// When all candidacies must write a new status, after a notification that named no election or set.
     round_due: Option<Duration>,
     last_round: Duration,
     next_tick: Duration,
 }
 
-/// Runs until [`Command::Stop`], and until the last notes are written.
+/// Runs until [`Command::Stop`], and until the final statuses and history are written.
 pub(crate) async fn run(
     note_store: NoteStore,
     pause_check: Arc<PauseCheck>,
@@ -181,7 +183,8 @@ impl Scheduler {
         if let Some((_, topics)) = self.hinted.take_if(|(due, _)| *due <= instant)
             && self.candidacies.answer(&topics, instant)
         {
-            // The hinted candidacies' reads may have to wait for a silent voter, or behind other batches.
+            // Also read the operator requests separately: the notified candidacies' reads may have to wait for
+            // a silent voter, or behind other batches.
             self.read_requests_at(instant);
         }
         let is_due = |due: Option<Duration>| due.is_some_and(|due| due <= instant);
@@ -216,7 +219,7 @@ impl Scheduler {
             let (_, topics) = self.hinted.get_or_insert_with(|| (settled, Topics::default()));
             return topics.add(topic);
         }
-        // Read the requests at once, but rate-limit the round in which all candidacies write a note.
+        // Read the operator requests at once, but rate-limit the round in which all candidacies write their status.
         self.read_requests_at(settled);
         self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
     }
@@ -225,7 +228,7 @@ impl Scheduler {
         self.requests_due = Some(self.requests_due.map_or(instant, |due| due.min(instant)));
     }
 
-    /// Announces the candidacies that are due, and reads the operator requests.
+    /// Writes the status of the candidacies that are due, and reads the operator requests.
     fn send_batch(&mut self, now: Moment) {
         let mut readers = Vec::new();
         let mut announcements = Vec::new();
@@ -273,7 +276,7 @@ impl Scheduler {
         let read = reading.notes();
         self.learn(read, &readers);
         if !read.is_informed {
-            // Retry the requests separately, because thousands of candidacies space out their own retries.
+            // Retry reading the operator requests separately, because thousands of candidacies space out their own retries.
             self.read_requests_at(uptime(clock::now().at) + self.note_store.timeout());
         }
         let mut ending = Vec::new();
@@ -289,7 +292,7 @@ impl Scheduler {
     }
 
     fn on_read(&mut self, readers: Vec<(CandidacyId, EndingRead)>, read: &NotesRead) {
-        // A request may have been written after the first voters responded.
+        // Merge again: an operator request may have been written after the first voters responded.
         self.learn(read, &readers);
         self.candidacies.forget_vanished(&read.requests);
         self.replicate(read);
@@ -306,7 +309,7 @@ impl Scheduler {
 
     fn learn<T>(&mut self, read: &NotesRead, readers: &[(CandidacyId, T)]) {
         self.pause_check.learn(&read.requests);
-        // Only a roster that came in one response with the requests is as new as the requests.
+        // A list of candidates is known to be as recent as the operator requests only if both came in one response.
         let readers = if read.is_split { Vec::new() } else { readers.iter().map(|(id, _)| *id).collect() };
         self.candidacies.learn(read.requests.lists().iter().map(Vec::as_slice), &readers);
     }
@@ -327,7 +330,7 @@ impl Scheduler {
         }));
     }
 
-    /// Applies and writes the requests that a candidacy has made or withdrawn.
+    /// Applies and writes the switchover requests that a candidacy has made or withdrawn.
     fn publish(&mut self, id: CandidacyId, notes: Vec<Note>) {
         self.candidacies.learn([notes.as_slice()].into_iter(), &[id]);
         self.candidacies.with(id, |steering, requests, log| steering.decide(requests, clock::now().at, log));
@@ -342,8 +345,8 @@ impl Scheduler {
         }
     }
 
-    /// Removes the notes of these candidacies, and writes their history. Dropping them then signals their
-    /// end.
+    /// Removes these candidacies from the voters' lists of candidates, and writes their history. Dropping them
+    /// then signals their end.
     fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
@@ -359,7 +362,7 @@ impl Scheduler {
                 drop(turn);
                 unlisting.all().await;
             };
-            // After a timeout, the notes expire by themselves.
+            // After a timeout, the entries at the voters expire by themselves.
             let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         let recording = self.candidacies.recorder.flush();

@@ -163,7 +163,8 @@ pub(crate) async fn prepare(
     let mut roster = Roster::default();
     let mut reading = roster_store.announce(None, None);
     reading.quorum().await;
-    // A voter of that quorum may have lost its notes, but a silent one must not cost its timeout.
+    // Wait briefly for the remaining voters, because a voter of the quorum may have lost its data. A silent
+    // voter must not cost a full timeout.
     let _ = tokio::time::timeout(LATE_VOTER_GRACE, reading.all()).await;
     let read = reading.notes();
     if !roster_store.notes.is_quorum(&read.requests) {
@@ -210,7 +211,7 @@ pub(crate) async fn publish(
     Ok(plan)
 }
 
-/// Asks a candidate for a new note, and returns its status. `before` may be stale, or left by a crash.
+/// Asks a candidate to write its status again, and returns the new status. `before` may be stale, or left by a crash.
 async fn response(
     roster_store: &RosterStore,
     before: &CandidateStatus,

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-/// The longest single sleep, which limits how late the timer fires after a suspend. Equals the fence margin
-/// of the shortest TTL.
+/// The longest single sleep, which limits how late the timer fires after a suspend. Equals the time from the
+/// hard deadline to the end of the validity at the shortest TTL.
 const MAX_SLEEP: Duration = Duration::from_millis(50);
 
 pub(super) struct PollingTimer {

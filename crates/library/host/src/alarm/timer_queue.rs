@@ -29,7 +29,7 @@ pub(super) struct TimerQueue {
 struct TimerState {
     timer: Timer,
     waiting: Mutex<PendingTimers>,
-    /// No alarm that is due after this time of the boot clock has fired.
+    /// The boot clock time up to which alarms have fired. A later alarm can tell without a lock that it is still pending.
     fired_until: AtomicU64,
 }
 
@@ -113,7 +113,7 @@ impl TimerState {
         }
         self.fired_until.fetch_max(now, Ordering::Release);
         waiting.armed = None;
-        // If the kernel refuses, the next call of `add` returns the error.
+        // If the kernel refuses to set the timer, the next call of `add` returns the error.
         let _ = self.arm(&mut waiting);
         due
     }

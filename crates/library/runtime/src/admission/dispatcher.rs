@@ -41,7 +41,8 @@ pub(crate) struct Ticket {
     verdict: Arc<Verdict>,
 }
 
-/// What the policy has decided about a ticket. The leader reads it without locking the policy.
+/// Whether a queued renewal may run, or was postponed because of overload. The leader reads this state without
+/// locking the policy.
 #[derive(Default)]
 pub(super) struct Verdict {
     may_run: AtomicBool,
@@ -100,7 +101,7 @@ impl Ticket {
         self.verdict.may_run.load(Ordering::Acquire)
     }
 
-    /// Whether the policy has shed this renewal. Stays true when the renewal may run at last.
+    /// Whether this renewal was shed (put behind all others because of overload). Stays true once the renewal may run.
     pub(crate) fn was_shed(&self) -> bool {
         self.verdict.was_shed.load(Ordering::Acquire)
     }

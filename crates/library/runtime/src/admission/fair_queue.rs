@@ -3,7 +3,7 @@
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 
-/// The capacity, in names, that an empty queue keeps allocated.
+/// An empty queue shrinks its allocations, but keeps room for this many lock names.
 const KEPT_NAMES: usize = 256;
 
 /// A round-robin queue. `line` has one item per name. When that item is popped, the name's next item joins

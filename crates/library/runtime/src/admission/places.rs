@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_host::random::KeyedHasher;
 
-/// The capacity, in names, that stays allocated while no request is open.
+/// When the last open request ends, the map of counts shrinks, but keeps room for this many lock names.
 const KEPT_NAMES: usize = 256;
 
 /// Limits open requests, in total and per name. A place is one unit of the limit. Clones share the counts.

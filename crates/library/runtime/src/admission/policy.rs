@@ -1,4 +1,5 @@
-//! Decides which candidates run next, which leaders are shed, and how loaded the process is.
+//! Decides which candidates run next, which leaders have to let their lease expire under overload (are *shed*),
+//! and how loaded the process is.
 //!
 //! [`Policy`] reads no clock and wakes no task. Its caller passes in the time, the work that is due and the voters' response
 //! times, and acts on the results.
@@ -52,14 +53,14 @@ pub(super) enum WaiterKind {
 pub struct Load {
     /// How many candidates and requests for locks are waiting for a permit.
     pub queued: usize,
-    /// How many permits there are.
+    /// How many permits exist, that is, how many candidates may send requests at the same time.
     pub window: usize,
     /// How many requests for locks have been refused because of the load.
     pub refused: u64,
     /// How late renewals begin on the current tokio runtime, if it is short of CPU time. A single stall does not count.
     pub renewal_delay: Option<Duration>,
     ever_queued: u64,
-    /// The last time that renewals were started while other leaders stayed shed.
+    /// When a batch of renewals last left out leaders because of overload.
     last_shedding: Option<Moment>,
 }
 
@@ -70,7 +71,8 @@ impl Load {
         earlier.queued > 0 || self.ever_queued != earlier.ever_queued
     }
 
-    /// Whether the process was shedding leaders at any time after `since`. A process that hangs does not count as shedding.
+    /// Whether the process was shedding leaders (leaving out their renewals because of overload) at any time
+    /// after `since`. A process that hangs does not count as shedding.
     pub(crate) fn has_shed_since(&self, since: Moment) -> bool {
         self.last_shedding.is_some_and(|last| last.boot_ns() > since.boot_ns())
     }
@@ -93,7 +95,7 @@ impl<P, R> Default for Policy<P, R> {
 }
 
 impl<P, R: Clone> Policy<P, R> {
-    /// The load as the runtime with this renewal queue sees it.
+    /// The process's load, with the renewal delay of the tokio runtime that owns `queue`.
     pub(super) fn load(&self, queue: Option<QueueId>) -> Load {
         let Counts { queued, ever_queued, refused } = self.counts;
         Load {
@@ -106,7 +108,8 @@ impl<P, R: Clone> Policy<P, R> {
         }
     }
 
-    /// Issues a permit if one is free and nobody is waiting. Returns the period to pass to [`Self::record_response`].
+    /// Issues a permit if one is free and nobody is waiting. Returns the measurement period to pass to
+    /// [`Self::record_response`].
     pub(super) fn try_permit(&mut self) -> Option<u64> {
         (self.has_free_permit() && !self.has_waiters()).then(|| self.issue_permit())
     }
@@ -119,7 +122,7 @@ impl<P, R: Clone> Policy<P, R> {
         }
     }
 
-    /// Issues all free permits. Returns the waiters that get one, each with the permit's period.
+    /// Issues all free permits. Returns the waiters that get one, each with the permit's measurement period.
     pub(super) fn admit_waiters(&mut self, has_left: impl Fn(&P) -> bool) -> Vec<(P, u64)> {
         let mut admitted = Vec::new();
         while self.has_free_permit()
@@ -132,7 +135,7 @@ impl<P, R: Clone> Policy<P, R> {
         admitted
     }
 
-    /// Adapts the number of permits to a response time that was measured under a permit of this `period`.
+    /// Adapts the number of permits to a response time that was measured under a permit issued in `period`.
     pub(super) fn record_response(&mut self, now: Moment, period: u64, sample: Sample) {
         self.window.adapt(now, period, sample, self.has_waiters());
     }
@@ -141,7 +144,8 @@ impl<P, R: Clone> Policy<P, R> {
         self.permits_out -= 1;
     }
 
-    /// Queues a leader's renewal. Also returns whether it is first in its queue, which changes [`Self::poll_renewals`].
+    /// Queues a leader's renewal. Also returns whether the renewal is first in its queue, in which case
+    /// [`Self::poll_renewals`] has to be called again.
     pub(super) fn add_renewal(&mut self, queue: QueueId, due: Due, leader: R) -> (Position, bool) {
         self.renewals.entry(queue).or_default().add(due, leader)
     }
@@ -157,12 +161,13 @@ impl<P, R: Clone> Policy<P, R> {
         self.renewals.remove(&queue);
     }
 
-    /// Returns which leaders renew now and which are shed. `cpu_time` is what the thread has used since the last call.
+    /// Returns which leaders renew now and which are postponed because of overload. `cpu_time` is what the
+    /// thread has used since the last call.
     pub(super) fn poll_renewals(&mut self, queue: QueueId, now: Moment, cpu_time: Duration) -> Step<R> {
         let Some(queue) = self.renewals.get_mut(&queue) else { return Step::Sleep(None) };
         let step = queue.poll(now, cpu_time);
         if let Step::Run(batch) = &step {
-            // Late renewals need the CPU time that standbys and new locks would take.
+            // Reduce the number of permits: late renewals need the CPU time that standbys and new locks would take.
             (0..batch.late).for_each(|_| self.window.make_way());
             if queue.is_shedding() {
                 self.last_shedding = Some(now);

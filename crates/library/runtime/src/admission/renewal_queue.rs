@@ -1,4 +1,5 @@
-//! The part of the policy that starts renewals in batches, the earliest first, and sheds those that would come too late.
+//! Starts renewals in batches, the earliest first. A renewal that would come too late is *shed*: it waits
+//! behind all others, and its lease may expire.
 //!
 //! A process that is too slow would otherwise renew every lease just too late. The polls of a leader count as renewals here.
 
@@ -8,19 +9,21 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-/// Two batches of this size take about 10 ms of CPU time.
+/// How many renewals usually start together. Two batches of this size take about 10 ms of CPU time.
 const BATCH_SIZE: usize = 50;
-/// A throttled process is stopped again and again, and each stop wakes every open request for its timeout.
+/// The batch size while renewals are late. It is smaller because a CPU quota suspends the process again and
+/// again, and after each suspension every open request wakes up to check its timeout.
 const BATCH_SIZE_WHILE_BEHIND: usize = 25;
-/// Several times the CPU time of a renewal. If the thread has used more per renewal since the last batch, other tasks have
-/// used it, such as a program's own. The next batch then grows, because a small one would only leave more time to those tasks.
+/// A batch has at least one renewal for each such amount of CPU time that the thread has used since the last batch. A
+/// renewal needs several times less, so batches grow only if other tasks, such as the application's, compete for the thread.
 const MAX_CPU_TIME_PER_RENEWAL: Duration = Duration::from_micros(500);
 /// How often other tasks may run before the next batch starts anyway. By then, unfinished renewals are waiting for the
 /// network and not for the CPU.
 const MAX_YIELDS: usize = 16;
 /// The process counts as short of CPU time if the first renewal in the queue is this late.
 const BEHIND_AFTER: Duration = Duration::from_millis(250);
-/// One shed leader runs for every so many others. Ending a leadership costs as much as several renewals.
+/// At least one shed (postponed) leader is woken per this many renewals. The share is small because ending a
+/// leadership costs as much CPU time as several renewals.
 const RENEWALS_PER_SHED_LEADER: usize = 50;
 /// The last fifth of the time until a renewal's deadline is reserved for the responses.
 const RESPONSE_PART: u32 = 5;
@@ -29,7 +32,7 @@ const RESPONSE_PART: u32 = 5;
 #[derive(Clone, Copy)]
 pub(crate) struct Due {
     pub(crate) at: Moment,
-    /// The next deadline of the claim, before which a quorum has to respond.
+    /// The leadership's next soft or hard deadline. A quorum has to acknowledge the renewal before then.
     pub(crate) deadline: Moment,
     pub(crate) renew_interval: Duration,
 }
@@ -47,7 +50,8 @@ pub(super) enum Step<R> {
 
 pub(super) struct Batch<R> {
     pub(super) run: Vec<R>,
-    /// Leaders that are shed from now on. Do not wake them: a wakeup costs a third of a renewal.
+    /// Leaders whose renewal would come too late, and now waits behind all others. Do not wake them: a wakeup
+    /// costs a third of the CPU time of a renewal.
     pub(super) shed: Vec<R>,
     /// How many leaders of `run` are more than half a renew interval late.
     pub(super) late: usize,
@@ -62,12 +66,12 @@ pub(super) struct RenewalQueue<R> {
     last_batch_size: usize,
     yields_since_batch: usize,
     cpu_time_since_batch: Duration,
-    /// How many renewals have been started since a shed leader last ran.
+    /// The renewals started so far, modulo `RENEWALS_PER_SHED_LEADER`. Decides when the next postponed leader is woken.
     started: usize,
     behind: Option<Behind>,
 }
 
-/// Set while every batch leaves renewals that are very late or shed.
+/// Since when and by how much renewals are late. Exists while each batch leaves very late or postponed renewals behind.
 #[derive(Clone, Copy)]
 struct Behind {
     since: Moment,
@@ -75,7 +79,8 @@ struct Behind {
 }
 
 impl Due {
-    /// Whether to shed this renewal. The queue first gets a renew interval to catch up, which is enough after a stall.
+    /// Whether this renewal is too close to its deadline to succeed. Always false until the queue has been
+    /// behind for a renew interval, which is enough to catch up after a single stall.
     fn is_missed(&self, now: Moment, behind_for: Duration) -> bool {
         behind_for > self.renew_interval
             && self.deadline.observer_elapsed(now) <= self.deadline.observer_elapsed(self.at) / RESPONSE_PART
@@ -106,7 +111,7 @@ impl<R: Clone> RenewalQueue<R> {
         (position, self.waiting.keys().next() == Some(&position))
     }
 
-    /// Must be called exactly once for each position.
+    /// Removes a finished or cancelled renewal. Must be called exactly once for each position.
     pub(super) fn end(&mut self, position: Position) {
         if self.waiting.remove(&position).is_none() && self.shed.remove(&position).is_none() {
             self.running -= 1;
@@ -163,7 +168,7 @@ impl<R: Clone> RenewalQueue<R> {
             }
         }
 
-        // Shed leaders get the rest of the batch, and a small share in any case.
+        // Shed (postponed) leaders get the rest of the batch, and a small share in any case.
         self.started += batch.run.len();
         let room = (self.last_batch_size - batch.run.len()).max(self.started / RENEWALS_PER_SHED_LEADER);
         self.started %= RENEWALS_PER_SHED_LEADER;
@@ -178,7 +183,7 @@ impl<R: Clone> RenewalQueue<R> {
         self.behind = is_behind.then_some(Behind { since, delay: lateness.min(behind_for) });
     }
 
-    /// For how long the first renewal that is not shed has been due.
+    /// How overdue the first waiting renewal is. Ignores renewals that were postponed because of overload.
     fn lateness(&self, now: Moment) -> Duration {
         Duration::from_nanos(self.first_due_ns().map_or(0, |due| now.boot_ns().saturating_sub(due)))
     }

@@ -1,27 +1,29 @@
-//! How many permits there are: as many as it takes to keep the voters busy, and so few that requests hardly queue.
+//! Adapts the *window*: the number of permits to send requests. The window should keep the voters busy without
+//! making requests queue.
 //!
-//! A response that took longer than its voter's shortest round trip has waited somewhere. Until responses wait, the window
-//! doubles with each round, so distant voters get a large one.
+//! A response that took longer than its voter's shortest round trip was queued somewhere. Until that happens,
+//! the window doubles with each round, so distant voters get a large window.
 
 use std::time::Duration;
 
 use quorate_proto::{Moment, VoterIndex};
 
-/// Enough permits to keep nearby voters busy. The window is smaller only if requests would time out or renewals are late.
+/// The initial number of permits, which keeps nearby voters busy. There are fewer permits only if requests
+/// would time out or renewals are late.
 const USUAL: f64 = 64.0;
 const MIN: f64 = 4.0;
-/// Enough for 10,000 locks a second at a round trip of 100 ms.
+/// The largest number of permits: enough for 10,000 locks a second at a round trip of 100 ms.
 const MAX: f64 = 2048.0;
-/// How long a response may have waited, besides half a round trip, while the window grows.
+/// The number of permits grows beyond `USUAL` only while responses take at most 1.5 shortest round trips plus this delay.
 const HARMLESS_DELAY: Duration = Duration::from_millis(5);
-/// How often round trips are measured anew, with the usual window: a voter may have moved.
+/// How often the shortest round trips are forgotten and the permits are cut back to `USUAL`, because a voter may have moved.
 const PERIOD: Duration = Duration::from_secs(10);
 
 /// The response time of one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
     pub(crate) voter: VoterIndex,
-    /// `None` without a response.
+    /// The time from the request to its response. `None` if the voter did not respond.
     pub(crate) took: Option<Duration>,
     pub(crate) timeout: Duration,
 }
@@ -30,7 +32,7 @@ pub(super) struct Window {
     size: f64,
     period: u64,
     period_began: Option<Moment>,
-    /// The shortest round trip to each voter in this period.
+    /// The shortest round trip to each voter in the current measurement period.
     shortest: Vec<Duration>,
 }
 
@@ -50,7 +52,8 @@ impl Window {
         self.period
     }
 
-    /// Resizes the window by the last sample of a permit from `period`. `is_wanted` is true if candidates are waiting for permits.
+    /// Adapts the number of permits to the last response time under a permit that was issued in `period`.
+    /// `is_wanted` is true if candidates are waiting for permits.
     pub(super) fn adapt(&mut self, now: Moment, period: u64, sample: Sample, is_wanted: bool) {
         if now.observer_elapsed(*self.period_began.get_or_insert(now)) >= PERIOD {
             (self.period, self.period_began) = (self.period + 1, Some(now));
@@ -58,21 +61,21 @@ impl Window {
             self.shortest.clear();
         }
         if self.size < MIN {
-            // Grow even if the voter was silent: only late renewals may keep the window below the minimum.
+            // Add permits even if the voter was silent: only late renewals may keep their number below the minimum.
             self.size = (self.size + 0.125).min(MIN);
         }
         if period != self.period {
             return;
         }
         let Some(took) = sample.took else {
-            // Fewer permits would not bring a voter back.
+            // The voter did not respond. Do not go below the usual number of permits, which would not bring the voter back.
             return self.shrink_to(USUAL);
         };
         let shortest = self.shortest_after(sample.voter, took);
         if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
             self.shrink_to(MIN);
         } else if self.size < USUAL {
-            // Grow slowly, because the window was too large not long ago.
+            // Add permits slowly, because there were too many not long ago.
             self.size = (self.size + 0.125).min(USUAL);
         } else if took > shortest + shortest / 2 + HARMLESS_DELAY {
             self.shrink_to(USUAL);
@@ -81,12 +84,13 @@ impl Window {
         }
     }
 
-    /// Shrinks the window towards a single permit. With four permits, polls would take a third of the time that late renewals need.
+    /// Reduces the number of permits towards one. With four permits, polls would take a third of the CPU time
+    /// that late renewals need.
     pub(super) fn make_way(&mut self) {
         self.shrink_to(1.0);
     }
 
-    /// Shrinks the window by half a permit, which halves it once every permit has been returned.
+    /// Removes half a permit, down to `min_size`. One call for each returned permit halves the number of permits.
     fn shrink_to(&mut self, min_size: f64) {
         self.size = (self.size - 0.5).max(min_size.min(self.size));
     }

@@ -89,8 +89,8 @@ impl<W: Work> Driver<W> {
                 };
                 Some(FollowUp::SharedPoll { id, at, reading })
             }
-            // Skip a join that reports waiting time which another election has already reported. The voter
-            // would refuse the join, and the refusal would cause another poll.
+            // This request to re-admit a voter only reports waiting time that another election has already reported, so skip
+            // it. The voter would refuse the request, and the refusal would cause another poll.
             Operation::Join { instance, floor: None, waited, .. } if self.admitted.is_process_busy() => {
                 let memory = self.in_flight.known(voter)?.memory;
                 (memory.instance == instance && memory.waited > waited)

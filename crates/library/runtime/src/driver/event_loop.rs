@@ -102,7 +102,8 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
         };
         drop(awake);
         let Some(woken) = driver.admit(woken, &next, inbox) else { continue };
-        // The owner can change the deferral without waking the task. An older desired state would overwrite that change.
+        // The campaign delay (`defer`) can change without waking the task, so check it now. Skip the check if a
+        // desired state woke the task: that state may be older, and would overwrite the new delay.
         if !matches!(woken, WakeReason::Desired(_))
             && let Some(by) = inbox.take_quiet_defer()
         {

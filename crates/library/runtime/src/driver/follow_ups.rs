@@ -8,7 +8,7 @@ use quorate_proto::{ClockReading, Cooldown, Event, Moment, RequestId, VoterRespo
 /// A queued event for the core, at a fifth of the size of an [`Event`]. The size matters because an idle
 /// leader queues one follow-up per voter in every round of polls.
 pub(super) enum FollowUp {
-    /// A poll that was not sent, because another election's reading replaces it.
+    /// A poll that was not sent, because another election of this process has polled the same voter.
     SharedPoll {
         id: RequestId,
         at: Moment,

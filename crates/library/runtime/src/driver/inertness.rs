@@ -18,7 +18,7 @@ use crate::status::InertReason;
 #[derive(Default)]
 pub(super) struct Inertness {
     mismatch: Option<Box<MismatchedSetting>>,
-    /// A majority of voters lost its data, and the policy forbids a new epoch.
+    /// A majority of voters lost its data, and `onEpochReset` forbids starting a new epoch of terms.
     is_halted: bool,
 }
 
@@ -99,7 +99,7 @@ impl Inertness {
     }
 }
 
-/// Reports a record that other candidates wrote for other voters or in another format, and logs the remedy.
+/// Reports an election record that other candidates wrote for other voters or in another format, and logs the remedy.
 fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter: &Reporter) {
     let election = reporter.election();
     let name = reporter.voters.name(voter);

@@ -27,7 +27,7 @@ pub(super) enum WakeReason {
     Resign(Resignation),
     Shutdown,
     Timer,
-    /// The core has nothing to do, but a deadline of the claim has passed or the next wait may have changed.
+    /// The core has nothing to do, but a deadline of the leadership has passed or the next wait may have changed.
     Recheck,
     /// The task has received the admission permit that it was waiting for.
     Permitted,
@@ -66,9 +66,10 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Handles a request of the owner together with the queued resignations.
+    /// Handles a request of the code that started the candidate, together with the queued resignations.
     pub(super) fn handle_owner(&mut self, woken: WakeReason, queued: Vec<Resignation>) {
-        // The owner may be giving up because its work ran out of time. That has to count as a loss, and not as a handover.
+        // The application may be giving up because its work ran out of time. That has to count as a loss, and
+        // not as a handover.
         let (ran_out, asked) = queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
         self.handle_resignations(ran_out);
         self.handle_or_keep(clock::now(), woken);
@@ -136,8 +137,8 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// The fast path for a confirm to a leader that sleeps between renewals. In a process with thousands of
-    /// leaders, most get no other kind of response.
+    /// The fast path for a renewal's acknowledgement, if the leader skips its polls between renewals. In a
+    /// process with thousands of leaders, most get no other kind of response.
     fn on_routine_confirm(&mut self, now: Now, completed: &CompletedRequest, event: Event) {
         let voter = completed.sent.voter;
         // Read the clocks again if the response was logged, because the tracing subscriber may have blocked.

@@ -12,7 +12,8 @@ use crate::metrics_sink::OperationKind;
 /// How long a lock that gives up waits for its last requests, in addition to the round trips. The timeout is
 /// long enough for a busy machine, and limits the delay from a voter that has just stopped responding.
 const LINGER_TIMEOUT: Duration = Duration::from_millis(100);
-/// The round trips needed to let a voter rejoin: loading scripts, copying the pauses and setting the floor.
+/// The round trips needed to let a voter rejoin: loading scripts, copying the pauses and setting the floor (a
+/// bound on all earlier terms).
 const FLOOR_ROUND_TRIPS: u32 = 9;
 
 #[derive(Default)]

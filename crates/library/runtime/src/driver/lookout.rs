@@ -1,9 +1,9 @@
-//! Lets settled leaders sleep from one renewal to the next, while one of them, the lookout, polls for all.
+//! Lets leaders with healthy voters sleep from one renewal to the next. One leader, the *lookout*, polls the voters for all.
 //!
-//! Promise: a sleeping leader learns of a failed voter or a wrong clock as soon as with polls of its own. Both unsettle the
-//! lookout, which then wakes all sleepers. A lookout that resigns only wakes its successor. In a process that is short of CPU
-//! time, the lookout wakes all sleepers only when it loses its leadership, as it does after a wrong clock (ADR 0017).
-//! To the protocol, a sleeper is a process that runs late.
+//! Promise: a sleeping leader learns of a failed voter or a wrong clock as soon as with polls of its own. In
+//! both cases the lookout wakes all sleepers. A lookout that resigns only wakes its successor. In a process
+//! that is short of CPU time, the lookout wakes all sleepers only when it loses its leadership, as it does
+//! after a wrong clock (ADR 0017). To the protocol, a sleeper is a process that runs late.
 
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,15 +16,15 @@ use tokio::sync::{AcquireError, OwnedSemaphorePermit, Semaphore};
 use crate::port::BoxFuture;
 use crate::wake_filter::WakeFilter;
 
-/// The lookouts of a node. Clones share their state.
+/// The lookouts of one key prefix: leaders that poll the voters on behalf of other leaders. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct Lookouts(Arc<Mutex<Vec<Lookout>>>);
 
-/// A lookout polls for the leaders that have the same tokio runtime and the same poll interval.
+/// The role of polling the voters for all leaders that have the same tokio runtime and the same poll interval.
 struct Lookout {
     runtime: runtime::Id,
     interval: Duration,
-    /// The lookout holds the only permit, and the sleepers wait for it. Closing the semaphore wakes all sleepers.
+    /// The polling leader holds the only permit, and the sleeping leaders wait for it. Closing the semaphore wakes them all.
     duty: Arc<Semaphore>,
 }
 
@@ -32,14 +32,14 @@ struct Lookout {
 pub(super) struct PollDuty {
     lookouts: Lookouts,
     state: State,
-    /// The task's other wake filters are made from this one.
+    /// The `WakeFilter` from which the task's other filters are created, so that all share one waker.
     pub(super) filter: WakeFilter,
 }
 
 enum State {
-    /// The candidate is no settled leader, or has not renewed yet.
+    /// The candidate polls for itself: it does not lead, has not renewed yet, or cannot skip its polls at present.
     Unsettled,
-    /// The leader has to poll once before it sleeps, because the lookout may have seen a failure.
+    /// The leader has to poll once before it sleeps, because the leader that polls on its behalf may have seen a failure.
     Alert,
     /// The leader has polled, and may sleep.
     Ready,
@@ -70,7 +70,7 @@ impl PollDuty {
         matches!(self.state, State::Lookout(_))
     }
 
-    /// Whether the lookout has alerted this leader, or this leader is the lookout now.
+    /// Whether this leader has to poll the voters: once before it may sleep, or regularly on behalf of all leaders.
     pub(super) fn has_to_poll(&self) -> bool {
         matches!(self.state, State::Alert | State::Lookout(_))
     }
@@ -91,12 +91,12 @@ impl PollDuty {
         }
     }
 
-    /// If this leader is the lookout, passes the duty to one sleeper without waking the others.
+    /// If this leader polls on behalf of others, passes that duty to one sleeping leader without waking the rest.
     pub(super) fn record_resignation(&mut self) {
         self.state = State::Unsettled;
     }
 
-    /// To be called after each turn. Returns whether the candidate may skip its polls, which have this interval.
+    /// Returns whether the candidate may skip its polls, which are `interval` apart. Call this method after each event.
     pub(super) fn update(&mut self, is_settled: bool, interval: Duration) -> bool {
         if !is_settled {
             if let State::Lookout(duty) = std::mem::replace(&mut self.state, State::Unsettled) {
@@ -109,7 +109,8 @@ impl PollDuty {
         self.is_asleep()
     }
 
-    /// Returns when the lookout wakes this candidate, or this candidate becomes the lookout. Cancel safe.
+    /// Waits until this sleeping leader has to poll again, because of a possible failure or on behalf of all
+    /// leaders. Cancel safe.
     pub(super) fn alerted(&mut self) -> impl Future<Output = ()> {
         poll_fn(|context| {
             let State::Asleep(duty, filter) = &mut self.state else { return Poll::Pending };

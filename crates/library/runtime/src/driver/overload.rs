@@ -1,8 +1,8 @@
 //! How a driver obeys admission control (`crate::admission`). With few elections, every event passes straight through.
 //!
-//! A standby needs a permit for everything except shutting down. A leader needs one only to poll between two renewals, and its
-//! renewals wait for their batch. A shed leader leaves its core alone until its batch comes. Its work stops by the deadlines of
-//! its claim, as if the task hung.
+//! A standby needs a permit for everything except shutting down. A leader needs one only to poll between two renewals, and
+//! its renewals wait for their batch. A leader whose renewal would come too late is *shed*: it handles no events until a
+//! batch has room for it. Its work stops by the deadlines of its leadership, as if the task hung.
 
 use std::time::Duration;
 
@@ -20,11 +20,11 @@ use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
 use crate::port::Work;
 
-/// For how many TTLs an owner may have to wait for the release of a lease that was shed.
+/// The longest time, in TTLs, for which overload may postpone a leader's events, such as a request to release the lease.
 const MAX_TTLS_SHED: u32 = 6;
 
 impl<W: Work> Driver<W> {
-    /// Runs the first turn, or leaves it until the candidate has a permit.
+    /// Starts the protocol core, or postpones the start until the candidate has an admission permit.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {
             return self.admitted.keep(WakeReason::Desired(desired));
@@ -34,7 +34,7 @@ impl<W: Work> Driver<W> {
         self.verify();
     }
 
-    /// Handles an event, or keeps it until there is a permit.
+    /// Handles an event, or keeps it until the candidate has an admission permit.
     pub(super) fn handle_or_keep(&mut self, mut now: Now, woken: WakeReason) {
         if let WakeReason::Responded(completed) = &woken {
             self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
@@ -57,7 +57,7 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Returns `false` if the candidate has to wait for its permit.
+    /// Asks for an admission permit. Returns `false` if the candidate has to wait for it.
     fn take_permit(&mut self, now: Moment) -> bool {
         if let Some(admission) = self.admitted.ask_for_permit(now) {
             self.debug_log.held_back(admission, self.leadership.is_leading(), &self.reporter);
@@ -67,7 +67,8 @@ impl<W: Work> Driver<W> {
 
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
-            // The lookout checks the clocks for all leaders, so its polls must not wait.
+            // The leader that polls for all leaders (the lookout) also checks the clocks for them, so its polls
+            // must not wait.
             WakeReason::Timer => !self.poll_duty.is_lookout() && self.polls_can_wait_until(now).is_some(),
             WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
                 self.is_plain_standby(now)
@@ -81,7 +82,7 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Whether the candidate has no ballot and is not shutting down.
+    /// Whether the candidate only watches: it is not leading, in an attempt, finishing its last requests, or shutting down.
     fn is_plain_standby(&self, now: Moment) -> bool {
         !self.leadership.has_lease()
             && !self.core.is_electing()
@@ -90,7 +91,8 @@ impl<W: Work> Driver<W> {
             && !self.is_lingering(now)
     }
 
-    /// Until when polls may wait for a permit: for a steady leader, its next renewal. `None` if the candidate has to act on time.
+    /// Until when polls may wait for an admission permit. For a leader with running work, that is its next
+    /// renewal. `None` if the candidate has to act on time.
     pub(super) fn polls_can_wait_until(&self, now: Moment) -> Option<Moment> {
         if self.is_plain_standby(now) {
             return Some(now.plus(self.timing().ttl));
@@ -102,7 +104,7 @@ impl<W: Work> Driver<W> {
         Some(self.core.next_renewal()?.earliest(soft)).filter(|&due| now.is_before(due))
     }
 
-    /// Releases the permit once a quorum has responded, so that a voter that hangs does not keep it.
+    /// Releases the admission permit once a quorum has responded, so that a voter that hangs does not keep it.
     ///
     /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
     /// own load, and polls without a limit would keep that load up.
@@ -115,7 +117,8 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// A single try keeps its permit between its attempts, or its time would pass in the queue.
+    /// Whether the candidate is a try-lock that has just started. It keeps its admission permit between
+    /// attempts, or it would spend its short time limit waiting for the next permit.
     fn is_in_single_try(&self) -> bool {
         let is_recent = |started| {
             clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * REQUESTS_OF_ONE_TRY
@@ -126,7 +129,7 @@ impl<W: Work> Driver<W> {
             && self.admitted.started().is_some_and(is_recent)
     }
 
-    /// Lets a steady leader wait for `until` in the renewal queue. Any other candidate waits on its own timer.
+    /// Lets a leader with running work wait for `until` in the renewal queue. Any other candidate waits on its own timer.
     pub(super) fn pace(&mut self, until: Moment, now: Moment) {
         self.admitted.pacing.finish_if(|| !self.core.list().for_leases().blocks(self.in_flight.asked()));
         match self.renewal_deadline(now) {
@@ -139,12 +142,13 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// The next deadline of the claim, if this candidate is a leader that may wake late, behind other leaders.
+    /// The next soft or hard deadline, if this candidate is a leader that may wait in the renewal queue behind
+    /// other leaders.
     fn renewal_deadline(&self, now: Moment) -> Option<Moment> {
         if !self.leadership.is_steady() || !self.rounds.is_idle() || self.poll_duty.is_lookout() {
             return None;
         }
-        // Most locks end before their first poll, so queueing it would be wasted.
+        // Most locks end before their first poll, so putting that poll in the renewal queue would be wasted.
         if self.reporter.is_library_lock()
             && self.attempts.has_begun_within(self.timing().observe_interval, now)
         {
@@ -154,7 +158,8 @@ impl<W: Work> Driver<W> {
         [claim.soft, claim.hard].into_iter().find(|&deadline| now.is_before(deadline))
     }
 
-    /// When watchers have to get the next event about the claim. `None` without watchers: all other readers use the clock.
+    /// When subscribers are due their next event: at the soft deadline, or else at the end of the validity.
+    /// `None` without subscribers, because all other readers compare the deadlines with the clock.
     fn watched_deadline(&self, now: Moment) -> Option<Moment> {
         if !self.reporter.handle.is_watched() {
             return None;
@@ -165,7 +170,8 @@ impl<W: Work> Driver<W> {
 
     /// Returns the event to handle now, or `None` if the candidate only goes on waiting.
     ///
-    /// A shed leader loses no event: the inbox keeps the owner's requests, and [`Shed`] keeps any other event.
+    /// A leader that is postponed because of overload loses no event: the inbox keeps the application's
+    /// requests, and [`Shed`] keeps any other event.
     pub(super) fn admit(
         &mut self,
         woken: WakeReason,
@@ -181,7 +187,7 @@ impl<W: Work> Driver<W> {
             return None;
         }
         if let Some(shed) = self.admitted.shed.take() {
-            // The owner's requests come first, so that the candidate does not lead during a pause.
+            // Apply the desired state and resignations first, so that the candidate does not lead a paused election.
             self.handle_owner(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
             for kept in shed.kept {
                 self.handle_or_keep(clock::now(), kept);
@@ -198,13 +204,15 @@ impl<W: Work> Driver<W> {
         }
     }
 
-    /// Whether a shed leader leaves this event for later. A handover would take the time of renewals that can still succeed.
+    /// Whether a leader whose renewal was postponed because of overload also postpones this event. A handover
+    /// would take CPU time from renewals that can still succeed.
     fn stays_shed(&mut self, woken: &WakeReason, wait: &NextWait) -> bool {
-        // A lock is shut down whenever its work has had to stop, and an election only when it is removed or the process exits.
+        // Only locks postpone a shutdown, which they get whenever their work has had to stop. An election is
+        // shut down only when it is removed or the process exits.
         let defers_shutdown = self.reporter.is_library_lock();
         let can_wait = match woken {
             WakeReason::Shutdown => defers_shutdown,
-            // A confirm may still extend the lease.
+            // Handle the response to a renewal at once, because it may still extend the lease.
             _ => !woken.is_confirm(),
         };
         let blocks_others =
@@ -224,7 +232,7 @@ impl<W: Work> Driver<W> {
         let handle = &self.reporter.handle;
         if !handle.holds(now.at) {
             self.poll_duty.record_resignation();
-            // The core will end the leadership for the same reason, before it handles its next event.
+            // Report the expiry to subscribers now. The core will also end the leadership as lapsed before its next event.
             if handle.is_watched() && handle.withdraw(now, EndReason::Lapsed).is_some() {
                 self.reporter.count(MetricEvent::Overrun);
             }
@@ -235,7 +243,8 @@ impl<W: Work> Driver<W> {
         now.at.is_before(limit)
     }
 
-    /// Reports jeopardy without a step of the core, which would renew ahead of other leaders. Returns the time.
+    /// Reports a passed soft deadline without running the core, which would renew ahead of other leaders.
+    /// Returns the current time.
     fn report_claim(&self) -> Now {
         let now = clock::now();
         self.reporter.handle.stepped(now.at);
@@ -243,7 +252,8 @@ impl<W: Work> Driver<W> {
         now
     }
 
-    /// Keeps a candidate that was shed from winning its lease again while that would push out another lease.
+    /// Keeps a candidate that lost its lease to overload from campaigning while renewals are still late.
+    /// Winning the lease back would make another lease expire.
     fn cool_down_after_shedding(&mut self, now: Moment) {
         let renew_interval = self.timing().renew_interval;
         let load = self.admitted.load();
@@ -272,7 +282,8 @@ impl<W: Work> Driver<W> {
     }
 }
 
-/// Until when a leader stays shed at most. The time is random, because hundreds of leaders are shed together.
+/// Until when overload may postpone a leader's events. The time is random, because hundreds of leaders are
+/// postponed together.
 fn shed_limit(now: Moment, ttl: Duration) -> Moment {
     let spread = ttl * (MAX_TTLS_SHED - 1);
     now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % spread.as_nanos()))

@@ -9,7 +9,7 @@ use crate::admission::{Admission, Dispatcher, Due, Ticket};
 
 #[derive(Default)]
 pub(super) struct Pacing {
-    /// Looked up for the first renewal. A short lock never needs it.
+    /// The task that wakes leaders for their renewals. Looked up at the first renewal, so a short lock never needs it.
     dispatcher: Option<Arc<Dispatcher>>,
     next: Option<Queued>,
     /// The renewal that is waiting for a quorum to respond.
@@ -27,7 +27,8 @@ impl Pacing {
     /// Queues the next renewal in place of the previous one. If no dispatcher can start, the leader stays on its own timer.
     pub(super) fn schedule(&mut self, admission: &Admission, wanted: Due, now: Moment) {
         let at = match &self.next {
-            // An overdue renewal keeps its place, because a lost lease costs the time of many renewals.
+            // An overdue renewal keeps its place in the queue, because losing a lease costs as much CPU time as
+            // many renewals.
             Some(next)
                 if next.wanted.at == wanted.at || next.wanted.at.latest(wanted.at).is_at_or_before(now) =>
             {
@@ -58,7 +59,7 @@ impl Pacing {
         self.ticket().is_some_and(|ticket| ticket.was_shed() && !ticket.may_run())
     }
 
-    /// Marks the queued renewal as running. Returns whether it had been shed.
+    /// Marks the queued renewal as running. Returns whether it had been postponed because of overload.
     pub(super) fn start(&mut self) -> bool {
         self.running = self.next.take().map(|next| next.ticket);
         self.running.as_ref().is_some_and(Ticket::was_shed)

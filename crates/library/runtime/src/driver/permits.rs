@@ -1,4 +1,5 @@
-//! A candidate's state at admission control (`crate::admission`): its permit or ticket, and the events that wait meanwhile.
+//! A candidate's state at admission control (`crate::admission`): its permit or its place in the renewal queue,
+//! and the events that wait meanwhile.
 
 use std::io;
 use std::time::Duration;
@@ -15,29 +16,30 @@ use crate::admission::{Admission, Due, Load, Permit, QueuedPermit, Sample, Ticke
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
 
-/// One candidate at the admission control of its process. A candidate without admission control is never held back.
+/// One candidate's state in the admission control of its process. Without admission control, the candidate
+/// never has to wait.
 #[derive(Default)]
 pub(crate) struct Admitted {
     admission: Option<Admission>,
     permit: Option<Permit>,
-    /// When a lock has started with this permit.
+    /// When the lock request started. `None` for an election, and once the lock's first permit has been returned.
     started: Option<Moment>,
     held_back: Option<Box<HeldBack>>,
     pub(super) pacing: Pacing,
     /// When a leader in the renewal queue has to wake without losing its place.
     pub(super) recheck_at: Option<Moment>,
     pub(super) shed: Option<Box<Shed>>,
-    /// Whether the candidate was shed, and the process has not caught up since.
+    /// Whether overload has postponed this candidate's renewal, and the process has not caught up since.
     pub(super) was_shed: bool,
 }
 
-/// A shed leader that has been woken, and has left the event for later.
+/// The state of a leader that postpones its events, because the overloaded process has put its renewal last.
 pub(super) struct Shed {
     pub(super) wait: NextWait,
-    /// When the leader handles its events even if its batch has not come.
+    /// When the leader handles its events even if its turn to renew has not come.
     pub(super) limit: Moment,
     pub(super) defers_shutdown: bool,
-    /// Events that have left their source already.
+    /// The postponed events. They are stored here because their sources will not deliver them again.
     pub(super) kept: Vec<WakeReason>,
 }
 
@@ -59,7 +61,7 @@ impl Admitted {
         self.started = Some(clock::now().at);
     }
 
-    /// When a lock has started with the present permit.
+    /// When the lock request started, if it still has its first admission permit.
     pub(super) fn started(&self) -> Option<Moment> {
         self.started
     }
@@ -81,7 +83,8 @@ impl Admitted {
         self.admission.as_ref().map(Admission::load).unwrap_or_default()
     }
 
-    /// Whether the task reads notifications now. They stay in their channels while the candidate is held back or shed.
+    /// Whether the task reads release notifications now. They stay in their channels while overload makes the
+    /// candidate wait.
     pub(super) fn takes_notifications(&self) -> bool {
         self.held_back.is_none() && self.shed.is_none()
     }
@@ -99,7 +102,8 @@ impl Admitted {
         !self.has_permit() && self.is_process_busy()
     }
 
-    /// Takes a permit unless the candidate has or awaits one. If none is free, queues and returns the admission control.
+    /// Takes a permit unless the candidate has or awaits one. If none is free, queues the candidate, and
+    /// returns the admission control.
     pub(super) fn ask_for_permit(&mut self, now: Moment) -> Option<&Admission> {
         let (Some(admission), None, None) = (&self.admission, &self.permit, &self.held_back) else {
             return None;
@@ -113,18 +117,19 @@ impl Admitted {
         Some(admission)
     }
 
-    /// Keeps an event of a candidate that is held back.
+    /// Stores an event until the candidate gets the admission permit that it is waiting for.
     pub(super) fn keep(&mut self, woken: WakeReason) {
         let Some(held_back) = &mut self.held_back else { return };
         match woken {
             WakeReason::Desired(desired) => held_back.desired = Some(desired),
-            // The permit wakes the core anyway.
+            // Drop the timer event: the core runs anyway when the permit arrives.
             WakeReason::Timer => {}
             other => held_back.others.push(other),
         }
     }
 
-    /// Waits until the core needs its next step. Under load, waits for the candidate's permit or batch as well. Cancel safe.
+    /// Waits until the core needs its next step. Under load, waits for the candidate's admission permit or its
+    /// turn to renew as well. Cancel safe.
     pub(super) async fn wait(&mut self, alarm: &mut Alarm, next: &NextWait) -> io::Result<WakeReason> {
         let permit = OptionFuture::from(self.held_back.as_mut().map(|held_back| &mut held_back.permit));
         let ticket = self.pacing.ticket();
@@ -150,7 +155,7 @@ impl Admitted {
         }
     }
 
-    /// Ends the wait, because the permit has come or an event cannot wait for it.
+    /// Stops waiting for an admission permit, because it has come or an event is urgent. Returns the postponed events.
     pub(super) fn stop_waiting(&mut self) -> Option<Box<HeldBack>> {
         self.held_back.take()
     }
@@ -181,7 +186,7 @@ impl Admitted {
 }
 
 impl HeldBack {
-    /// The events that were kept and the one that has ended the wait, in the order in which to handle them.
+    /// The postponed events, and `last`, which ended the wait for a permit, in the order in which to handle them.
     ///
     /// The desired state comes first, so that the candidate does not lead during a pause. Responses come before the next polls.
     pub(super) fn into_events(self, last: WakeReason) -> impl Iterator<Item = WakeReason> {

@@ -1,4 +1,4 @@
-//! What happens between two turns: when to wake, and whether the task is over.
+//! Decides between two events when the election's task wakes next, and whether it has finished.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::wait_report::cannot_succeed;
 use crate::metrics_sink::OperationKind;
 use crate::port::Work;
 
-/// The loop turns at least this often per TTL.
+/// The election's task wakes at least this often per TTL, so that the liveness check sees it running.
 const TURNS_PER_TTL: u32 = 4;
 
 /// How long an attempt to be elected waits for responses without sleeping: a sleeping CPU may take as long to
@@ -37,7 +37,7 @@ impl<W: Work> Driver<W> {
         self.linger.is_waiting(now, &self.core, &self.in_flight)
     }
 
-    /// Finishes what the last turn has begun, and reports its result. Returns `None` when the task is over.
+    /// Finishes the handling of the last event, and returns how to wait for the next. Returns `None` when the task is over.
     fn prepare_wait(&mut self) -> Option<NextWait> {
         if !self.admitted.is_held_back() {
             self.settle_release();
@@ -60,8 +60,8 @@ impl<W: Work> Driver<W> {
 
     /// Returns how to wait for the next event, or `None` when the task is over.
     ///
-    /// `before_confirm` is the previous wait, if a confirm has ended it. A leader that skips its polls resumes that wait until
-    /// the last confirm has arrived.
+    /// `before_confirm` is the previous wait, if the response to a renewal has ended it. A leader that skips
+    /// its polls resumes that wait until the last such response has arrived.
     pub(super) fn next_wait(&mut self, before_confirm: Option<NextWait>) -> Option<NextWait> {
         if let Some(wait) = self.admitted.wait_while_shed() {
             return Some(wait);
@@ -78,7 +78,7 @@ impl<W: Work> Driver<W> {
         Some(self.wait_until(before.until, self.last_turn))
     }
 
-    /// Reports the release of the last leadership to the owner once it has ended at every voter.
+    /// Publishes that the last release is complete, once every voter has acknowledged it or timed out.
     fn settle_release(&mut self) {
         if self.in_flight.open(OperationKind::Release) == 0
             && let Some(term) = self.leadership.take_unsettled(&self.core)
@@ -112,7 +112,7 @@ impl<W: Work> Driver<W> {
         self.desired.campaign && self.shutdown.is_none()
     }
 
-    /// Reports to the owner and the log what keeps this candidate from being elected.
+    /// Publishes and logs what keeps this candidate from being elected.
     fn report_obstacles(&mut self, now: Moment) {
         let is_leading = self.leadership.is_leading();
         let wait_estimate = self.waits.publish(now, &self.core, &self.reporter);
@@ -143,16 +143,18 @@ impl<W: Work> Driver<W> {
             return true;
         }
         if self.leadership.is_leading() || self.leadership.holds_release_back(&self.core) {
-            // A stuck gate must not keep the process from ending, once the lease has expired.
+            // Once the leadership has ended, this process exits even if stopping the work or its cleanup is stuck.
             return !self.leadership.is_leading() && self.reporter.handle.work().is_stuck();
         }
         if self.in_flight.open(OperationKind::Release) > 0 {
-            // Each release ends with its timeout, unless it is queued behind thousands of requests that the voter is answering.
+            // Wait for the releases in flight. Each ends within its timeout, unless it is queued behind
+            // thousands of requests that the voter is answering.
             shutdown.record_release_sent();
             return false;
         }
         let Some(deadline) = shutdown.release_deadline(now, &self.core.settings().timing) else {
-            // No caller waits for the task of a library's lock, so its marks may take a whole voter timeout.
+            // A lock of the library may take a whole voter timeout to store at the voters how long it has
+            // waited, because no caller waits for its task.
             let is_marking = self.reporter.is_library_lock() && self.core.is_leaving_marks();
             return !self.is_lingering(now) && !is_marking;
         };
@@ -168,7 +170,8 @@ impl<W: Work> Driver<W> {
         let Timing { observe_interval, renew_interval, .. } = *self.timing();
         let may_sleep = self.leadership.is_steady() && renew_interval <= MAX_SLEEP;
         let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
-        // A throttled process reads responses late, so voters seem silent. Waking all leaders for that would lose their leases.
+        // A throttled process reads responses late, so voters seem silent. Keep polling for the other leaders
+        // without waking them: the extra load would make their leases expire.
         if self.poll_duty.is_lookout()
             && may_sleep
             && settled_until.is_none()

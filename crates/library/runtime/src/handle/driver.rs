@@ -1,4 +1,4 @@
-//! Write access for the election's task, which publishes the claim and the state of the voters.
+//! Write access for the election's task, which publishes the leadership's term and deadlines, and the state of the voters.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -47,7 +47,8 @@ impl DriverHandle {
         self
     }
 
-    /// Sets the admission control whose load explains a late task to [`is_alive`](ElectionHandle::is_alive).
+    /// Sets the admission control that [`is_alive`](ElectionHandle::is_alive) consults, so that a task that is
+    /// delayed by overload still counts as alive.
     pub fn set_admission(&self, admission: &Admission) {
         self.shared.admission.get_or_init(|| admission.clone());
     }
@@ -110,7 +111,7 @@ impl DriverHandle {
         self.shared.notify_deadlines();
     }
 
-    /// Records a renewal. Returns the new claim.
+    /// Records a renewal. Returns the term with its new deadlines.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn extended(&self, now: Now, until: Moment) -> Option<Claim> {
         let mut observations = self.observations();
@@ -133,7 +134,7 @@ impl DriverHandle {
         Some(claim)
     }
 
-    /// Seals the claim while the work is being stopped: no work may begin any more, though the lease is still held.
+    /// Marks the leadership as ending: no work may begin any more, though the lease is still held.
     pub(crate) fn give_up(&self, now: Now, reason: EndReason) {
         let mut observations = self.observations();
         let Some(claim) = self.claim() else { return };
@@ -142,7 +143,8 @@ impl DriverHandle {
         self.shared.notify_deadlines();
     }
 
-    /// Removes the claim, then notifies the watchers. Returns the old claim.
+    /// Stops reporting this candidate as leader, then notifies event subscribers. Returns the ended
+    /// leadership's term and deadlines.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
         self.record_end(now, reason);
@@ -161,7 +163,7 @@ impl DriverHandle {
     /// Records for the history how the current leadership ended. Must run before the end is published as an
     /// event.
     fn record_end(&self, now: Now, reason: EndReason) {
-        // Locks have no steering sink, and keep no history.
+        // Skip locks, which keep no history. Only elections have `steering` set.
         let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
         let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
         let term = claim.term;

@@ -22,7 +22,7 @@ pub trait EventSink: Send + Sync {
     fn report(&self, election: SteeringHandle, event: ElectionEvent);
 }
 
-/// The part of the status that steering reads and writes.
+/// The part of the status that concerns pauses, handovers and history.
 #[derive(Default)]
 pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
@@ -148,7 +148,7 @@ impl SteeringHandle {
         self.observations().observed.as_ref().filter(|observed| observed.is_live(now))?.member
     }
 
-    /// The id of the other member that leads at `now`, and when a poll last showed a renewal by that member.
+    /// The id of the other member of the set that leads at `now`, and when a poll last showed a renewal by that member.
     #[must_use]
     pub fn last_renewal_by_member(&self, now: Moment) -> Option<(u64, Moment)> {
         let observations = self.observations();

@@ -38,8 +38,8 @@ impl WorkHandle {
         HAS_ANY_BEEN_STUCK.with(|has| has.load(Ordering::Acquire))
     }
 
-    /// Decides whether work that cannot resume has to stop. If the soft deadline has passed, seals the claim,
-    /// so that no later renewal lets the work continue.
+    /// Decides whether work that cannot resume has to stop. If the soft deadline has passed, marks the
+    /// leadership as ending, so that no later renewal lets the work continue.
     #[must_use]
     pub fn seal_past_soft(&self, now: Now) -> StopDecision {
         let mut observations = self.observations();

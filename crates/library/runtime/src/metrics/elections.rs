@@ -1,7 +1,7 @@
 //! The gauges that each election has under its own name, and the gauges that sum up a set.
 //!
-//! To bound the number of series, a set above the limit has no series per election. The series of an election that
-//! leaves the set are removed.
+//! To bound the number of series, a set with more than `max_named` elections has no series per election. The
+//! series of an election that leaves the set are removed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -11,7 +11,8 @@ const FAILOVER_SECONDS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 600.0];
 /// Buckets for the validity left, in TTLs. By default, work must be stopping at 0.35. `QuorateRenewHeadroomLow` reads 0.3.
 const HEADROOM: &[f64] = &[0.05, 0.1, 0.2, 0.3, 0.35, 0.4, 0.5, 0.6, 0.7, 0.75, 0.8, 0.9, 1.0];
-/// Buckets for how late a task wakes up: from the timer's precision to a fence margin.
+/// Buckets for how late a task wakes up: from the timer's precision to the time between the hard deadline and
+/// the end of the validity.
 const DELAY_SECONDS: &[f64] =
     &[0.000_05, 0.0001, 0.000_25, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0];
 

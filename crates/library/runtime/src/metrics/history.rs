@@ -11,7 +11,8 @@ use super::families::Families;
 use super::series::MetricResult;
 use crate::{ElectionHandle, Tenure};
 
-/// How many changes have a series. The voters keep ten leaderships of each election of a set.
+/// How many of the latest unplanned changes of leader have a series. The voters keep ten leaderships of each
+/// election of a set.
 const RANKS: usize = 10;
 
 /// Times in seconds since 1970, latest first, padded with 0.
@@ -35,8 +36,9 @@ impl HistorySeries {
         })
     }
 
-    /// For a set, each rank shows the latest time of any election. The number of ranks within a window is then the count
-    /// of the election that changed most often, and a crash that moves many elections counts once.
+    /// Updates the series. For a set, series N shows the latest time at which any election had its Nth most
+    /// recent change. The number of series within the alert's window is then the count of the election that
+    /// changed most often, and a crash that moves many elections counts once.
     pub(super) fn read(&self, elections: &[ElectionHandle]) {
         let mut latest = Times::default();
         for handle in elections {

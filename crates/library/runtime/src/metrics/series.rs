@@ -21,7 +21,7 @@ const STAGES: [VoterChangeStage; 3] =
 
 pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
 
-/// One series for each value of a closed list.
+/// One series for each value of a label whose values are fixed.
 type Each<K, T> = Vec<(K, T)>;
 
 pub(super) struct Series {

@@ -17,8 +17,8 @@ pub(super) struct ClusterWatch {
 }
 
 impl ClusterWatch {
-    /// Reads the cluster mark once per interval: a pod may outlive a whole rotation of its cluster's
-    /// credentials.
+    /// Rereads the Kubernetes cluster's fingerprint once per interval: a pod may outlive a whole rotation of
+    /// its cluster's credentials.
     pub(super) fn refresh(
         &mut self,
         me: &mut CandidateStatus,
@@ -51,8 +51,8 @@ impl ClusterWatch {
             let Some((ours, theirs)) = me.cluster.as_ref().zip(other.cluster.as_ref()) else { continue };
             if ours.differs_from(theirs) {
                 let has_failed = other.revision_status().is_some_and(|revision| revision.has_failed());
-                // The other candidate's quorum may depend on this cluster's voter. If this candidate lacks a
-                // voter, too, the alert about the missing voter fires instead.
+                // The other candidate's quorum may depend on this cluster's voter, so count it as unable to take over. If
+                // this candidate lacks a voter, too, the alert about the missing voter fires instead.
                 let may_need_us = theirs.has_bare_quorum && has_spare_voter(entries);
                 if other.is_able_soon() && !has_failed && !may_need_us {
                     count.able += 1;

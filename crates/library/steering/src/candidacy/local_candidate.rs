@@ -12,15 +12,15 @@ use super::obstacle::Obstacle;
 use crate::placement::SteeringEntries;
 use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
 
-/// A candidate whose requests take longer than half of the voter timeout would lose leases.
+/// A candidate is too far from the voters to keep a lease if its round trips exceed the voter timeout divided by this value.
 const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
 /// Consecutive slow polls after which a candidate counts as too far from the voters.
 const FAR_POLLS: u32 = 4;
-/// How long a new candidate waits before reporting that it lacks a quorum or does not campaign. Both are
-/// normal at first: it has sent only one note, and a program joins an election before it campaigns.
+/// How long a new candidate waits before reporting that it lacks a quorum or does not campaign. Both are normal
+/// at first: it has published its status only once, and a program joins an election before it campaigns.
 const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
-/// The priority of a candidate, and its failback.
+/// The priority of a candidate, and when it takes the leadership back from a lower priority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Preference {
     /// A candidate with a higher priority leads if it is able to.
@@ -75,13 +75,13 @@ impl LocalCandidate {
         }
     }
 
-    /// Increments the heartbeat, and returns the candidate's status as a note.
+    /// Increments the heartbeat, and returns the candidate's status in the form that voters store.
     pub(crate) fn note(&mut self, lasts: Duration) -> Note {
         self.candidate.heartbeat += 1;
         self.candidate.note(lasts)
     }
 
-    /// The candidate's final note, which reports that it is being stopped.
+    /// The candidate's final status for the voters, which reports that it is being stopped.
     pub(crate) fn last_note(&mut self, lasts: Duration) -> Note {
         self.candidate.unable = Some(Obstacle::Ending.message().to_owned());
         self.candidate.is_handing_over = false;
@@ -98,8 +98,7 @@ impl LocalCandidate {
         self.wants_share && !self.holds_back
     }
 
-    /// Sets whether the candidate yields to a proven revision, and so asks for neither a share nor a
-    /// failback.
+    /// Sets whether the candidate yields to a proven revision, and so asks for neither a share of its set nor a failback.
     pub(crate) fn hold_back(&mut self, holds_back: bool) {
         self.holds_back = holds_back;
     }
@@ -119,9 +118,10 @@ impl LocalCandidate {
             .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, has_begun, now)))
             .or_else(|| is_away.then_some(Obstacle::AwayFromSet))
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
-            // All elections have the same voters.
+            // Checking the first election is enough, because all elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
-        // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
+        // A leader's published status outlives a crash. If it said `wants_back`, the crashed leader would get
+        // the lease back.
         let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
         self.able_since = if is_ready { self.able_since.or(Some(now)) } else { None };
         let is_settled =

@@ -1,4 +1,4 @@
-//! The roster that a candidacy has read, and how current that roster is.
+//! The list of candidates (roster) that a candidacy has read from the voters, and how current that list is.
 
 use std::time::Duration;
 
@@ -20,16 +20,16 @@ pub(super) struct VoterView {
     is_refused: bool,
 }
 
-/// Whether the roster was read after the operator requests for the elections of the candidacy.
+/// Whether the list of candidates is at least as recent as the known pauses and switchovers of the candidacy's elections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum RosterAge {
     #[default]
     Current,
-    /// The read of another candidacy has brought a new request.
+    /// Another candidacy has read a new operator request since this list of candidates was read.
     Outdated,
-    /// A read has begun since the roster became outdated.
+    /// A read has begun since the list of candidates became outdated.
     Refreshing,
-    /// Every read since the roster became outdated has ended without the list of candidates.
+    /// Every read since the list of candidates became outdated has ended without a new list.
     Unavailable,
 }
 
@@ -44,8 +44,8 @@ impl RosterAge {
     }
 }
 
-/// The state of a candidacy's first read. Only that read rules out a pause, because the scheduler's copy of
-/// the requests may be older than the candidacy.
+/// The state of a candidacy's first read. Only that read rules out a pause, because the scheduler's copy of the
+/// operator requests may be older than the candidacy.
 #[derive(Clone, Copy, Default)]
 enum FirstRead {
     #[default]
@@ -74,7 +74,7 @@ impl VoterView {
         self.age == RosterAge::Current
     }
 
-    /// Whether a read that may make the roster current is due or under way.
+    /// Whether a read that may refresh the list of candidates is due or under way.
     pub(super) fn awaits_roster(&self) -> bool {
         matches!(self.age, RosterAge::Outdated | RosterAge::Refreshing)
     }
@@ -96,7 +96,8 @@ impl VoterView {
         }
     }
 
-    /// Updates the roster from the responses to the announcement with this index.
+    /// Updates the list of candidates from the voters' responses. `index` is this candidacy's position in the
+    /// batched request.
     pub(super) fn learn(&mut self, now: Moment, read: &NotesRead, index: usize, directory: &Directory) {
         let election = &directory.candidate_info().election;
         let was_full = self.roster.is_full();

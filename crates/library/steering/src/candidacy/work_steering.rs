@@ -1,4 +1,5 @@
-//! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger and the reports in files, and logs.
+//! Connects the rule of rollouts with a candidacy: gathers the rule's inputs, saves the results of trials in
+//! files, and logs changes.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,9 +23,9 @@ use crate::roster::work::{OwnWork, WorkNote};
 use crate::roster::{CandidateStatus, Roster};
 use crate::switchover::REQUEST_TTL;
 
-/// A file system that hangs must not hold back pauses and switchovers for longer.
+/// The timeout for writing a state file, so that a hanging file system does not block pauses and switchovers.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The ledger's file in `--state-dir`.
+/// The file in `--state-dir` that stores which revisions are proven, and how many trials each has had.
 const LEDGER_FILE: &str = "revisions.json";
 const REPORTS_FILE: &str = "trials.json";
 
@@ -34,9 +35,9 @@ pub(crate) struct WorkSteering {
     directory: Directory,
     ledger: StateFile<Ledger>,
     reports: StateFile<TrialReports>,
-    /// A switchover that is requested once the next note of this candidate has been written.
+    /// A switchover that is requested once this candidate's next status has been written to the voters.
     pending: Option<Move>,
-    /// This candidate has changed the ledger or a report, and must notify the other candidates.
+    /// This candidate has changed a revision's trial counts or trial report, and must notify the other candidates.
     has_update: bool,
     results: WorkResults,
     /// The last result of [`Self::awaits_leader`].
@@ -84,7 +85,7 @@ impl WorkSteering {
         &self.rollout
     }
 
-    /// Advances the rollout, and updates what `me` publishes. Returns whether the notes have to be written.
+    /// Advances the rollout, and updates what `me` publishes. Returns whether that status has to be written to the voters.
     pub(crate) fn refresh(
         &mut self,
         me: &mut CandidateStatus,
@@ -125,7 +126,7 @@ impl WorkSteering {
             }
             let has_cause = !own_work.is_empty() || results.has_failed || results.has_completed;
             let is_changed = self.ledger.differs_from(self.rollout.ledger());
-            // In a set every leader merges a new report, but only the leader on trial sends a hint.
+            // In a set every leader merges a new trial report, but only the leader on trial notifies the other candidates.
             let has_verdict = self.rollout.is_unproven() && self.reports.differs_from(self.rollout.reports());
             self.has_update |= has_cause && is_changed || has_verdict && (has_cause || results.has_run);
         }
@@ -172,17 +173,17 @@ impl WorkSteering {
         self.results.merge(entry.handle.take_work_results());
     }
 
-    /// Whether the other candidates have to be notified of the next note.
+    /// Whether the other candidates have to be notified of this candidate's next status update.
     pub(crate) fn take_update(&mut self) -> bool {
         std::mem::take(&mut self.has_update)
     }
 
-    /// The switchover to request after the next note.
+    /// The switchover to request after this candidate's next status update.
     pub(crate) fn take_move(&mut self) -> Option<Move> {
         self.pending.take()
     }
 
-    /// Returns a job that writes the ledger and the reports to their files, if they have changed.
+    /// Returns a job that writes the revisions' trial counts and trial reports to their files, if they have changed.
     pub(crate) fn save(&mut self) -> Option<impl Future<Output = ()> + use<>> {
         let changed =
             [self.ledger.update(self.rollout.ledger()), self.reports.update(self.rollout.reports())];
@@ -190,7 +191,8 @@ impl WorkSteering {
         (!writes.is_empty()).then(|| join_all(writes).map(drop))
     }
 
-    /// The note that requests this switchover, unless there is another request.
+    /// The entry to write to the voters to request this switchover. `None` if the election already has a
+    /// switchover, or the voters have no room.
     pub(crate) fn request(
         &self,
         wanted: Move,
@@ -200,7 +202,7 @@ impl WorkSteering {
         let Move { election, term, to, cause } = wanted;
         let now = clock::now();
         let has_room = audience == Audience::Election || requests.has_room_for_switchover(now.at);
-        // An operator's request goes first.
+        // Do not displace existing requests, which may come from an operator.
         if !has_room || requests.switchover(&election, now.at).is_some() {
             tracing::debug!(%election, term, ?cause, "not requesting a switchover: other requests go first");
             return None;
@@ -258,7 +260,7 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> StateFile<T>
     }
 }
 
-/// Writes a state file. A failure is only logged: the other candidates know the ledger, too.
+/// Writes a state file. A failure is only logged: the other candidates know the results of the trials, too.
 async fn store(path: PathBuf, text: Vec<u8>) {
     let file = path.display().to_string();
     let error = match tokio::time::timeout(SAVE_TIMEOUT, files::store(path, text)).await {

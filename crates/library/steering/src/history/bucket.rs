@@ -3,7 +3,7 @@
 use quorate_redis::{ELECTION_GROUPS, MAX_NOTES, NotesAbout, NotesKey, Retention, Scope, Selection};
 use ring::digest::{SHA256, digest};
 
-/// How many buckets there are for the elections of sets.
+/// Over how many lists (buckets) a voter spreads the history of elections that belong to sets.
 const SET_BUCKETS: u8 = 64;
 
 /// A part of the history that one request can read.
@@ -13,7 +13,7 @@ pub(crate) enum Bucket {
     Singles,
     /// The history of one group of single elections, for commands that read the whole history.
     GroupOfSingles(u8),
-    /// The one list in which versions up to 0.2.0 keep all single elections.
+    /// The one list in which Quorate up to 0.2.0 keeps the history of all single elections.
     Earlier,
     /// One of [`SET_BUCKETS`] lists for the elections of sets, chosen by a hash of the name. A few requests
     /// can write thousands of elections, without evicting the history of single elections.
@@ -25,7 +25,7 @@ impl Bucket {
         Self::Sets(digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
     }
 
-    /// The buckets that may have notes of this election.
+    /// The buckets that may have history entries of this election.
     pub(crate) fn of(election: &str) -> [Self; 3] {
         [Self::Singles, Self::Earlier, Self::for_set(election)]
     }
@@ -36,7 +36,7 @@ impl Bucket {
         (0..SET_BUCKETS).map(Self::Sets).chain(singles).chain([Self::Earlier])
     }
 
-    /// How many notes a process may write to the bucket, for all its elections together.
+    /// How many history entries a process may write to the bucket, for all its elections together.
     pub(crate) fn room(self) -> usize {
         if self == Self::Singles { usize::MAX } else { MAX_NOTES }
     }

@@ -18,12 +18,12 @@ use crate::notes::store::{NoteStore, Responses};
 
 /// How long a reader of the history waits after a change, so that the leaders have written by then.
 pub(crate) const READ_DELAY: Duration = Duration::from_secs(1);
-/// How many buckets are read or written at a time.
+/// How many buckets (parts of the history) are read or written at a time.
 pub(crate) const MAX_CONCURRENT_BUCKETS: usize = 8;
-/// How many buckets one request reads. A full one takes a server about half a millisecond.
+/// How many buckets (parts of the history) one request reads. A full one takes a server about half a millisecond.
 const BUCKETS_PER_REQUEST: usize = 8;
-/// How many buckets are copied concurrently: up to 3 MB, which must arrive within one timeout. A silent voter
-/// costs a timeout for each of the four batches.
+/// How many buckets (parts of the history) are copied concurrently: up to 3 MB, which must arrive within one
+/// timeout. A silent voter costs a timeout for each of the four batches.
 const BUCKETS_COPIED_AT_ONCE: usize = 33;
 /// For how long a failure is shown once another leadership has followed, in microseconds: five minutes, as on
 /// the status page.
@@ -93,7 +93,7 @@ pub async fn replicate(note_store: &NoteStore) {
         let key = |scope: &Scope| bucket.key(scope, &Selection::All);
         let responses = note_store.exchange(key, &[]).await;
         let mut all = gathered(responses.notes());
-        // A full voter evicts the notes that were written first.
+        // Write the oldest leaderships first, because a full voter evicts entries in the order in which they were written.
         all.sort_by(|one, other| one.from.cmp(&other.from));
         let all: Vec<_> = all.iter().map(Tenure::note).collect();
         note_store.repair(key, &responses, |notes| in_order(&all, notes)).await;
@@ -103,8 +103,8 @@ pub async fn replicate(note_store: &NoteStore) {
     }
 }
 
-/// The notes about these elections in the buckets other than `own`. Which bucket a process writes depends on
-/// its version, and on how many campaigns it has. `None` if no quorum responds.
+/// The history entries about these elections in the buckets other than `own`. Which bucket a process writes
+/// depends on its Quorate version, and on how many campaigns it has. `None` if no quorum responds.
 pub(crate) async fn read_elsewhere(
     note_store: &NoteStore,
     own: Bucket,

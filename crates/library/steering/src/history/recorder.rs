@@ -20,9 +20,10 @@ use super::query::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 use crate::notes::store::NoteStore;
 use crate::pacing::LAST_NOTES_TIMEOUT;
 
-/// How long to wait after a change before writing: the voters are busy with an election.
+/// How long to wait after a change of leader before writing the history: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
-/// All members of a set read after each change, so they wait one more [`READ_DELAY`] per this many members.
+/// A set waits one more [`READ_DELAY`] per this many processes before reading the history, because all of them
+/// read after each change of leader.
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// The approximate time that voters need per election when many change their leader at once.
 const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
@@ -36,16 +37,17 @@ pub(crate) enum Recorded {
     Event(Bucket, SteeringHandle, Box<ElectionEvent>),
     /// How many processes share a set.
     Members(usize),
-    /// A single election has a candidate that reads only [`Bucket::Earlier`].
+    /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Earlier`].
     EarlierRival,
     Left(Bucket, SteeringHandle),
 }
 
 /// A handle for sending events to the future that writes the history.
 pub(crate) struct Recorder {
-    /// Unbounded: an election adds only a few entries in its life, and one for each change of leader.
+    /// The events to record. The channel can be unbounded: an election adds only a few entries in its life, and
+    /// one for each change of leader.
     queue: mpsc::UnboundedSender<Recorded>,
-    /// Each sender is dropped when its flush is done.
+    /// Requests to write the history at once. Dropping a request's sender signals that the write is done.
     flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
 }
 
@@ -61,7 +63,7 @@ impl Recorder {
     }
 
     pub(crate) fn record(&self, recorded: Recorded) {
-        // The future is a part of the scheduler's task, and ends with it.
+        // Ignore an error: the receiver ends only when the scheduler's task does.
         let _ = self.queue.send(recorded);
     }
 
@@ -149,7 +151,7 @@ impl Buckets {
     async fn flush(&mut self, note_store: &NoteStore) {
         let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
         if unwritten > MAX_NOTES {
-            // The successors are being elected, which keeps the voters busy.
+            // Wait before writing: the successors are being elected, which keeps the voters busy.
             let wait = TIME_PER_ELECTION.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
         }

@@ -1,4 +1,4 @@
-//! Decides which leaderships the voters keep, and which notes repair a voter's history.
+//! Decides which leaderships the voters keep, and which writes repair a voter's history.
 
 use quorate_redis::Note;
 use quorate_runtime::Tenure;
@@ -29,21 +29,21 @@ pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], room: us
     [removed, lacking(known, &left, room)].concat()
 }
 
-/// The empty notes that delete `surplus` from a voter that has `notes`.
+/// The empty history entries that delete `surplus` from a voter that has `notes`.
 pub(crate) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
     let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
     present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
 }
 
-/// The `known` notes that are missing from a voter's `notes`, or stored without their end. Empty if they
-/// would exceed `room`, because the voter may have evicted them.
+/// The `known` history entries that are missing from a voter's `notes`, or stored without their end. Empty if
+/// they would exceed `room`, because the voter may have evicted them.
 fn lacking(known: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
     let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
     let absent = known.iter().filter(|note| present(note).is_none()).count();
     if notes.len() + absent > room {
         return Vec::new();
     }
-    // Another candidate may have repaired the note before it had read the end.
+    // Also rewrite an entry that lacks the leadership's end: another candidate may have restored it from an outdated copy.
     let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
     known.iter().filter(is_lacking).cloned().collect()
 }

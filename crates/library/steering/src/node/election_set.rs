@@ -72,8 +72,8 @@ impl ElectionSet {
         self.started.len() + self.waiting.len()
     }
 
-    /// Gives up the share of this process, and ends all elections. The future completes when the elections
-    /// have ended, and the last notes are written.
+    /// Gives up this process's share of the set, and ends all elections. The future completes when the
+    /// elections have ended, and the final status and history are written.
     pub fn end(self) -> impl Future<Output = ()> + Send + use<> {
         self.started.values().for_each(CancellationToken::cancel);
         // A single election reports its end by itself, after its release.

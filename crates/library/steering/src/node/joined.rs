@@ -34,7 +34,7 @@ pub struct JoinedElection {
     pub metrics_sink: Arc<dyn MetricsSink>,
     releases: ReleaseListener,
     notifications: mpsc::Receiver<Box<Notification>>,
-    /// `None` for a lock.
+    /// The election's place in its candidacy and directory. `None` for a lock.
     membership: Option<Box<Membership>>,
 }
 
@@ -46,8 +46,8 @@ struct Membership {
     entry: Arc<ElectionEntry>,
 }
 
-/// A handle to a candidacy in its scheduler. When all clones are dropped, the scheduler writes the last
-/// notes.
+/// A handle to a candidacy in its scheduler. When all clones are dropped, the scheduler removes the candidate
+/// from the voters' list, and writes its history.
 #[derive(Clone)]
 pub(super) struct Candidacy {
     shared: Arc<CandidacyState>,
@@ -114,7 +114,7 @@ impl Candidacy {
         self.shared.port.ended.cancelled().await;
     }
 
-    /// Completes when all clones are dropped, and the last notes are written or have timed out.
+    /// Completes when all clones are dropped, and the final writes of status and history have finished or timed out.
     pub(super) fn ended(&self) -> impl Future<Output = ()> + Send + use<> {
         self.ended_token().cancelled_owned()
     }
@@ -154,8 +154,8 @@ impl JoinedElection {
         self.membership.as_ref().map(|membership| membership.candidacy.directory())
     }
 
-    /// A token that is cancelled when the election has ended, and its last notes are written; `None` for a
-    /// lock, and in a set.
+    /// A token that is cancelled when the election has ended, and its final status and history are written;
+    /// `None` for a lock, and in a set.
     #[must_use]
     pub fn candidacy_ended(&self) -> Option<CancellationToken> {
         let candidacy = &self.membership.as_ref()?.candidacy;
@@ -176,7 +176,8 @@ impl JoinedElection {
         shutdown: CancellationToken,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send + use<W> {
         let Self { task, node: _, releases, metrics_sink, notifications, membership } = self;
-        // A lock of the library subscribes only when it is first or second in the queue.
+        // An election subscribes to release notifications at once. A lock of the library subscribes only when
+        // it is first or second in the queue.
         if membership.is_some() {
             releases.subscribe();
         }

@@ -10,7 +10,7 @@ use quorate_redis::{Note, NotesKey, Notification, Scope, VoterError, VoterLists}
 use quorate_runtime::{ScopedVoter, ask_all};
 use tokio::sync::mpsc;
 
-/// The voters of a key prefix, as a store for notes. Clones share the connections.
+/// The voters of a key prefix, as a store for notes (short texts with a TTL). Clones share the connections.
 #[derive(Clone)]
 pub struct NoteStore {
     voters: Arc<[ScopedVoter]>,
@@ -74,7 +74,8 @@ impl NoteStore {
         self.list().is_quorum(stored.map(|(voter, _)| voter).collect())
     }
 
-    /// Subscribes `listener` to the hints of the key prefix. Hints are dropped while its channel is full.
+    /// Subscribes `listener` to the key prefix's Pub/Sub notifications about changed notes. Notifications are
+    /// dropped while its channel is full.
     pub(crate) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
         for (_, place) in self.asked() {
             place.voter.listen(&place.scope.for_prefix(), listener.clone());
@@ -98,7 +99,7 @@ impl NoteStore {
         ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten).enumerate().collect()
     }
 
-    /// Reads several lists with one request to each voter, and concatenates them.
+    /// Reads several lists of notes with one request to each voter, and concatenates them.
     pub(crate) async fn read(&self, keys: impl Fn(&Scope) -> Vec<NotesKey>) -> Responses {
         self.ask(|place| self.send(place, keys(&place.scope), &[])).await
     }
@@ -207,7 +208,7 @@ impl Responses {
         self.voters.iter().copied().zip(&self.lists)
     }
 
-    /// One list for each voter that has responded.
+    /// One list of notes for each voter that has responded.
     pub(crate) fn lists(&self) -> &[Vec<Note>] {
         &self.lists
     }

@@ -1,4 +1,4 @@
-//! Reads the optional parts of notes, to which a later version may add values.
+//! Reads the optional parts of notes, to which a later version of Quorate may add values.
 //!
 //! An unknown value must not hide the whole note: a pause would not wait for that candidate, or a switchover
 //! would be ignored.

@@ -18,7 +18,7 @@ pub(crate) struct KnownRequests {
     named: BTreeSet<String>,
 }
 
-/// The elections and sets that hints or new requests concern.
+/// The elections and sets that Pub/Sub notifications or new operator requests concern.
 #[derive(Default)]
 pub(crate) struct Topics {
     is_for_all: bool,
@@ -57,7 +57,8 @@ impl KnownRequests {
         self.pause_of_all.as_ref().filter(|(_, ends)| now.is_before(*ends))
     }
 
-    /// Whether there may be a request for this election, or for the name whose slot it is.
+    /// Whether there may be an operator request for this election. For a slot of a name with several holders,
+    /// requests for that name count too.
     pub(crate) fn names(&self, election: &str) -> bool {
         is_named(&self.named, election)
     }
@@ -66,7 +67,7 @@ impl KnownRequests {
 impl Topics {
     pub(crate) const ALL: Self = Self { is_for_all: true, named: BTreeSet::new() };
 
-    /// Adds an election or a set. `None` concerns all.
+    /// Adds an election or a set. `None` stands for all elections.
     pub(crate) fn add(&mut self, topic: Option<&str>) {
         self.is_for_all |= topic.is_none();
         self.named.extend(topic.map(str::to_owned));
@@ -80,7 +81,7 @@ impl Topics {
         self.is_for_all
     }
 
-    /// Whether the topics include this election, or the name whose slot it is.
+    /// Whether the topics include this election. For a slot of a name with several holders, that name counts too.
     pub(crate) fn names(&self, election: &str) -> bool {
         is_named(&self.named, election)
     }

@@ -28,7 +28,7 @@ pub enum StoredPause {
 /// The result of [`RequestStore::replace`].
 #[derive(Debug, Default)]
 pub struct Replaced {
-    /// The notes of the same name that the voters had before the write.
+    /// The requests of the same name that the voters had before the write.
     pub before: Vec<Note>,
     /// The voters that have not stored the note, and why.
     pub failed: Vec<(String, VoterError)>,
@@ -46,7 +46,7 @@ impl RequestStore<'_> {
         responses
     }
 
-    /// Writes requests to one voter, and returns all its requests; none if the user may not read notes.
+    /// Writes requests to one voter, and returns all its requests; none if the Redis user may not read them.
     pub(crate) async fn exchange_at(self, voter: usize, notes: &[Note]) -> VoterNotes {
         match self.0.exchange_at(voter, requests_key, notes).await {
             Err(error) if error.kind == VoterErrorKind::NoPerm => Ok(Vec::new()),

@@ -13,8 +13,8 @@ use crate::notes::store::NoteStore;
 use crate::operator_requests::OperatorRequests;
 use crate::operator_requests::store::RequestStore;
 
-/// How often to retry copying from slow voters. A voter timeout apart, the tries cover half a default TTL or
-/// more.
+/// How often to retry copying the pauses from slow voters. The tries are a voter timeout apart, and together
+/// cover half a default TTL or more.
 const LATE_COPIES: u32 = 10;
 
 /// Sends `join` once `target` has the pauses. One election of a process copies them on behalf of all.
@@ -24,7 +24,7 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
     };
     if *restored != Some(plan.memory) {
         let Some(responded) = copy(plan, &store).await else {
-            // Wait here, because the core retries at once.
+            // Delay the failure, because the protocol core would retry at once.
             sleep(store.timeout()).await;
             return Reply::unsent();
         };
@@ -37,7 +37,7 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
     join.await
 }
 
-/// Copies the requests to the target voter. Returns the voters that were read, or `None` on failure.
+/// Copies the operator requests to the target voter. Returns the voters that were read, or `None` on failure.
 async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
     let read = |voter| async move { (voter, RequestStore(store).exchange_at(voter, &[]).await) };
     let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
@@ -77,7 +77,7 @@ async fn write(plan: CopyPlan, mut requests: OperatorRequests, store: &NoteStore
     if requests.lacking(clock::now().at, &[]).is_empty() {
         return true;
     }
-    // An operator may have written a newer request to the target.
+    // Read the target voter first, because an operator may have written a newer request there.
     let Ok(stored) = RequestStore(store).exchange_at(plan.target, &[]).await else { return false };
     let now = clock::now().at;
     requests.learn(now, &stored);

@@ -15,7 +15,7 @@ pub(crate) struct ChangeLog {
     /// The pause that was last logged as a warning. Further elections under that pause are logged at `debug`.
     warned: Option<ScopedPause>,
     handovers: Vec<(Term, Repeated<Cause>)>,
-    /// The first election whose notes a voter has refused, and the error.
+    /// The first election for which a voter has refused access to the list of candidates, and the error.
     refusal: Option<(String, String)>,
 }
 
@@ -104,7 +104,7 @@ impl<T> Repeated<T> {
     }
 }
 
-/// Logs a new placement of one election, and what its handover waits for.
+/// Logs a new decision on whether to campaign or hand over in one election, and what its handover waits for.
 pub(crate) fn placement(handle: &SteeringHandle, placement: Placement, delay: Option<HandoverDelay>) {
     let Placement { defer, hand_over, reason } = placement;
     let campaigns = defer != Duration::MAX;

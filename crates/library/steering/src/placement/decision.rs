@@ -1,4 +1,5 @@
-//! One decision about the elections of a candidacy: applies the rule to each, and begins the handovers that are due.
+//! One decision about the elections of a candidacy: applies the rule of who should lead to each, and begins the
+//! handovers that are due.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,8 @@ use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
 use crate::roster::{CandidateStatus, Roster};
 
-/// A new election is left to a higher priority for the TTL divided by this value. Then a lower one stands in.
+/// A new election is left to a higher-priority candidate for the TTL divided by this value. Then a
+/// lower-priority candidate may lead in its place.
 const NEW_NAME_WAITS_OF_TTL: u32 = 2;
 
 /// What a candidacy knows at one instant.
@@ -27,15 +29,15 @@ pub(crate) struct DecisionInputs<'a> {
     pub(crate) requests: &'a KnownRequests,
     pub(crate) roster: &'a Roster,
     pub(crate) is_election_set: bool,
-    /// Whether the roster was read no earlier than the requests for these elections.
+    /// Whether the list of candidates was read no earlier than the operator requests for these elections.
     pub(crate) is_roster_current: bool,
-    /// Whether the roster is outdated, and a read that may refresh it is due or under way.
+    /// Whether the list of candidates is outdated, and a read that may refresh it is due or under way.
     pub(crate) awaits_roster: bool,
     /// Whether the candidacy may assume that it knows all pauses.
     pub(crate) is_informed: bool,
     /// The shortest delay before this candidate campaigns for a free election.
     pub(crate) min_defer: Duration,
-    /// Whether there are candidates that the roster lacks.
+    /// Whether some members of the set are missing from the list of candidates.
     pub(crate) has_unlisted: bool,
     /// The time after which all other candidates must have read a new pause.
     pub(crate) max_propagation: Duration,
@@ -49,14 +51,14 @@ pub(crate) struct DecisionInputs<'a> {
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(crate) struct PendingActions {
-    /// The next decision may differ although no notes were read, as time passes or leaders change.
+    /// The next decision may differ without new data from the voters, as time passes or leaders change.
     pub(crate) may_change: bool,
-    /// A handover waits until the other candidates have noticed a request.
+    /// Whether this leader delays a handover until the other candidates have read the pause or switchover that causes it.
     pub(crate) awaits_propagation: bool,
-    /// The next note carries a hint, so that every candidate writes a new note. Set only once per
-    /// propagation: this candidate receives the hint, too, so a hint with every read would loop.
+    /// Whether the next status update notifies all candidates, so that each reads the operator requests and writes a new
+    /// status. Set only once per pause: this candidate is notified too, so notifying with every update would loop.
     pub(crate) calls: bool,
-    /// A note is expected soon, in which another candidate reports whether it can take over.
+    /// Whether another candidate is expected to report soon if it can take over. The voters are then read more often.
     pub(crate) awaits_others: bool,
 }
 
@@ -64,9 +66,10 @@ pub(crate) struct PendingActions {
 pub(super) struct Decision<'a> {
     pub(super) inputs: &'a DecisionInputs<'a>,
     pub(super) contenders: Contenders<'a>,
-    /// The propagation shared by all elections that first see a request in this pass.
+    /// The wait for other candidates to read an operator request. Shared by all elections that first see a
+    /// request in this pass.
     pub(super) propagation: Option<Arc<Propagation>>,
-    /// Computed when the first election considers a failback.
+    /// Whether higher-priority candidates are known to be alive. Computed when the first election considers a failback.
     pub(super) responsive: Option<Responsive>,
     pub(super) failback_requested: &'a mut Option<Roster>,
     /// Another candidate of the same priority is overloaded and this one is not, so balancing waits.
@@ -76,8 +79,8 @@ pub(super) struct Decision<'a> {
     pub(super) log: &'a mut ChangeLog,
 }
 
-/// A summary of the candidates that have written a note since this leader first wanted to fail back. An older
-/// note may belong to a crashed candidate.
+/// A summary of the candidates that have updated their status since this leader first wanted to fail back. An
+/// older status may belong to a crashed candidate.
 #[derive(Clone, Copy)]
 pub(super) struct Responsive {
     /// A responsive candidate has a higher priority.
@@ -107,12 +110,13 @@ impl Decision<'_> {
             let seen = handle.leader(now).map(|leader| leader.term);
             entry.seen_terms.record(seen, handle.is_other_expiring(now), ttl, now);
         }
-        // A new leader withdraws the switchover, unless it crashes. Until its term has settled, an apparent
-        // leader may be an attempt that is about to fail.
+        // Ignore a switchover once a later term has had a leader, which may have crashed before withdrawing the
+        // request. Another candidate's term counts only after it has lasted longer than a failed attempt would.
         let switchover = switchover.filter(|wanted| {
             leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
         });
-        // The target may have died with the leader. Only an operator's choice is worth a longer outage.
+        // If the leader has crashed, the switchover's target may have died with it. Wait for the target only if
+        // an operator chose it.
         let switchover = switchover.filter(|wanted| {
             wanted.cause.is_none()
                 || wanted.to == self.inputs.me.id
@@ -193,13 +197,14 @@ impl Decision<'_> {
             }
             return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
-        // A candidate that has noticed a switchover need not know of a pause that followed it.
+        // Restart the wait if the kind of request changes. A candidate that has noticed a switchover need not
+        // know of a pause that followed it.
         let is_pause = reason == HandoverReason::Pause;
         if std::mem::replace(&mut entry.propagates_pause, is_pause) != is_pause {
             entry.propagation = None;
         }
-        // With an outdated roster as the baseline, a note from before the request would count as an
-        // acknowledgement.
+        // Wait for a current list of candidates. Compared with an outdated list, a status from before the
+        // operator request would look new, and count as an acknowledgement.
         if entry.propagation.is_none() && inputs.awaits_roster {
             return Some(HandoverDelay::Propagation);
         }
@@ -210,12 +215,13 @@ impl Decision<'_> {
             Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(Propagation::new(inputs))))
         });
         let Some(took) = propagation.took(reason, inputs) else {
-            // With unlisted candidates a pause takes the full propagation time, so more reads would not help.
+            // Candidates that are missing from the list cannot acknowledge a pause. The leader then waits for
+            // the maximum time, so more reads would not help.
             self.pending_actions.awaits_propagation |=
                 reason != HandoverReason::Pause || !inputs.has_unlisted;
             return Some(HandoverDelay::Propagation);
         };
-        // Keep the work running if the pause ends in less time than its propagation took.
+        // Keep the work running if the pause ends in less time than the other candidates took to notice it.
         let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(inputs.now) < took);
         is_too_short.then_some(HandoverDelay::ShortPause)
     }

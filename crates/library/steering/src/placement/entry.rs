@@ -36,10 +36,10 @@ pub(crate) struct SteeringEntry {
     /// Why the switchover to this candidate was requested; `None` for an operator's request.
     chosen_for: Option<SwitchoverCause>,
     pub(super) failbacks: Retries,
-    /// Since when the election is reserved for a higher-priority candidate whose list of names may differ.
+    /// Since when the election is reserved for a higher-priority candidate whose list of election names may differ.
     pub(super) reserved_since: Option<Moment>,
     pub(super) seen_terms: SeenTerms,
-    /// The last placement, and what its handover waits for. Only a change is logged.
+    /// The last logged decision to campaign or hand over, and what the handover waits for. Only a change is logged.
     logged: Option<(Placement, Option<HandoverDelay>)>,
 }
 
@@ -75,7 +75,7 @@ impl SteeringEntry {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
     }
 
-    /// Ends the election's reservation once it has expired, or a higher-priority candidate leads.
+    /// Ends the election's reservation for a higher-priority candidate once it has expired, or such a candidate leads.
     pub(super) fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
         self.reserved_since.take_if(|since| {
             now.observer_elapsed(*since) >= NEW_NAME_RESERVED
@@ -98,8 +98,8 @@ impl SteeringEntry {
             self.chosen = leads;
             self.chosen_for = wanted.cause;
         }
-        // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
-        // not ready.
+        // Only an operator's switchover overrides priorities for the whole term. A switchover of unready work yields to a
+        // higher priority, but not to balancing, which would send the work back to where it was not ready.
         let is_choice_over = match self.chosen_for {
             None => false,
             Some(SwitchoverCause::Trial) => !inputs.keeps_trial,

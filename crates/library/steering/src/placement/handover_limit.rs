@@ -15,7 +15,8 @@ pub(crate) struct Handover {
 }
 
 impl Handover {
-    /// True until the next leader is seen, but at most for a TTL, so that hung work blocks no other handover.
+    /// Whether the handover counts towards the limit of concurrent handovers. True until the next leader is
+    /// seen, but at most for a TTL, so that hung work blocks no other handover.
     pub(crate) fn is_under_way(self, handle: &SteeringHandle, now: Moment) -> bool {
         now.observer_elapsed(self.began) < handle.candidate_info().ttl
             && handle.leader(now).is_none_or(|leader| leader.term <= self.term)

@@ -10,14 +10,15 @@ use super::DecisionInputs;
 use super::rule::HandoverReason;
 use crate::roster::{CandidateStatus, Roster};
 
-/// The shortest propagation, and the interval of reads during one.
+/// The shortest time that a leader gives other candidates to read an operator request. Also the interval at which it checks.
 pub(crate) const MIN_PROPAGATION: Duration = Duration::from_millis(200);
 
-/// Shared by all elections that learn of their requests at the same time.
+/// A leader's wait for the other candidates to read an operator request. Shared by all elections that learn of
+/// their requests at the same time.
 pub(crate) struct Propagation {
     begun: Moment,
-    /// The roster at the start, as the baseline for heartbeats. `None` if it could not be read, in which case
-    /// no note proves that its writer knows the request.
+    /// The candidates' statuses when the wait began, against which later heartbeats are compared. `None` if
+    /// they could not be read, in which case no status proves that its candidate knows the request.
     before: Option<Roster>,
     /// How long it took until all candidates had read a pause.
     took: OnceLock<Duration>,
@@ -29,8 +30,8 @@ impl Propagation {
         Self { begun: inputs.now, before, took: OnceLock::new() }
     }
 
-    /// How long the propagation took, once it is over. In a pause no work may begin elsewhere, so that propagation lasts until
-    /// all others have read the notes.
+    /// How long the wait for the other candidates took; `None` until it is over. No work may begin during a
+    /// pause, so the wait for a pause lasts until all other candidates have read it.
     pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
         let DecisionInputs { now, me, roster, has_unlisted, max_propagation, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-/// The wait after the first try, in TTLs.
+/// The wait after the first try to move the work, in TTLs.
 const TTLS_BETWEEN: u32 = 6;
 /// How often the wait doubles at most.
 const MAX_DOUBLINGS: u32 = 6;

@@ -14,12 +14,12 @@ use crate::roster::{CandidateStatus, member_id};
 /// A free election is left to each higher priority for the TTL divided by this value. That covers two polls,
 /// in case the release notification is lost, and an election with a slow voter.
 const PRIORITY_WAITS_OF_TTL: u32 = 5;
-/// How many levels of priority are waited for at most, so that somebody leads within a TTL.
+/// Each higher priority adds to a candidate's campaign delay, but at most this many do, so that somebody leads within a TTL.
 const MAX_LEVELS: u32 = 4;
 /// A free election is left to the target of a switchover for the TTL divided by this value.
 const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
-/// An unproven revision waits longer by the TTL divided by this value. The wait is bounded, because the note
-/// of a proven candidate outlives its crash.
+/// A candidate of an unproven revision delays its campaign further by the TTL divided by this value. The wait
+/// is bounded, because the published status of a proven candidate outlives its crash.
 const PROVEN_WAITS_OF_TTL: u32 = 2;
 
 words! {
@@ -42,7 +42,7 @@ words! {
 }
 
 words! {
-    /// What has decided a placement, for the debug log.
+    /// Why a candidate campaigns at once, later or not at all, for the debug log.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum PlacementReason {
         /// Nobody may lead during a pause.
@@ -51,7 +51,7 @@ words! {
         ChosenHere = "a switchover has chosen this candidate",
         /// A switchover to another candidate.
         ChosenElsewhere = "a switchover has chosen another candidate",
-        /// The balancer has assigned the election to another member.
+        /// The balancer has assigned the election to another member of the set.
         OutsideShare = "the election is not in the share of this process",
         /// A higher priority goes first.
         LowerPriority = "a candidate with a higher priority is able to lead",
@@ -66,7 +66,7 @@ words! {
     /// Why a handover has not begun, for the debug log.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum HandoverDelay {
-        /// The other candidates still need time to read the request.
+        /// The other candidates still need time to read the pause or switchover.
         Propagation = "the other candidates may not know of the request yet",
         /// The preferred candidate may have crashed.
         Failback = "the preferred candidate has yet to write a new note",
@@ -87,7 +87,7 @@ pub(crate) struct Contenders<'a> {
     able: Vec<&'a CandidateStatus>,
     /// The able candidates with a higher priority than `me`.
     preferred: Vec<&'a CandidateStatus>,
-    /// How many different higher priorities are waited for.
+    /// How many distinct higher priorities the able candidates have, up to `MAX_LEVELS`. Each adds to the campaign delay.
     levels: u32,
 }
 
@@ -111,9 +111,10 @@ pub(crate) struct View<'a> {
     pub(crate) may_fail_back: bool,
     /// Whether this candidate's revision is unproven, and a candidate of a proven one could lead.
     pub(crate) holds_back: bool,
-    /// Whether the election is reserved for a higher-priority candidate whose list of names differed.
+    /// Whether the election is reserved for a higher-priority candidate whose list of election names differed.
     pub(crate) stands_in: bool,
-    /// In a set, `contenders` lacks the members that have a different list of election names.
+    /// Whether the election belongs to a set. If so, `contenders` lacks the processes that have a different
+    /// list of election names.
     pub(crate) is_election_set: bool,
 }
 
@@ -180,9 +181,11 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
         }
         let is_target = |other: &&CandidateStatus| other.id == *to;
         let is_able = contenders.able.iter().any(is_target);
-        // An operator's unlisted target may just have other names. A trial's has more likely stopped.
+        // A target that is missing from the list of candidates may only have other election names. Assume so
+        // for an operator's switchover. The target of a trial has more likely stopped.
         let may_be_able = is_election_set && cause.is_none() && !contenders.unable.iter().any(is_target);
-        // A restarted target must not defer to the note of its former process. A trial is not inherited.
+        // If the switchover's target has restarted, the new process must not wait for the old one, whose status
+        // is still listed. Trials are exempt, because they belong to the process that requested them.
         let replaces_target = *identity == contenders.me.identity
             && leads.is_none()
             && !has_handed_over

@@ -1,7 +1,7 @@
 //! Detects that a higher-priority member of a set has a different list of election names. No I/O.
 //!
-//! Each list of names has its own roster, so such a member vanishes from this member's roster. Unlike a
-//! member that has stopped, it keeps renewing its leases, or reappears.
+//! Each list of election names has its own list of candidates, so such a member vanishes from the list that
+//! this process reads. Unlike a member that has stopped, it keeps renewing its leases, or reappears.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,17 +11,17 @@ use quorate_proto::balance::MemberId;
 
 #[derive(Default)]
 pub(crate) struct UnlistedPreferred {
-    /// The members with a higher priority in the last roster.
+    /// The members of the set that had a higher priority in the last list of candidates.
     listed: BTreeSet<MemberId>,
-    /// Higher-priority members that have left the roster, but still seem to lead.
+    /// Higher-priority members of the set that have left the list of candidates, but still seem to lead.
     unlisted: BTreeSet<MemberId>,
     /// Since when `unlisted` has not been empty.
     since: Option<Moment>,
 }
 
 impl UnlistedPreferred {
-    /// Returns since when the lists of names have differed, once that is certain. `leaders` has each leader's
-    /// last renewal, which a poll may show up to `poll_lag` late.
+    /// Returns since when the processes' lists of election names have differed, once that is certain. `leaders`
+    /// has each leader's last renewal, which a poll may show up to `poll_lag` late.
     pub(crate) fn update(
         &mut self,
         priorities: &BTreeMap<MemberId, u16>,

@@ -9,20 +9,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::notes::digest::Digest;
 
-/// How many revisions are remembered. A note has 1,000 bytes for everything, and an entry takes about 30.
+/// How many revisions are remembered. A candidate's published status has 1,000 bytes for everything, and an
+/// entry takes about 30.
 const MAX_REVISIONS: usize = 8;
 
 /// The counts of proofs and trials for one revision.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "[u32; 4]", into = "[u32; 4]")]
 pub(crate) struct Record {
-    /// How often the revision was forgotten. A record of a later epoch replaces all others.
+    /// How often the revision was reset to count as new. In a merge, the counts with the higher value here
+    /// replace the others.
     epoch: u32,
-    /// Grows with each proof and each withdrawal: odd while the revision is proven.
+    /// Incremented when the revision becomes proven, and when it ceases to be. So the value is odd while the
+    /// revision is proven.
     proofs: u32,
     /// Trials that interrupted ready work.
     pub(crate) trials: u32,
-    /// All trials, including those that interrupted no ready work. At least 1 after an unproven failure.
+    /// All trials, including those that interrupted no ready work. At least 1 once the work has failed and left
+    /// the revision unproven.
     pub(crate) attempts: u32,
 }
 
@@ -48,7 +52,7 @@ impl Record {
         [self.epoch, self.proofs]
     }
 
-    /// Whether the record equals a new revision's, apart from its epoch.
+    /// Whether the revision has had no trial and no proof since its counts were last reset.
     pub(crate) fn is_blank(self) -> bool {
         self == Self { epoch: self.epoch, ..Self::default() }
     }
@@ -75,7 +79,7 @@ impl Record {
     }
 }
 
-/// The records of at most [`MAX_REVISIONS`] revisions.
+/// The counts of trials and proofs of at most [`MAX_REVISIONS`] revisions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<(Digest, Record)>", into = "Vec<(Digest, Record)>")]
 pub(crate) struct Ledger(BTreeMap<Digest, Record>);
@@ -106,7 +110,7 @@ impl Ledger {
         self.0.entry(revision).or_default()
     }
 
-    /// Merges another candidate's ledger. Call [`Self::trim`] afterwards to restore the size limit.
+    /// Merges another candidate's counts of trials and proofs. Call [`Self::trim`] afterwards to restore the size limit.
     pub(crate) fn merge(&mut self, other: &Self) {
         for (revision, record) in other.iter() {
             let known = self.record_mut(revision);
@@ -114,7 +118,7 @@ impl Ledger {
         }
     }
 
-    /// Drops the records of the lowest rank until the rest fits.
+    /// Drops the revisions with the lowest `rank` until at most `MAX_REVISIONS` are left.
     pub(crate) fn trim<R: Ord>(&mut self, rank: impl Fn(Digest, Record) -> R) {
         while self.0.len() > MAX_REVISIONS
             && let Some((lowest, _)) = self.iter().min_by_key(|(revision, record)| rank(*revision, *record))
@@ -123,7 +127,7 @@ impl Ledger {
         }
     }
 
-    /// The records of these revisions alone.
+    /// A copy of the ledger that has only these revisions.
     pub(crate) fn only(&self, revisions: impl Iterator<Item = Digest>) -> Self {
         Self(revisions.map(|revision| (revision, self.get(revision))).collect())
     }

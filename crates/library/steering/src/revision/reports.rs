@@ -1,7 +1,8 @@
 //! Trial reports: where an unproven revision was tried last, and why the trial failed.
 //!
-//! Version 0.2.0 refuses a ledger with longer records, so reports have a field in the note and a file of their own.
-//! Every candidate passes them on, so that a verdict outlives the broken pod. A lost report never allows a further trial.
+//! Quorate 0.2.0 cannot parse trial counts (the ledger) with extra fields, so reports are published and saved
+//! separately. Every candidate passes them on, so that a trial's result outlives the broken pod. A lost report
+//! never allows a further trial.
 
 use std::cmp::Reverse;
 
@@ -12,10 +13,12 @@ use super::MAX_TRIALS;
 use super::ledger::{Ledger, Record};
 use crate::notes::digest::Digest;
 
-/// Room for a broken release and its broken fix. A note has 1,000 bytes, and a report takes about 170.
+/// How many trial reports are kept: enough for a broken release and its broken fix. A candidate's published
+/// status has 1,000 bytes, and a report takes about 170.
 const MAX_REPORTS: usize = 2;
 
-/// The outcome of one revision's trials. A later report compares greater than an earlier one.
+/// The outcome of a workload revision's rollout trials. The derived ordering compares `serial` first, so a
+/// merge keeps the newer of two reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct TrialReport {
@@ -28,7 +31,7 @@ pub(crate) struct TrialReport {
     pub(crate) pod: String,
     /// The `--trials` setting of the candidate that was tried last.
     pub(crate) trials: u32,
-    /// Counted trials in which the candidate never led.
+    /// How many trials were requested and counted, although the candidate never became leader.
     pub(crate) missed: u32,
     /// How often an operator has asked for another trial.
     pub(crate) retries: u32,
@@ -41,7 +44,8 @@ impl TrialReport {
         Digest::of(&self.name)
     }
 
-    /// Missed trials are given back only up to [`MAX_TRIALS`], because each may have stopped the old work.
+    /// Whether the revision may interrupt ready work again. A trial in which the candidate never led may be
+    /// repeated, but only up to [`MAX_TRIALS`] in total, because each may have stopped the old work.
     pub(crate) fn has_trials_left(&self, record: Record) -> bool {
         record.trials < self.trials.saturating_add(self.missed).min(MAX_TRIALS)
     }

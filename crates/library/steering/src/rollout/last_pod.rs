@@ -13,8 +13,8 @@ use crate::revision::MAX_TRIALS;
 /// The time that the kubelet's probe and the controllers need until an old pod is told to stop.
 const DELETION_MARGIN: Duration = Duration::from_secs(30);
 
-/// The time from ready work of a new revision until Kubernetes has deleted the last old pod. `min_ready` passes once
-/// until the proof, and once more until the pod counts as available.
+/// The time from ready work of a new revision until Kubernetes has deleted the last old pod. `min_ready` passes
+/// once until the revision is proven, and once more until the pod counts as available.
 pub(super) fn deletion_time(min_ready: Duration) -> Duration {
     min_ready.saturating_mul(2).saturating_add(DELETION_MARGIN)
 }
@@ -23,7 +23,7 @@ pub(super) fn deletion_time(min_ready: Duration) -> Duration {
 #[derive(Debug, Default)]
 pub(super) struct Stall {
     since: Option<Moment>,
-    /// The trials that stalls have caused. Limited, because a paused Deployment keeps both revisions.
+    /// How many trials stalled rollouts have caused. Limited, because a paused Deployment keeps both revisions.
     count: u32,
 }
 

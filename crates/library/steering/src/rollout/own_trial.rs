@@ -9,7 +9,7 @@ use quorate_proto::Moment;
 
 use super::Facts;
 
-/// How far a counted trial has got.
+/// How far a trial that this process has requested has got.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) enum OwnTrial {
     #[default]

@@ -16,7 +16,8 @@ pub(super) struct PodOwner {
     pub(super) workload: Digest,
     pub(super) revision: Digest,
     cluster: Option<String>,
-    /// The cluster's fingerprint at the last step. Kept out of `workload`, which must match earlier versions.
+    /// The cluster's fingerprint at the last step. Kept out of `workload`, which must match the digest that
+    /// earlier versions of Quorate compute.
     pub(super) cluster_mark: Option<Box<ClusterMark>>,
     namespace: Option<String>,
     /// What the names of the workload's pods begin with.
@@ -82,7 +83,7 @@ pub(super) enum Relation {
     Foreign,
 }
 
-/// Classifies other candidates by workload, revision and proof.
+/// Classifies other candidates by workload, revision and whether the revision is proven.
 #[derive(Clone, Copy)]
 pub(super) struct Peers<'a> {
     pub(super) pod_owner: &'a PodOwner,
@@ -90,7 +91,8 @@ pub(super) struct Peers<'a> {
 }
 
 impl Peers<'_> {
-    /// Classifies `candidate`. Without a revision, as in old versions, only its pod name can identify it.
+    /// Classifies `candidate`. If it publishes no revision, as with old versions of Quorate, only its pod name
+    /// shows its workload.
     pub(super) fn relation(self, candidate: &CandidateStatus) -> Relation {
         match self.pod_owner.revision_of(candidate) {
             Some(note) if note.id() == self.pod_owner.revision => Relation::SameRevision,
@@ -126,7 +128,7 @@ impl Peers<'_> {
         }
     }
 
-    /// Whether the candidate is of another revision of this workload, which is proven.
+    /// Whether `candidate` belongs to this workload, and runs a different revision that is proven to work.
     pub(super) fn is_proven_relative(self, candidate: &CandidateStatus) -> bool {
         self.relation(candidate) == Relation::OtherRevision && Self::is_proven(Some(self), candidate)
     }

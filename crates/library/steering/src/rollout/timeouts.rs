@@ -9,7 +9,7 @@ use crate::revision::reports::TrialReport;
 use crate::roster::CandidateStatus;
 use crate::roster::work::WorkNote;
 
-/// A start may take this many times as long as the last one.
+/// Work may take this many times its last measured start time to get ready.
 const START_FACTOR: u64 = 2;
 /// Each trial that an operator requests doubles the default timeout, at most this often: from 2 min to 2 h.
 const MAX_RETRY_DOUBLINGS: u32 = 6;
@@ -42,8 +42,8 @@ pub(super) struct Timeouts {
     /// Whether timeouts follow measured start times. Off with three trials, whose later attempts allow more
     /// time.
     is_adaptive: bool,
-    /// Whether start times are meaningful. Work without a probe is ready at once, unlike a release that adds
-    /// one.
+    /// Whether start times are meaningful. Work without a probe is ready at once, which would give too short a
+    /// timeout to a later revision that adds a probe.
     is_measurable: bool,
     /// How long the last start of this revision took.
     own_start_s: Option<u64>,

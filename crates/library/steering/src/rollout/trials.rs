@@ -33,7 +33,8 @@ const PROOF_TTL: Duration = Duration::from_mins(1);
 /// A failed revision without candidates is forgotten after this time, so that it can be rolled out again.
 /// Twice the kubelet's longest backoff.
 const FAILURE_TTL: Duration = Duration::from_mins(10);
-/// A longer gap between steps means that the voters were unreachable, so no revision counts as absent for it.
+/// The longest normal time between two calls of `step`. A longer gap means that the voters were unreachable, so
+/// the timers for forgetting absent revisions restart.
 const MAX_STEP: Duration = Duration::from_secs(5);
 
 /// Whether an election allows a trial, given its current leader.
@@ -73,7 +74,7 @@ pub(super) struct Trials {
     presence: Presence,
     standing: RevisionStanding,
     holds_back: bool,
-    /// This revision has been seen to lead without a proof.
+    /// This revision has been seen to lead while it was unproven.
     has_led: bool,
     /// When this revision last led or was tried, or the process began. The backoff starts here.
     last_try: Moment,
@@ -81,7 +82,7 @@ pub(super) struct Trials {
     other_ready_at: Moment,
     last_unproven: Moment,
     wants_since: Option<Moment>,
-    /// The `min_ready` of the last old pod, while there is one.
+    /// The `min_ready` of the only remaining pod of an old revision, while there is one.
     last_old_pod: Option<Duration>,
     stall: Stall,
     /// Why the last step has asked for no trial.
@@ -108,7 +109,8 @@ impl Trials {
             own_trial: OwnTrial::Idle,
             last_retry: None,
             presence: Presence { seen: BTreeMap::new(), last_step: now },
-            // Others may know that a stored proof has been withdrawn.
+            // Start as pending even if the saved state says proven: other candidates may know that the revision
+            // has failed since.
             standing: RevisionStanding::Pending,
             holds_back: true,
             has_led: false,
@@ -174,14 +176,14 @@ impl Trials {
         &self.timeouts
     }
 
-    /// Whether the last trial of this revision is over.
+    /// Whether this revision has used up its trials, and this process is not running one.
     pub(super) fn is_exhausted(&self) -> bool {
         !self.has_trials_left() && self.own_trial != OwnTrial::Running
     }
 
-    /// Whether an election won for a trial must stay with this candidate. After the proof, the process needs
-    /// a moment to get its share of a set. The last old pod may have a higher priority, and must not take the
-    /// work back before it is deleted.
+    /// Whether an election won for a trial must stay with this candidate. Once the revision is proven, the
+    /// process needs a moment to get its share of a set. The last old pod may have a higher priority, and must
+    /// not take the work back before it is deleted.
     pub(super) fn keeps_trial(&self, now: Moment) -> bool {
         let deletion = self.last_old_pod.map_or(Duration::ZERO, |_| deletion_time(self.revision.min_ready));
         !self.is_proven() || now.observer_elapsed(self.last_unproven) < self.ttl.max(deletion)
@@ -254,7 +256,7 @@ impl Trials {
         self.request_trial(facts, &eligibilities)
     }
 
-    /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
+    /// Merges the trial counts of this workload's candidates, and forgets revisions that have had no candidate for a while.
     fn learn(&mut self, facts: &Facts<'_>) {
         let now = facts.now;
         if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP {
@@ -286,14 +288,15 @@ impl Trials {
         self.presence.seen = seen;
     }
 
-    /// Proves the revision, or withdraws its proof.
+    /// Marks the revision as proven or unproven, according to the results of this candidate's work.
     fn record_own_work(&mut self, facts: &Facts<'_>) {
         let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
         // One failing election of a set says nothing about the revision.
         let has_failed = facts.results.has_failed && ready.clone().next().is_none();
         let has_worked =
             facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
-        // A candidate without a revision may be in another cluster, and then no trial could restore the proof.
+        // A proven revision becomes unproven only if another proven revision has a candidate. Ignore candidates
+        // without a revision: they may be in another cluster, where no trial could take the work back.
         let has_alternative =
             facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
         let record = self.ledger.record_mut(self.pod_owner.revision);
@@ -305,7 +308,7 @@ impl Trials {
         }
     }
 
-    /// Merges the reports of this workload, and adds the outcome of this candidate's trial.
+    /// Merges the trial reports of this workload, and adds the outcome of this candidate's trial.
     fn update_reports(&mut self, facts: &Facts<'_>) {
         let notes = facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one));
         self.reports.merge(notes.map(|note| &note.reports), &self.ledger, self.pod_owner.revision);
@@ -314,7 +317,8 @@ impl Trials {
             self.own_trial = OwnTrial::Idle;
             return;
         }
-        // Another pod of this revision may have led instead, and failed.
+        // Count the trial as missed only if no failure is reported. Another pod of this revision may have led
+        // instead, and failed.
         if self.own_trial.step(facts, self.ttl) && self.report().cause.is_none() {
             self.publish(facts, |report| report.missed = report.missed.saturating_add(1));
         }
@@ -345,7 +349,8 @@ impl Trials {
         self.reports.publish(report);
     }
 
-    /// Forgets the proof if the rollout waits for a trial of this revision.
+    /// Resets this proven revision to unproven if the rollout has stalled, so that a new trial takes the work
+    /// from the last old pod.
     fn end_stall(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
         let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
         self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
@@ -369,7 +374,8 @@ impl Trials {
         let Some(candidate) =
             CandidateStatus::for_leader(facts.others.iter().copied(), election.election, leader)
         else {
-            // The voters may have lost the leader's note, which it writes again within an interval.
+            // The leader is not in the list of candidates. Wait before ruling out a trial: the voters may have
+            // lost its status, which it rewrites regularly.
             let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS
                 && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
             return if is_unlisted { TrialEligibility::Closed } else { TrialEligibility::Unknown };
@@ -383,7 +389,7 @@ impl Trials {
             Relation::OtherRevision if is_preferred => TrialEligibility::Closed,
             Relation::OtherRevision => {
                 let state = candidate.work_state(election.election, leader.term);
-                // A trial between two runs of a healthy worker stops good work, too.
+                // Count restarting work as ready: a trial between two runs of a healthy worker also interrupts good work.
                 let is_restarting = candidate.work.as_ref().is_some_and(|work| work.is_restarting);
                 TrialEligibility::Open {
                     term: leader.term,
@@ -417,7 +423,7 @@ impl Trials {
     /// Whether a trial is wanted or under way. Trials are counted in advance, so no pod may report failure
     /// yet.
     fn is_verdict_open(&self, facts: &Facts<'_>) -> bool {
-        // A note with this pod's name is that of a process that was killed.
+        // Ignore another status with this pod's name: it was left by an earlier process that was killed.
         let is_trying = |one: &&CandidateStatus| {
             one.identity != facts.me.identity
                 && self.peers().relation(one) == Relation::SameRevision
@@ -444,9 +450,9 @@ impl Trials {
             self.hindrance = Some("another candidate that wants one may go first");
             return None;
         }
-        // If the leader has crashed, standbys would defer to this candidate, which may have watched the lease
-        // for less time and so must wait longer. Hold off only for the leader's longest possible TTL, because
-        // rare polls can make a healthy leader look late every time.
+        // Request no trial while the leader is late. If it has crashed, standbys would defer to this candidate,
+        // which may have watched the lease for less time and so must wait longer. Hold off only for the
+        // leader's longest possible TTL, because rare polls can make a healthy leader look late every time.
         let may_have_crashed = |one: &OtherElection<'_>| one.is_leader_late && one.led_for < 2 * self.ttl;
         if facts.other_elections.iter().any(|one| one.election == election && may_have_crashed(one)) {
             self.hindrance = Some("the leader has missed a renewal");

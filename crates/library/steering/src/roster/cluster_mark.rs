@@ -14,8 +14,8 @@ use crate::notes::digest::Digest;
 
 /// The pod's service account directory, which the kubelet keeps current.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// The most CA certificates in a mark; their digests fill a tenth of a note. A larger bundle counts as
-/// unknown, because truncating it could drop the certificate that two pods share.
+/// The most CA certificates in a cluster's fingerprint; their digests fill a tenth of a candidate's status. A
+/// larger bundle counts as unknown, because truncating it could drop the certificate that two pods share.
 const MAX_AUTHORITIES: usize = 16;
 
 /// The warning for candidates of which [`ClusterMark::is_ambiguous`] holds.
@@ -38,7 +38,7 @@ pub struct ClusterMark {
     #[serde(rename = "api", skip_serializing_if = "Option::is_none")]
     api_address: Option<u16>,
     /// The candidate reaches no more than a quorum of voters. Set only while it sees a candidate of another
-    /// cluster, so that notes within a single cluster stay unchanged.
+    /// cluster, so that published statuses within a single cluster stay unchanged.
     #[serde(rename = "bare", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_bare_quorum: bool,
 }
@@ -51,7 +51,7 @@ pub struct InCluster {
 }
 
 impl ClusterMark {
-    /// The present mark of this process; `None` if nothing is known.
+    /// Reads the current fingerprint of this process's cluster; `None` if nothing is known.
     pub(crate) fn read(name: Option<&str>, pod: Option<InCluster>) -> Option<Box<Self>> {
         let mut mark = Self { name: name.map(Digest::of), ..Self::default() };
         if let Some(InCluster { api_address }) = pod {

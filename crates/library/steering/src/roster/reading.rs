@@ -1,7 +1,7 @@
-//! One read of the notes at all voters, and when enough of them have responded.
+//! One read of the candidates and operator requests at all voters, and when enough of them have responded.
 //!
-//! One request to each voter announces any number of candidates, and reads their lists and the operator requests. So a
-//! new note of a candidate shows that it has read every request that the voter had before.
+//! One request to each voter announces any number of candidates, and reads their lists and the operator requests. So a new
+//! status of a candidate shows that it has read every operator request that the voter had before.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::notes::store::{NoteStore, Responses, VoterNotes};
 use crate::operator_requests::store::requests_key;
 
-/// A list of candidates to read, and the note to write to it first.
+/// A list of candidates to read, and the candidate's status to write to it first.
 pub(crate) struct Announcement {
     pub(crate) list: NotesKey,
     pub(crate) note: Option<Note>,
@@ -24,7 +24,7 @@ pub(crate) struct Announcement {
     pub(crate) switchover_key: Option<NotesKey>,
     /// A switchover to write to `switchover_key`, in case a voter has lost or missed it.
     pub(crate) switchover: Option<Note>,
-    /// Cancelled when the candidacy ends, so that a retry cannot rewrite the note after its tombstone.
+    /// Cancelled when the candidacy ends, so that a retry cannot rewrite the candidate's status after its removal.
     pub(crate) withdrawn: Option<CancellationToken>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) struct Reading {
     store: NoteStore,
 }
 
-/// The notes of each voter that responded.
+/// The candidates and operator requests of each voter that responded.
 #[derive(Debug, Default)]
 pub(crate) struct NotesRead {
     /// The list of candidates for each announcement.
@@ -94,7 +94,7 @@ impl Reading {
         &self.read
     }
 
-    /// Waits until a quorum of voters has responded, or all others have timed out. Returns all notes so far.
+    /// Waits until a quorum of voters has responded, or all others have timed out. Returns the responses so far.
     pub(crate) async fn quorum(&mut self) -> &NotesRead {
         self.until(|read| read.is_informed).await
     }
@@ -149,8 +149,9 @@ impl NotesRead {
 }
 
 impl Response {
-    /// Joins the responses to single announcements, and to a read of the operator requests `alone`. Only that read can
-    /// show that the voter refuses the requests: any other refusal may be about a list, and hide a pause.
+    /// Joins the responses to a request that was split into one part per list of candidates, and a read of the
+    /// operator requests `alone`. Only that read can show that the voter refuses the requests: any other
+    /// refusal may be about a list of candidates, and hide a pause.
     fn of_parts(parts: Vec<Self>, alone: VoterNotes) -> Self {
         let mut lists = Vec::new();
         let mut switchovers = Vec::new();
@@ -165,8 +166,8 @@ impl Response {
 }
 
 impl Request {
-    /// Sends one request. If the voter refuses, retries each announcement alone, because the user may lack
-    /// permission for the keys of just one election.
+    /// Sends one request. If the voter refuses, retries each list of candidates separately, because the Redis
+    /// user may lack permission for the keys of just one election.
     async fn send(&self, announcements: &[Announcement]) -> Response {
         let together = self.send_together(announcements).await;
         if announcements.is_empty() || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {

@@ -50,7 +50,7 @@ impl RosterStore {
             let listed = store.candidates().await.into_iter().find(|one| one.id == id)?;
             Some((listed.heartbeat, store))
         });
-        // A voter that has missed a change of names still lists the leader in its old set, with an older note.
+        // A voter that has missed a change of election names still lists the leader in its old set, with an older status.
         let latest = join_all(holding).await.into_iter().flatten().max_by_key(|(heartbeat, _)| *heartbeat);
         latest.map_or(single, |(_, store)| store)
     }
@@ -60,12 +60,12 @@ impl RosterStore {
         notes.exchange(set_list_key, &[]).await.notes().map(|note| note.name.clone()).collect()
     }
 
-    /// The candidates whose notes have not expired, the highest priority first.
+    /// The candidates whose status has not expired, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
         ranked(self.notes.exchange(|scope| self.key(scope), &[]).await.lists())
     }
 
-    /// The name of this list of candidates in hints: the election, or the ID of the set.
+    /// The name of this list of candidates in Pub/Sub notifications: the election, or the ID of the set.
     pub(crate) fn topic(&self) -> &str {
         self.election.as_ref().unwrap_or(&self.set)
     }
@@ -75,7 +75,7 @@ impl RosterStore {
         Reading::start(&self.notes, self.announcement(note, notify).into_iter().collect())
     }
 
-    /// The part of a request that writes `note`, reads the candidates, and sends a hint to `notify`.
+    /// The part of a request that writes `note`, reads the candidates, and sends a Pub/Sub notification to `notify`.
     pub(crate) fn announcement(&self, note: Option<Note>, notify: Option<Audience>) -> Option<Announcement> {
         let scope = self.notes.scope()?;
         Some(Announcement {

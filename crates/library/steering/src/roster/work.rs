@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::notes::digest::Digest;
 
-/// How many elections a note lists. A note has 1,000 bytes in all, and an entry takes about 40.
+/// How many elections a candidate's published status lists. The status has 1,000 bytes in all, and an entry takes about 40.
 const MAX_LISTED: usize = 6;
 
 /// An election that this candidate leads.
@@ -49,10 +49,10 @@ pub(crate) struct WorkNote {
     pub(crate) is_restarting: bool,
 }
 
-/// What a note says about the work of one leadership.
+/// What a candidate's published status says about the work of one leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listing {
-    /// The note does not name this leadership.
+    /// The candidate's status does not name this leadership.
     Missing,
     /// The state of the work; `None` if the command has completed.
     Listed(Option<WorkState>),
@@ -88,14 +88,14 @@ impl WorkNote {
     pub(crate) fn state(&self, election: &str, term: Term) -> Option<WorkState> {
         match (self.listing(election, term), self.more) {
             (Listing::Listed(state), _) => state,
-            // The note is older than the leadership.
+            // The candidate published this status before it was elected, so its work is still starting.
             (Listing::Missing, None) => Some(WorkState::Starting),
             (Listing::Missing, Some(are_ready)) => are_ready.then_some(WorkState::Ready),
         }
     }
 
-    /// Like [`Self::state`], but work that did not fit into the note counts as starting until all of it is
-    /// ready.
+    /// Like [`Self::state`], but work that did not fit into the published status counts as starting until all
+    /// of it is ready.
     pub(crate) fn awaited_state(&self, election: &str, term: Term) -> Option<WorkState> {
         let is_unknown = self.listing(election, term) == Listing::Missing && self.more == Some(false);
         if is_unknown { Some(WorkState::Starting) } else { self.state(election, term) }

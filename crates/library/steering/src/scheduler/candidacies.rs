@@ -1,4 +1,4 @@
-//! The candidacies of a scheduler, what they share, and when each is checked and reads the notes. No I/O.
+//! The candidacies of a scheduler, what they share, and when each is checked and reads from the voters. No I/O.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -119,7 +119,7 @@ impl Candidacies {
     }
 
     /// Adds operator requests to the shared copy, and applies new ones to all candidacies that they concern.
-    /// The `readers` have read their rosters in the same response, so the caller decides for them.
+    /// The `readers` have read their lists of candidates in the same response, so the caller decides for them.
     pub(super) fn learn<'a>(&mut self, responses: impl Iterator<Item = &'a [Note]>, readers: &[CandidacyId]) {
         let now = clock::now().at;
         let new = self.requests.learn(now, responses);
@@ -135,15 +135,16 @@ impl Candidacies {
         }
     }
 
-    /// Forgets other elections' switchovers that no voter has any more. Their end comes without a hint, and
-    /// its note may have expired. Such a switchover must neither be restored nor count against the limit.
+    /// Forgets other elections' switchovers that no voter has any more. Their end comes without a notification,
+    /// and the entry that ended them may have expired. Such a switchover must neither be restored nor count
+    /// against the limit of stored requests.
     pub(super) fn forget_vanished(&mut self, responses: &Responses) {
         let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
         self.requests.forget_vanished(clock::now().at, responses, is_own);
     }
 
-    /// Schedules a new note for each hinted candidacy, which shows that it is alive and knows the requests.
-    /// Returns whether any candidacy was hinted.
+    /// Schedules a status update for each candidacy that a notification names. The update shows that the
+    /// candidacy is alive and knows the operator requests. Returns whether any candidacy was named.
     pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
         let called = self.entries.iter().filter(|(_, entry)| entry.steering.is_called_by(hinted));
         let called: Vec<_> = called.map(|(id, _)| *id).collect();

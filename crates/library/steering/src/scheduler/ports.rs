@@ -1,7 +1,7 @@
 //! Starts schedulers, and connects candidacies with them.
 //!
-//! A node usually has one scheduler. It has one more for each further tokio runtime, because a task ends with its
-//! runtime, and for each further lane of voter timeouts, because a request waits for the longest timeout in its batch.
+//! A node usually has one scheduler. It has one more for each further tokio runtime, because a task ends with its runtime,
+//! and for each further range of similar voter timeouts, because a request waits for the longest timeout in its batch.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,7 +31,7 @@ pub(crate) struct SteeringPort {
     scheduler: Arc<SchedulerHandle>,
     id: CandidacyId,
     pub(crate) switchovers: SwitchoverQueue,
-    /// Cancelled when the last notes of the candidacy are written, or the scheduler's task is gone.
+    /// Cancelled when the final status and history of the candidacy are written, or the scheduler's task is gone.
     pub(crate) ended: CancellationToken,
 }
 
@@ -47,8 +47,8 @@ struct SchedulerHandle {
     lane: Lane,
     note_store: NoteStore,
     pause_check: Arc<PauseCheck>,
-    /// Unbounded: an election adds a few commands in its life, and one when its leader changes. The scheduler takes
-    /// them at once, because it never waits for a voter.
+    /// The channel to the scheduler's task. It can be unbounded: an election adds a few commands in its life,
+    /// and one when its leader changes. The scheduler takes them at once, because it never waits for a voter.
     commands: mpsc::UnboundedSender<Command>,
     next_id: AtomicU64,
 }
@@ -83,7 +83,7 @@ impl Schedulers {
         let lane = Lane::of(voter_timeout);
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|scheduler| scheduler.strong_count() > 0);
-        // A new runtime may have the id of one that has ended.
+        // Check that the scheduler still runs, because a new tokio runtime may have the id of one that has ended.
         let fits = |one: &Arc<SchedulerHandle>| {
             one.runtime == runtime && one.lane == lane && !one.commands.is_closed()
         };

@@ -34,7 +34,7 @@ struct SwitcherState {
 struct Candidacy {
     /// The runtime that has the connections to the voters.
     runtime: Handle,
-    /// The roster for the candidacy's current election names.
+    /// The list of candidates for the candidacy's current election names.
     roster_store: Mutex<RosterStore>,
     ended: CancellationToken,
 }
@@ -62,7 +62,7 @@ impl SwitchoverQueue {
         Self(Arc::new(SwitcherState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
     }
 
-    /// The candidacy's roster, in which the next leader publishes the state of its work.
+    /// The candidacy's list of candidates, in which the next leader publishes the state of its work.
     #[must_use]
     pub fn roster_store(&self) -> Option<RosterStore> {
         Some(self.0.candidacy.as_ref()?.roster_store.lock().unwrap_or_else(PoisonError::into_inner).clone())
@@ -112,7 +112,7 @@ async fn follow(mut requests: SwitchoverRequests) {
         let leader = election.leader(clock::now().at);
         let prepared = tokio::select! {
             biased;
-            // The client is gone, and may assume that the request failed.
+            // Skip the switchover: the client is gone, and may assume that the request failed.
             () = response.closed() => continue,
             prepared = prepare(&roster_store, &info.election, info.ttl, leader, &request) => prepared,
         };

@@ -18,7 +18,7 @@ pub enum SwitchoverError {
         "fewer than a quorum of voters have taken it, so it was taken back; the leader may have begun to hand over already; {0}"
     )]
     TakenBack(String),
-    /// There are so many requests that voters could lose a pause.
+    /// The voters store so many pauses and switchovers that another one could evict a pause.
     #[error("too many switchovers and pauses of this key prefix are under way; try again in a minute")]
     TooMany,
     /// The election is paused.

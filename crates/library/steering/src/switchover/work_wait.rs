@@ -1,4 +1,4 @@
-//! Waits until the work of a new leader is ready, as its notes at the voters show it.
+//! Waits until the work of a new leader is ready, as its status at the voters shows it.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::roster::CandidateStatus;
 use crate::roster::store::RosterStore;
 use crate::roster::work::Listing;
 
-/// The time between two reads of the leader's note, which it writes at most twice a second.
+/// The time between two reads of the leader's status, which it writes at most twice a second.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What became of the work of a leadership.
@@ -26,7 +26,8 @@ pub enum WorkOutcome {
 
 impl WorkOutcome {
     fn of(leader: &CandidateStatus, state: Option<WorkState>) -> Self {
-        // Work without a probe is ready as soon as it runs, even if it crashes a second later.
+        // Work without a probe is ready as soon as it runs, even if it crashes a second later. So also wait for
+        // its revision to be proven.
         let is_proven =
             leader.revision_status().is_none_or(|status| status.standing == RevisionStanding::Proven);
         match state.unwrap_or(WorkState::Ready) {
@@ -62,7 +63,7 @@ pub async fn unready_leader(
 /// Identifies the leadership whose work a caller waits for.
 #[derive(Clone, Copy)]
 pub struct AwaitedWork<'a> {
-    /// The roster in which the leader publishes the state of its work.
+    /// The list of candidates in which the leader publishes the state of its work.
     pub roster_store: &'a RosterStore,
     /// The name of the election.
     pub election: &'a str,
@@ -70,7 +71,7 @@ pub struct AwaitedWork<'a> {
     pub candidate: &'a str,
     /// The leader's term.
     pub term: Term,
-    /// The term has only just begun, so a note that omits the term may predate it.
+    /// The term has only just begun, so a published status that omits the term may predate it.
     pub is_new: bool,
 }
 
@@ -85,7 +86,8 @@ impl AwaitedWork<'_> {
         let polling = async {
             loop {
                 let outcome = self.read().await;
-                // A note says nothing about a leadership that has ended since.
+                // Check that the term continues, because the published status may describe a leadership that
+                // has ended since.
                 let next = if still_leads().await { outcome.unwrap_or(last) } else { WorkOutcome::Ended };
                 if std::mem::replace(&mut last, next) != next {
                     tracing::debug!(election = %self.election, term = self.term, outcome = ?next,
@@ -102,7 +104,7 @@ impl AwaitedWork<'_> {
         last
     }
 
-    /// Reads the work's state from the leader's note; `None` if the note does not cover this term yet.
+    /// Reads the work's state from the leader's published status; `None` if the status does not cover this term yet.
     async fn read(self) -> Option<WorkOutcome> {
         let candidates = self.roster_store.candidates().await;
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;

@@ -1,4 +1,5 @@
-//! Writes, reads and repairs the history of the elections that share a bucket.
+//! Writes, reads and repairs the history of the elections that share a bucket (a part of the history that one
+//! request reads).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,12 +18,13 @@ use crate::history::{StoredTenure, concluded, gathered, has_end};
 use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
 
-/// How often a candidate rereads the history while a leader's note is missing. A busy leader writes late, and
-/// a crashed or old one never does. Each wait is one [`READ_DELAY`] longer than the last.
+/// How often a candidate rereads the history while a leader's entry is missing. A busy leader writes late, and a leader that
+/// has crashed or runs an old Quorate never writes. Each wait is one [`READ_DELAY`] longer than the last.
 const MAX_REREADS: u32 = 6;
-/// The limit of rereads for a bucket of sets, in which some leader has nearly always crashed.
+/// Like `MAX_REREADS`, but for the history of sets. Lower, because among so many elections some crashed
+/// leader's entry is nearly always missing.
 const MAX_REREADS_OF_SETS: u32 = 2;
-/// Interval of attempts to write while fewer than a quorum of voters respond.
+/// Interval of attempts to write the history while fewer than a quorum of voters respond.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(1);
@@ -44,16 +46,16 @@ pub(super) struct BucketRecorder {
     pub(super) unwritten: Vec<Tenure>,
     /// The history notes of `elections`, kept to repair voters that lose them.
     known: Vec<Note>,
-    /// The names of the `known` notes that no voter had at the last repair.
+    /// The names of the `known` history entries that no voter had at the last repair.
     restored: BTreeSet<String>,
-    /// The notes about `elections` that other processes have written to another bucket.
+    /// The history entries about `elections` that other processes have written to another bucket.
     elsewhere: Vec<Note>,
     /// The single elections whose history has not been looked up in other buckets yet.
     unsearched: BTreeSet<String>,
-    /// A candidate of version 0.2.0 or earlier exists. Leaders then also write [`Bucket::Earlier`], which
-    /// that candidate would otherwise keep rereading.
+    /// Another candidate runs Quorate 0.2.0 or earlier. Leaders then also write [`Bucket::Earlier`], which that
+    /// candidate would otherwise keep rereading.
     has_earlier_rival: bool,
-    /// Reads since the last change.
+    /// How often the history has been read since the last election event.
     reads: u32,
     pub(super) due: Option<Moment>,
     /// The extra delay before a read, which grows with the number of members in the set.
@@ -81,7 +83,7 @@ impl BucketRecorder {
         if handles.is_empty() {
             self.elections.remove(election);
             self.unsearched.remove(election);
-            // A task that was dropped has reported no end.
+            // Forget the election's open leaderships: if its task was dropped, no event has ended them.
             self.leads.retain(|(led, _), _| led != election);
         }
     }
@@ -126,8 +128,8 @@ impl BucketRecorder {
         self.changed();
     }
 
-    /// Schedules the next request. A change postpones only the read of a lone election, or else nothing would
-    /// be written while leaders churn.
+    /// Schedules the next read or write of the history after an election event. An earlier schedule stays, or
+    /// nothing would be written while leaders churn. Only a read for a bucket with one election is postponed.
     fn changed(&mut self) {
         let only_reads = self.unwritten.is_empty();
         let due =
@@ -139,14 +141,14 @@ impl BucketRecorder {
 
     fn queue(&mut self, tenure: Tenure) {
         self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
-        // Bound the queue, because voters may refuse notes for ever. A voter keeps no more anyway.
+        // Bound the queue, because voters may refuse writes for ever. A voter keeps no more than `MAX_NOTES` entries anyway.
         if self.unwritten.len() == MAX_NOTES {
             self.unwritten.remove(0);
         }
         self.unwritten.push(tenure);
     }
 
-    /// Writes this process's new notes, reads and repairs the bucket, and schedules the next call.
+    /// Writes this process's new history entries, reads and repairs the bucket, and schedules the next call.
     pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
         let latest = self.latest(bucket);
         let responses = self.exchange(note_store, bucket, grace).await;
@@ -176,13 +178,14 @@ impl BucketRecorder {
         if !self.elsewhere.is_empty() {
             history = gathered(self.known.iter().chain(&self.elsewhere));
         }
-        // Leaderships that a full bucket has dropped never appear.
+        // Do not reread a full bucket: a missing leadership may have been evicted, and would never appear.
         let has_room =
             bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
         self.reads += 1;
         let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
         let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
-        // The leader restores what voters have lost; in a pause, every candidate does.
+        // The leader rewrites history entries that voters have lost. A paused election has no leader, so every
+        // candidate does that.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
         let review =
@@ -204,7 +207,8 @@ impl BucketRecorder {
         } else if bucket != Bucket::Singles {
             note_store.repair(key, &responses, |notes| removals(&surplus, notes)).await;
         } else if !written.is_empty() {
-            // Other candidates take this leader's note as proof that the older history has been copied.
+            // Copy the older history from other buckets now. Once other candidates see this leader's entry,
+            // they stop looking there.
             let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
             note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.room())).await;
         }
@@ -217,7 +221,7 @@ impl BucketRecorder {
         if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
     }
 
-    /// Writes the unwritten notes, and returns those of each voter that responds.
+    /// Writes the pending history entries, and returns the stored entries of each voter that responds.
     async fn exchange(&self, note_store: &NoteStore, bucket: Bucket, grace: Duration) -> Responses {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
         if bucket != Bucket::Singles {
@@ -232,11 +236,11 @@ impl BucketRecorder {
         join(write(bucket), OptionFuture::from(for_rival)).await.0
     }
 
-    /// Drops the notes and lookups that need no further request. `stored` names the notes in
-    /// [`Bucket::Singles`].
+    /// Forgets evicted history entries, and cancels lookups in other buckets that are no longer needed.
+    /// `stored` names the entries in [`Bucket::Singles`].
     fn forget_settled(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
-        // A note that is missing after a repair was evicted, unless its election has fewer notes than voters
-        // guarantee. In that case the repair has failed.
+        // Forget an entry that is still missing after a repair, because the voters have evicted it. But if its
+        // election has fewer entries than voters always keep, the repair has failed and is retried.
         let restored = std::mem::take(&mut self.restored);
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, election) in stored.iter().filter_map(|name| name.split_once(' ')) {
@@ -253,7 +257,7 @@ impl BucketRecorder {
             return;
         }
         self.elsewhere.retain(|note| !stored.contains(&note.name));
-        // A note by another leader proves that the election's older history has been copied.
+        // An entry by another leader proves that the election's older history has been copied to this bucket.
         let own = self.leads.values().map(Tenure::note).chain(written.iter().cloned());
         let own: BTreeSet<_> = own.map(|note| note.name).collect();
         for (_, election) in
@@ -272,7 +276,8 @@ impl BucketRecorder {
         };
         let mut elsewhere = latest_of(read, &self.elsewhere);
         if bucket == Bucket::Singles {
-            // No other process repairs the notes that an earlier version has stored.
+            // Include the entries from other buckets in future repairs. An older Quorate may have written them,
+            // and no other process would restore them.
             self.known = latest_of(&self.known, &elsewhere);
             elsewhere.retain(|note| self.known.iter().any(|known| known.name == note.name));
         }
@@ -280,8 +285,8 @@ impl BucketRecorder {
         self.unsearched.clear();
     }
 
-    /// The elections to look up in other buckets: new ones, recently changed ones that had notes there, and
-    /// those whose leader is missing from `history`.
+    /// The elections to look up in other buckets: new ones, recently changed ones that had history entries
+    /// there, and those whose leader is missing from `history`.
     fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
         let now = clock::now().at;
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
@@ -295,7 +300,7 @@ impl BucketRecorder {
         split.map(|(election, _)| election.clone()).collect()
     }
 
-    /// Sets the history in each election's status. Returns whether a leader's note is still missing.
+    /// Sets the history in each election's status. Returns whether a leader's history entry is still missing.
     fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
         let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
         for tenure in concluded(history) {
