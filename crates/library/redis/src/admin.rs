@@ -1,7 +1,8 @@
 //! Operators' commands for one voter: list everything that is stored for a key prefix, and remove it.
 //!
-//! Candidates never use these commands. To candidates, a removal looks like a voter that lost its data. A
-//! memory hash may have 100,000 records, so it is read in pages, which keeps each command short.
+//! Candidates never use these commands. To candidates, a removal looks like a voter that lost its data. The
+//! memory hash, which holds the voter's state, may have records of 100,000 elections, so it is read in pages,
+//! which keeps each command short.
 
 mod names;
 mod survey;
@@ -22,11 +23,11 @@ pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 /// The maximum number of elections that one script call reads or removes.
 const ELECTIONS_PER_SCRIPT: usize = 100;
 
-/// The number of keys over which the history of sets of elections is spread.
+/// The number of Redis keys over which the history entries of election sets are spread.
 const HISTORY_BUCKETS: u8 = 64;
 
-/// How many other databases are searched for the key prefix. Any further database is assumed to have it. A
-/// server has 16 by default.
+/// How many of the server's other databases are searched for the key prefix. Any database beyond this number is
+/// assumed to use the prefix. A server has 16 databases by default.
 const DATABASES_READ: usize = 16;
 
 /// An operator's access to the data of one key prefix at one voter. [`Voter::admin`] creates it.
@@ -47,12 +48,12 @@ pub struct Listeners {
     pub maybe_of: Vec<u32>,
 }
 
-/// The outcome of a removal.
+/// The outcome of removing a key prefix's data from a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removal {
-    /// Everything that was surveyed is removed.
+    /// All data that the preceding survey found has been removed.
     Removed,
-    /// The data changed after the survey, so the memory hash was not removed.
+    /// The data changed after the survey, so the hash with the voter's state was not removed.
     Changed,
 }
 
@@ -92,8 +93,8 @@ impl Admin<'_> {
         Ok(survey)
     }
 
-    /// Like [`Self::survey`], but first scans for records of format 1. The timeout applies to the whole
-    /// operation.
+    /// Like [`Self::survey`], but first scans for election records in the old storage format 1. The timeout
+    /// applies to the whole operation.
     ///
     /// # Errors
     ///
@@ -107,14 +108,14 @@ impl Admin<'_> {
         surveyed.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)))
     }
 
-    /// The elections that have a record of format 1 at this voter.
+    /// The elections that have a record in the old storage format 1 at this voter.
     ///
     /// # Errors
     ///
     /// Fails if a request fails, usually with [`VoterErrorKind::NoPerm`], because elections do not need
     /// permission for `SCAN`.
     pub async fn elections_of_format_1(self) -> Result<BTreeSet<String>, VoterError> {
-        // In a pattern of Redis, braces are ordinary characters.
+        // The braces need no escaping, because they are ordinary characters in a `SCAN` pattern.
         let before = format!("{}{{", self.scope.prefix());
         let after = format!("}}:{}", format_1::KEY_SUFFIX);
         let pattern = format!("{before}*{after}");
@@ -123,7 +124,7 @@ impl Admin<'_> {
         Ok(names.map(str::to_owned).collect())
     }
 
-    /// Reads the records of all elections and locks from the memory hash, each with its name.
+    /// Reads the stored state of every election and lock at this voter, each with its name.
     ///
     /// # Errors
     ///
@@ -189,7 +190,7 @@ impl Admin<'_> {
         else {
             return Ok(Listeners { own: 0, maybe_of: others });
         };
-        // `CLIENT LIST` shows each client's database, but not its channels.
+        // Count subscribers by database, because `CLIENT LIST` does not show which channels a client has subscribed to.
         let count = |databases: &[u32]| {
             let fields =
                 clients.split_whitespace().filter_map(|field| field.strip_prefix("db=")?.parse().ok());
@@ -201,7 +202,7 @@ impl Admin<'_> {
         })
     }
 
-    /// The server's other databases that have data of the key prefix, or have keys and cannot be read.
+    /// The server's other databases that may use the key prefix. A non-empty database that cannot be read is included.
     async fn other_databases(self) -> Vec<u32> {
         let info = self
             .voter
@@ -229,8 +230,8 @@ impl Admin<'_> {
         others
     }
 
-    /// Removes the memory hash, records of format 1 and Quorate's lease keys, unless they changed after the
-    /// survey. Then removes history and pauses. Lease keys of other clients stay.
+    /// Removes the hash with the voter's state, records in the old storage format 1 and Quorate's lease keys,
+    /// unless they changed after the survey. Then removes history and pauses. Lease keys of other clients stay.
     ///
     /// # Errors
     ///
@@ -252,8 +253,9 @@ impl Admin<'_> {
         Ok(outcome)
     }
 
-    /// Removes the history and the operators' requests; the other notes expire. The removal script cannot
-    /// delete these keys, because a sharded server keeps them in other slots than the memory hash.
+    /// Deletes the keys that store the election history and the operators' requests. The keys of other notes
+    /// (auxiliary texts) expire by themselves. The removal script cannot delete these keys, because a sharded
+    /// server keeps them in other slots than the hash with the voter's state.
     async fn remove_notes(self) -> Result<(), VoterError> {
         let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
         let kinds = of_sets.chain(["history", "history:singles", "wishes"].map(str::to_owned));
@@ -261,7 +263,7 @@ impl Admin<'_> {
         self.voter.with_connection(self.timeout, async |connection| connection.delete(&keys).await).await
     }
 
-    /// Removes records of format 1 and lease keys.
+    /// Removes each election's lease key, and its record in the old storage format 1.
     async fn remove_elections(self, fingerprint: &Fingerprint) -> Result<Removal, VoterError> {
         let in_memory = fingerprint.fields.keys().filter_map(|field| field.strip_prefix('='));
         let old =
@@ -280,7 +282,8 @@ impl Admin<'_> {
         Ok(outcome)
     }
 
-    /// The records in the memory, by field; `None` if the user may not list them.
+    /// Reads the election records from the hash with the voter's state, by field name; `None` if the user may
+    /// not run `HSCAN`.
     async fn records_in_memory(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
         let memory = self.scope.memory_key();
         let fields =

@@ -5,12 +5,14 @@
 //! like a poll otherwise. At the limit of commands in flight (`queue`), requests wait until a response
 //! arrives or they fill a batch. A request whose caller has given up is not sent.
 //!
-//! Requests keep their order, because a release should not arrive before the grant that it undoes. A command may be
-//! overtaken only if the server has lost the scripts or turns out to be sharded, or if the connection is replaced
-//! meanwhile. Then a candidate that is gone holds this voter until its lease ends.
+//! Requests keep their order, because a release should not arrive before the grant that it undoes. A command may
+//! be overtaken only if the server has lost the scripts or turns out to be sharded, or if the connection is
+//! replaced meanwhile. If a release then overtakes its grant, this voter keeps an unused lease until that lease
+//! expires.
 //!
-//! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, confirms and
-//! releases go first, and polls last: a late poll costs time, and a late renewal costs a leadership.
+//! Each *lane* (a class of requests with similar timeouts) has a queue and limits of its own. If more requests
+//! wait than fit into a command, confirms and releases go first, and polls last: a late poll costs time, and a
+//! late renewal costs a leadership.
 //!
 //! If the user has no permission for the keys of one election, the server refuses the whole command. The
 //! command's requests are then resent one by one, ahead of the queue. A grant is not resent if its release
@@ -38,14 +40,14 @@ use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
 use super::{ScopedRequest, lock, timeout};
 
-/// A command counts as slow if it takes longer than a round trip plus 1/N of its timeout.
+/// A command counts as slow if it takes longer than a round trip plus its timeout divided by this number.
 const SLOW_OF_TIMEOUT: u32 = 4;
-/// The round-trip time below which a server counts as near. The server needs about this long for a batch of
-/// some tens of requests.
+/// The round-trip time below which a server counts as near. The value is about the time in which the server
+/// executes a batch of some tens of requests.
 const NEAR: Duration = Duration::from_millis(1);
 
-/// The maximum length of [`Queue::released`], which may never be cleared under load. Exceeds the number of
-/// releases during the slowest command.
+/// The maximum length of [`Queue::released`], which could otherwise grow forever under constant load. The value
+/// is larger than the number of releases that are requested while even the slowest command is in flight.
 const MAX_RELEASED: usize = 1 << 16;
 
 /// The script's response, and when it was read.
@@ -54,7 +56,7 @@ type ScriptReply = Result<(String, Moment), VoterError>;
 #[derive(Default)]
 pub(super) struct Batches(PerLane<Mutex<Queue>>);
 
-/// The queue of one lane of a connection.
+/// A handle to one of a connection's request queues. Each queue serves requests with similar timeouts.
 #[derive(Clone)]
 struct QueueHandle {
     connection: Arc<VoterConnection>,
@@ -75,7 +77,7 @@ pub(super) enum PendingReply {
     Alone(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
 }
 
-/// After an error, the server may have executed the request.
+/// An error does not prove that the request had no effect: the server may have executed it.
 impl Future for PendingReply {
     type Output = ScriptReply;
 
@@ -162,7 +164,7 @@ async fn submit<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
 
 /// Sends requests that wait, if another command may be sent now.
 fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
-    // Outside a tokio runtime, no caller can be waiting for a response.
+    // Send nothing outside a tokio runtime, where no caller can be waiting for a response.
     let Ok(runtime) = Handle::try_current() else { return };
     if !state.has_room() {
         return;
@@ -238,8 +240,8 @@ impl InFlightPermit {
         };
         let lacks_right =
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
-        // The missing permission may concern the keys of only one election. The server has then executed none
-        // of the requests.
+        // Resend the requests one by one if a permission is missing. The server refuses the whole batch, even if
+        // the permission concerns the keys of only one election.
         let is_refused = self.is_shared && responses.iter().any(lacks_right);
         for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
             if is_refused {

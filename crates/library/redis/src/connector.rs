@@ -1,5 +1,5 @@
-//! Opens a connection to each kind of server: a standalone server, a primary that a group names, or a member
-//! of such a group.
+//! Opens a connection to each kind of server: a standalone server, a Sentinel or cluster node, or the primary
+//! that Sentinels or nodes report.
 
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,7 +18,7 @@ use super::{VoterSettings, lock};
 
 pub(super) enum Kind {
     Standalone,
-    /// The primary that a group of Sentinels or cluster nodes names.
+    /// A primary whose address comes from these Sentinels or cluster nodes.
     Named(Arc<Members>),
     /// A Sentinel, which is only asked for the primary's address.
     Sentinel,
@@ -45,9 +45,10 @@ impl Kind {
 /// What the Sentinels or cluster nodes reported about a connection's server when the connection was opened.
 #[derive(Clone, Default)]
 pub(super) struct Naming {
-    /// The primary that the group has named; `None` for a standalone server.
+    /// The primary that the Sentinels or cluster nodes have reported; `None` for a standalone server.
     pub(super) primary: Option<Primary<String>>,
-    /// The failover epoch that a majority of witnesses has reported; 0 without witnesses.
+    /// The primary's configuration epoch, which grows with each failover, as a majority of the Sentinels or
+    /// nodes has reported it; 0 if the voter has no such witnesses.
     pub(super) epoch: u64,
     /// The server's `run_id` as a Sentinel has last shown it. A Sentinel may learn it only after naming the server.
     run_id: Arc<Mutex<Option<String>>>,
@@ -63,8 +64,8 @@ impl Naming {
         parts.map_or(key.into(), |(prefix, rest)| format!("{{{prefix}}}{rest}").into())
     }
 
-    /// Formats the epoch as the script's argument. With `trustServers: data`, appends the server's identity,
-    /// because the script cannot tell servers apart.
+    /// Formats the primary's failover counter (`epoch`) as the script's argument. With `trustServers: data`,
+    /// appends the server's identity, because the script cannot tell servers apart.
     pub(super) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
         match &self.primary {
             Some(primary) if trust == TrustServers::Data => {
@@ -106,14 +107,14 @@ impl Connector {
         Self { settings, kind, is_cluster, route: Route::default(), authenticator: Authenticator::default() }
     }
 
-    /// When the server, or a member of its group, last responded to a step of connecting.
+    /// When the server, or one of its Sentinels or cluster nodes, last responded to a step of connecting.
     pub(super) fn last_step(&self) -> Moment {
         let of_members = self.kind.members().into_iter().flat_map(|members| members.last_steps());
         of_members.fold(self.route.last_step(), Moment::latest)
     }
 
-    /// Opens a connection that is ready for requests. In a group, first asks the members for the primary,
-    /// within `timeout`.
+    /// Opens a connection that is ready for requests. If the voter has Sentinels or cluster nodes, first asks
+    /// them for the primary, within `timeout`.
     pub(super) async fn connect(
         &self,
         timeout: Duration,
@@ -212,7 +213,8 @@ impl Connector {
         VoterError::new(VoterErrorKind::Cluster).with_problem(what).with_remedy(remedy)
     }
 
-    /// Checks that the witnesses, if there are any, still name the connection's server as the primary.
+    /// Checks that the witnesses (Sentinels or cluster nodes), if there are any, still name the connection's
+    /// server as the primary.
     pub(super) async fn witnessed(
         &self,
         connection: &VoterConnection,

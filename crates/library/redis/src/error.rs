@@ -18,7 +18,7 @@ use super::tls;
 /// the problem and its remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoterError {
-    /// The kind of error, for a metric's label and to notice changes.
+    /// The kind of error. It serves as a metric label, and to detect that a voter now fails for another reason.
     pub kind: VoterErrorKind,
     detail: String,
     /// A specific description that replaces the kind's default problem.
@@ -37,7 +37,7 @@ pub struct VoterError {
 pub(crate) enum Cause {
     /// The server does not know a command.
     DisabledCommand,
-    /// The server's data was written for another voter of the same list.
+    /// The server's data has the expected list of voters, but was written for another voter in that list.
     OtherName,
     /// A node of a cluster was expected, and a standalone server responds.
     Standalone,
@@ -87,7 +87,7 @@ words! {
         MaxClients = "maxclients",
         /// The server is a replica, and only a primary can vote.
         Replica = "replica",
-        /// The data belongs to another list of voters, another voter or another format.
+        /// The server's data belongs to another list of voters, another voter or another storage format.
         Mismatch = "mismatch",
         /// The voter is the same server as another configured voter. Found by comparing the voters, not by a
         /// request.
@@ -258,7 +258,8 @@ impl VoterError {
     /// Converts an I/O error from opening, reading or writing a stream.
     pub(super) fn from_io_error(error: &std::io::Error) -> Self {
         if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-            // A server that demands a client certificate says so only after the handshake.
+            // A TLS error can surface during a read: a server reports a missing client certificate only after
+            // the handshake.
             return tls::refused(error);
         }
         let kind = match error.kind() {

@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_millis(100);
 const MAX_CONCURRENT_READS: usize = 16;
 
 /// Counts the unfinished reads of each file: each read holds an `Arc`. The reading threads never lock this
-/// mutex, because a child that is forked meanwhile would find it locked forever.
+/// mutex, because a child process that is forked meanwhile would find it locked forever.
 static IN_FLIGHT: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
 
 /// Reads a file on a thread of its own. An error is a message that begins with the path.

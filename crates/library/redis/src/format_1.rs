@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::admin::Owner;
 use super::{Survey, SurveyedKey, SurveyedRecord};
 
-/// The suffix of the key of a format 1 record.
+/// The key suffix of an election's record in the old storage format 1.
 pub(super) const KEY_SUFFIX: &str = "record";
 
-/// The records of format 1 that a survey has found.
+/// The election records in the old storage format 1 that were found at a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OldRecords {
     by_election: BTreeMap<String, SurveyedRecord>,
@@ -20,7 +20,7 @@ pub(super) struct OldRecords {
 }
 
 impl OldRecords {
-    /// Adds a record from its fields in the order of `format_1.lua`, and returns its owner.
+    /// Adds a record from its fields in the order of `format_1.lua`, and returns the configuration that wrote the record.
     pub(super) fn add(&mut self, election: &str, fields: &[String], key: SurveyedKey) -> Option<Owner> {
         let [format, voters, voter, holder, released, term, ttl, who] = fields else { return None };
         let record = SurveyedRecord::new(holder, released, term, ttl, who);
@@ -40,8 +40,8 @@ impl OldRecords {
     }
 }
 
-/// Lists the elections that may have a record of format 1, given the fields of the memory hash. While a
-/// format 1 record is in use, the hash has a record without a holder for that election.
+/// Lists the elections that may have a record in the old storage format 1, given the fields of the hash with the
+/// voter's state. While a format 1 record is in use, the hash has a record without a holder for that election.
 pub(super) fn noted_in_memory(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
     let without_holder = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
     without_holder.filter_map(|(field, _)| field.strip_prefix('='))
@@ -54,8 +54,9 @@ impl Survey {
         self.old.held.contains(election)
     }
 
-    /// Whether the election is held by version 0.1.0-pre1, which knows only format 1. A later version that
-    /// holds such a record also writes a floor and a field for the election into the memory hash.
+    /// Whether the election's holder runs Quorate 0.1.0-pre1, which knows only storage format 1. A later Quorate
+    /// is recognized by what it also stores at the voter: a lower bound for terms, and a hash field for the
+    /// election.
     #[must_use]
     pub fn is_held_by_format_1(&self, election: &str) -> bool {
         let lacks_field = self.is_complete && !self.has_field_for(election);

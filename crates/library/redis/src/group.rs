@@ -1,9 +1,9 @@
 //! Finds the primary of a voter that is under Sentinel or in a cluster, and lets the Sentinels or nodes (the
 //! *witnesses*) confirm the primary.
 //!
-//! Each request waits for a query that is sent after the request has begun. Concurrent requests share a
-//! query, such as the renewals of all elections of a process. The rule itself is
-//! [`quorate_proto::Witnesses`].
+//! Each request waits for a query that is sent after the request has begun. Concurrent requests, such as the
+//! renewals of all elections of a process, share a query. [`quorate_proto::Witnesses`] decides which server is
+//! the primary.
 
 mod cluster_nodes;
 mod discovered;
@@ -30,10 +30,11 @@ use super::error::{Cause, VoterError, VoterErrorKind};
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Voter, lock};
 
-/// How long a query to the witnesses waits for the previous query's result. If witnesses are slow, this wait
-/// limits a process to 200 queries per second.
+/// How long a query to the Sentinels or cluster nodes waits for the previous query's result. If they are slow,
+/// this wait limits a process to 200 queries per second.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
-/// How many discovered nodes are queried in addition to the configured nodes, in a cluster without witnesses.
+/// How many discovered nodes are queried in addition to the configured nodes, if a cluster's URL names fewer
+/// than three nodes.
 const MAX_OTHER_NODES: usize = 6;
 /// How long to wait for further cluster nodes after the first response. The fastest node may be cut off from
 /// its cluster, and outdated.
@@ -45,14 +46,14 @@ pub struct GroupSurvey {
     /// The configured Sentinels or nodes. If an ordinary URL leads to a cluster, the group has only that
     /// URL's node.
     pub group: Group,
-    /// The response of each configured member, followed by the responses of discovered Sentinels.
+    /// The response of each configured Sentinel or node, followed by the responses of discovered Sentinels.
     pub answers: Vec<(Address, Result<MemberInfo, VoterError>)>,
     /// The response that determines the primary, or the reason why no primary was found.
     pub verdict: Result<MemberInfo, VoterError>,
-    /// The number of witnesses, of which a majority is needed.
+    /// The number of Sentinels or nodes, of which a majority must agree on the primary.
     pub witnesses: usize,
-    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
-    /// the primary.
+    /// Why the Sentinels that the URL does not name cannot be queried. While this is set, a single Sentinel
+    /// determines the primary.
     pub hidden: Option<VoterError>,
 }
 
@@ -72,11 +73,12 @@ pub(super) struct Members {
     next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
     /// Serializes queries: locked from the sending of a query until its result is known.
     turn: tokio::sync::Mutex<()>,
-    /// The last result from a cluster without witnesses, kept for the addresses of the cluster's other nodes.
+    /// The last accepted response of a cluster whose URL names fewer than three nodes. Kept for the addresses of
+    /// the other nodes.
     last: Mutex<Option<Arc<MemberInfo>>>,
 }
 
-/// Whether the witnesses are only the members in the URL, or include discovered Sentinels.
+/// Which servers confirm the primary: only the Sentinels or nodes in the URL, or discovered Sentinels as well.
 enum Rule {
     Configured(Witnesses),
     Discovered(Box<Discovered>),
@@ -85,7 +87,7 @@ enum Rule {
 /// The response or error of one Sentinel or cluster node.
 struct Answer {
     address: Address,
-    /// The ID of a discovered Sentinel; `None` for a member that the URL names.
+    /// The ID of a discovered Sentinel; `None` for a Sentinel or node that the URL names.
     peer: Option<String>,
     result: Result<MemberInfo, VoterError>,
 }
@@ -100,7 +102,7 @@ impl Rule {
 }
 
 impl Members {
-    /// Creates the members, without connecting. `key_prefix` is `None` for Sentinels.
+    /// Creates a handle for each Sentinel or cluster node, without connecting. `key_prefix` is `None` for Sentinels.
     pub(super) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
         let credentials =
             if key_prefix.is_some() { credentials.clone() } else { credentials.for_sentinels() };
@@ -128,7 +130,7 @@ impl Members {
         let kind = if self.key_prefix.is_some() { Kind::Node } else { Kind::Sentinel };
         let name = address.server();
         let credentials = self.credentials.clone();
-        // The trust mode is irrelevant here, because a witness runs no script.
+        // `trustServers` is irrelevant here: it concerns the Lua scripts, and this connection only asks for the primary.
         let trust = quorate_proto::TrustServers::None;
         Voter::with_kind(
             VoterSettings {
@@ -142,13 +144,13 @@ impl Members {
         )
     }
 
-    /// Returns when the host names of all members are resolved.
+    /// Returns when the host names of all configured Sentinels or nodes are resolved.
     pub(super) async fn look_up(&self) {
         join_all(self.configured.iter().map(|member| member.root.connector.route.look_up(member.address())))
             .await;
     }
 
-    /// When each member last responded to a step of connecting.
+    /// When each configured Sentinel or node last responded to a step of connecting.
     pub(super) fn last_steps(&self) -> impl Iterator<Item = quorate_proto::Moment> {
         self.configured.iter().map(|member| member.root.connector.route.last_step())
     }
@@ -158,18 +160,19 @@ impl Members {
         if self.group.has_witnesses() { self.query(timeout).await } else { self.query_any(timeout).await }
     }
 
-    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
-    /// the primary.
+    /// Why the Sentinels that the URL does not name cannot be queried. While this is `Some`, a single Sentinel
+    /// determines the primary.
     pub(super) fn hidden(&self) -> Option<VoterError> {
         if let Rule::Discovered(discovered) = &*lock(&self.rule) { discovered.hidden.clone() } else { None }
     }
 
-    /// Asks the witnesses for the primary. Concurrent callers share a query, which is always sent after their
-    /// calls began.
+    /// Asks the Sentinels or cluster nodes for the primary. Concurrent callers share a query, which is always
+    /// sent after their calls began.
     async fn query(self: &Arc<Self>, timeout: Duration) -> Verdict {
         let mut verdict = {
             let mut next = lock(&self.next);
-            // If the sender is gone, the query's task was dropped with its tokio runtime.
+            // Discard a query whose sender is gone: its task was dropped with its tokio runtime, and will never
+            // deliver a result.
             next.take_if(|(verdict, _)| verdict.has_changed().is_err());
             let (verdict, longest) = next.get_or_insert_with(|| {
                 let (sender, verdict) = watch::channel(None);
@@ -183,13 +186,14 @@ impl Members {
         verdict.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Witnesses)))
     }
 
-    /// Queries all witnesses, and publishes the result as soon as a majority agrees. Later responses may
-    /// still raise the known epoch.
+    /// Queries all Sentinels or nodes, and publishes the result as soon as a majority agrees. Later responses
+    /// may still raise the highest known configuration epoch (failover counter).
     async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
         tokio::task::yield_now().await;
         let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
-        // The query times out before the waiting requests do, so that their error names the witnesses.
+        // The query times out before the waiting requests do, so that their error can say which Sentinels or
+        // nodes have failed.
         let mut query = WitnessQuery::send(&self, timeout * 4 / 5);
         while query.advance().await {
             if let Some(named) = query.named()
@@ -218,8 +222,8 @@ impl Members {
         }
     }
 
-    /// Finds the primary in a cluster without witnesses, from the response with the highest epoch. If that
-    /// response is outdated, the named node replies `MOVED`.
+    /// Finds the primary of a cluster whose URL names fewer than three nodes. The response with the highest
+    /// configuration epoch wins. If that response is outdated, the named node replies `MOVED`.
     async fn query_any(&self, timeout: Duration) -> Verdict {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
@@ -272,13 +276,13 @@ impl Members {
         self.configured.iter().any(|member| member.address() == address)
     }
 
-    /// Asks one member for the primary. The future is boxed because it is recursive: connecting queries the
-    /// members, and querying a member connects.
+    /// Asks one Sentinel or node for the primary. The future is boxed because it is recursive: connecting to a
+    /// voter sends this query, and the query opens a connection itself.
     fn send_request(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
         Box::pin(async move {
             let mut result = member::send_request(&member, &self.group, self.slot, timeout).await;
-            // The address of a dead Sentinel may now belong to another deployment, whose epochs are
-            // unrelated.
+            // Reject a response with an unexpected Sentinel ID. A dead Sentinel's address may now belong to
+            // another deployment, whose configuration epochs are unrelated.
             if result
                 .as_ref()
                 .is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.witness_report.witness))
@@ -333,7 +337,7 @@ impl Members {
         failure.with_problem(&problem).with_remedy(&remedy)
     }
 
-    /// Waits for the response of each member.
+    /// Asks every Sentinel or node for the primary, and waits for all responses, even after a majority has agreed.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
         let (answers, named) = if self.group.has_witnesses() {
             let mut query = WitnessQuery::send(self, timeout);

@@ -1,23 +1,26 @@
-//! A *hint*: the published message that asks candidates to reread the notes (protocol.md §8).
+//! A *hint*: the published message that asks candidates to reread the *notes*, the auxiliary texts that voters
+//! store, such as operators' requests (protocol.md §8).
 
 use super::scope::Scope;
 
-/// The text of a hint without a topic, which concerns all elections of the key prefix.
+/// The message that tells the candidates of all elections of the key prefix to reread the notes (auxiliary texts
+/// at the voters).
 const FOR_ALL: &str = "notes";
-/// The prefix of a hint that names an election or a set as its topic.
+/// The start of a change notification that concerns only one election or set. The name of that election or set follows.
 const BEFORE_TOPIC: &str = "notes ";
 
-/// Which candidates receive a hint. Each recipient costs the voter time, whether or not the hint concerns it.
+/// Which candidates are notified that notes (auxiliary texts at the voters) have changed. Each recipient costs
+/// the voter CPU time, whether or not the change concerns it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
     /// All candidates of the key prefix.
     Prefix,
-    /// Only the candidates of the election that the hint names. Version 0.2.0 does not reread the notes after
-    /// such a hint.
+    /// Only the candidates of the election that the notification names. Candidates that run Quorate 0.2.0 do not
+    /// reread the changed data after such a notification.
     Election,
 }
 
-/// A published message that asks candidates to reread the notes, with its channel.
+/// A Pub/Sub message and its channel. The message asks candidates to reread the notes (auxiliary texts at the voters).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Hint {
     pub(super) channel: String,
@@ -25,8 +28,8 @@ pub struct Hint {
 }
 
 impl Scope {
-    /// A hint for the listeners of [`Self::for_prefix`]. The topic is an election or a set; `None` concerns
-    /// all elections.
+    /// Builds a change notification for the listeners of [`Self::for_prefix`]. The topic is an election or a
+    /// set; `None` concerns all elections.
     #[must_use]
     pub fn hint(&self, topic: Option<&str>, audience: Audience) -> Hint {
         let election = if audience == Audience::Election { topic.unwrap_or_default() } else { "" };
@@ -35,8 +38,8 @@ impl Scope {
     }
 }
 
-/// Parses a hint with a topic. Returns the channel of the key prefix, whose listeners must get the hint, and
-/// the topic.
+/// Parses a change notification that names an election or set (its topic). Returns the channel of the key
+/// prefix, whose listeners must get the notification, and the topic.
 pub(super) fn parse<'a>(channel: &str, message: &'a str) -> Option<(String, &'a str)> {
     let topic = message.strip_prefix(BEFORE_TOPIC)?;
     let (prefix, _) = channel.split_once('{')?;

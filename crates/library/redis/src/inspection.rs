@@ -1,7 +1,8 @@
 //! Checks a server for everything that an election needs, without disturbing running elections.
 //!
-//! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
-//! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
+//! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the
+//! rights (probe.lua): the ACL user that the manual recommends may not call `ACL DRYRUN`, and Redis 6.2 does not
+//! have it.
 
 pub(super) mod backends;
 mod diagnosis;
@@ -37,7 +38,8 @@ pub struct Inspection {
     pub clock_offset_us: Option<i64>,
     /// The permissions that the user lacks, in ACL syntax.
     pub lacking: Vec<String>,
-    /// Whether the user may clean up old records (`HSCAN`, `HDEL`); nothing else depends on that.
+    /// Whether the user may clean up the records of unused elections (`HSCAN`, `HDEL`). Elections work without
+    /// these permissions.
     pub may_clean_up: bool,
     /// Commands that are allowed and fail nevertheless, and why.
     pub failing: Vec<(String, VoterError)>,
@@ -53,8 +55,8 @@ pub struct Inspection {
     pub client_certificate: Option<CertificateValidity>,
 }
 
-/// The permissions for cleaning up old records. They are optional, because version 0.1.0-pre1 did not need
-/// them.
+/// The permissions for cleaning up the records of unused elections. They are optional, because Quorate
+/// 0.1.0-pre1 did not need them.
 const CLEANUP_RIGHTS: [&str; 2] = ["+hdel", "+hscan"];
 /// The permission to publish release notifications. The scripts also work without it.
 const NOTIFY_RIGHT: &str = "+publish";
@@ -177,8 +179,8 @@ async fn facts(
 ) -> Result<BTreeMap<String, String>, VoterError> {
     let text = match connection.info(&[]).await {
         Ok(text) => text,
-        // With `trustServers`, the scripts do not need `INFO`. If the connection has failed, the next command
-        // reports that.
+        // Ignore the error: with `trustServers`, the scripts do not need `INFO`. If the connection has failed,
+        // the next command reports that.
         Err(_) if connection.trust != TrustServers::None => String::new(),
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
             lacking.push("+info".to_owned());
@@ -224,7 +226,7 @@ async fn rights(
         let [command, place, error] = refusal else { continue };
         match Denial::of(error) {
             Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
-            // The probe also uses a scratch key and channel, for which the user needs no permission.
+            // Ignore a denial for the probe's scratch key or channel: elections do not use them.
             Some(Denial::Place) if place == "beside" => {}
             Some(Denial::Place) => lacking.push(all_keys.clone()),
             None => {
@@ -246,7 +248,7 @@ async fn rights(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Denial {
     Command,
-    /// A key or a channel.
+    /// Access to a key or a channel is denied.
     Place,
 }
 

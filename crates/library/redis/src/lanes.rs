@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-/// The number of lanes: one for each power of two of milliseconds, up to the longest timeout: 150 s, a
-/// quarter of the longest TTL.
+/// The number of timeout classes (lanes). There is one for each power of two of milliseconds, up to the longest
+/// possible timeout of 150 s (a quarter of the longest TTL).
 const LANES: usize = 18;
 
 /// A class of requests whose timeouts differ by less than a factor of two. Each lane has its own queue and
@@ -16,14 +16,14 @@ const LANES: usize = 18;
 pub struct Lane(usize);
 
 impl Lane {
-    /// The lane of this timeout.
+    /// The class of requests to which a request with this timeout belongs.
     #[must_use]
     pub fn of(timeout: Duration) -> Self {
         Self((timeout.as_millis().max(1).ilog2() as usize).min(LANES - 1))
     }
 }
 
-/// A value for each lane.
+/// One value for each class of request timeouts.
 #[derive(Default)]
 pub(super) struct PerLane<T>([T; LANES]);
 

@@ -13,8 +13,9 @@ use tokio::sync::Notify;
 
 use super::lock;
 
-/// How many round trips of silence make a connection suspect. A timeout that is too short ends within one
-/// round trip, and the `PING` that follows takes another. One more is margin.
+/// After how many round trips of silence a connection may be dead. On a live connection, a timeout that is too
+/// short expires within one round trip, and the `PING` that follows takes a second round trip. The third is a
+/// margin.
 const SILENT_ROUND_TRIPS: u32 = 3;
 
 #[derive(Default)]
@@ -93,7 +94,7 @@ impl Liveness {
         (silence >= times.round_trip.unwrap_or_default() * SILENT_ROUND_TRIPS).then_some(silence)
     }
 
-    /// Returns when the connection is not suspect.
+    /// Waits until a connection that may be dead responds again. Returns at once if the connection is not suspected.
     pub(super) async fn recovery(&self) {
         let mut ended = pin!(self.silence_ended.notified());
         ended.as_mut().enable();

@@ -67,9 +67,9 @@ pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
 }
 
 impl Address {
-    /// A canonical text that is equal for all URLs of one server: host and port without scheme and database,
-    /// and one name for the loopback. Host names that resolve to one address are found at run time, by the
-    /// server's `run_id`.
+    /// A canonical text that is equal for all URLs of one server: host and port without scheme and database, and
+    /// one name for the loopback. Host names that resolve to one address are recognized as the same server only
+    /// at run time, by the server's `run_id`.
     #[must_use]
     pub fn server(&self) -> String {
         match self {

@@ -12,21 +12,22 @@ use super::error::{VoterError, VoterErrorKind};
 use super::hint::Hint;
 use super::scope::{Keys, Scope, Texts};
 
-/// The longest text of a note, in bytes.
+/// The maximum length of a note (an auxiliary text that voters store), in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
-/// The most notes of one kind, unless its [`Retention`] adds room.
+/// How many notes (auxiliary texts) a voter keeps under one key, unless the key's [`Retention`] allows more.
 pub const MAX_NOTES: usize = 100;
-/// The maximum number of members of one group. Beyond it, the members with the oldest announcements are
-/// dropped.
+/// The maximum number of candidates that can register as members of one set of elections. Beyond it, the members
+/// with the oldest announcements are dropped.
 pub const MAX_MEMBERS: usize = 2000;
-/// The longest name and text of a member, in bytes. All members together need no more space than the longest notes.
+/// The maximum length in bytes of the name, and of the text, with which a candidate registers in a set of
+/// elections. A full list of members then needs no more space than a full key of other notes.
 pub const MAX_MEMBER_BYTES: usize = 50;
 /// The maximum TTL of a note.
 pub const MAX_NOTE_TTL: Duration = Duration::from_hours(24 * 366);
-/// Into how many groups the elections of [`Retention::ByElection`] are divided.
+/// The number of buckets over which a voter spreads the elections' histories under [`Retention::ByElection`].
 pub const ELECTION_GROUPS: u8 = 64;
 
-/// A short named text with a TTL that a voter stores, such as a pause or a history entry.
+/// A short named text with a TTL that a voter stores, such as an operator's pause request or a history entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     /// The note's name. Writing a note replaces any note with the same name.
@@ -40,9 +41,9 @@ pub struct Note {
 /// Whether notes belong to one election or to a whole key prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotesAbout {
-    /// The scope's election.
+    /// The notes concern one election.
     Election,
-    /// All elections of the scope's key prefix.
+    /// The notes concern all elections of the key prefix.
     Prefix,
 }
 
@@ -61,30 +62,31 @@ pub enum Selection {
     /// All notes, except under [`Retention::ByElection`], whose notes may total megabytes and are not
     /// returned.
     All,
-    /// The notes named `TERM ELECTION` for these elections.
+    /// The history entries of these elections. Each entry is a note named `TERM ELECTION`.
     Elections {
         /// The names of the elections.
         names: Arc<[String]>,
         /// How many of each election's latest notes the caller needs.
         latest: usize,
     },
-    /// The notes of all elections in one of the [`ELECTION_GROUPS`].
+    /// The history entries of all elections in the bucket with this number, which is less than [`ELECTION_GROUPS`].
     Group(u8),
 }
 
-/// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions always keep the first
-/// [`MAX_NOTES`] when they write.
+/// Which notes of a kind a voter keeps when there are more than [`MAX_NOTES`]. Earlier versions of Quorate
+/// always keep the first [`MAX_NOTES`] when they write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Retention {
     /// Keep the newest notes.
     Newest,
-    /// Operator requests: pauses come first, then switchovers, then the newest that have ended, up to 200 in
-    /// all. A request is never replaced by a request with a smaller number.
+    /// For operators' requests: keep up to 200. Pauses have priority, then switchovers, then the newest requests
+    /// that have ended. A request is never replaced by a request with a smaller sequence number.
     Requests,
-    /// Notes named `TERM ELECTION`: the newest [`MAX_NOTES`], and the last ten of each election, up to 500 in all.
+    /// For history entries, which are named `TERM ELECTION`: keep the newest [`MAX_NOTES`], and the last ten of
+    /// each election, up to 500 in all.
     History,
-    /// History notes that are stored separately per election. Each election keeps its last [`MAX_NOTES`], or
-    /// ten if its group runs out of room.
+    /// History notes that are stored separately per election. Each election keeps its last [`MAX_NOTES`], or ten
+    /// if the bucket that it shares with other elections runs out of room.
     ByElection,
 }
 
@@ -97,7 +99,7 @@ impl NotesKey {
         Self::new(format!("{}:members:{group}", scope.memory_key()))
     }
 
-    /// Sets the retention that writes to this key apply.
+    /// Sets which notes the voter keeps when a write to this key exceeds the maximum number of notes.
     #[must_use]
     pub fn with_retention(self, retention: Retention) -> Self {
         Self { retention, ..self }
@@ -109,7 +111,7 @@ impl NotesKey {
         Self { selection, ..self }
     }
 
-    /// Sets the hint that a request for this key publishes.
+    /// Sets the change notification that a request for this key publishes.
     #[must_use]
     pub fn with_hint(self, hint: Option<Hint>) -> Self {
         Self { hint, ..self }
@@ -117,7 +119,7 @@ impl NotesKey {
 }
 
 impl Scope {
-    /// The key of the notes of a kind (a word in lower case).
+    /// The Redis key under which voters store the notes (auxiliary texts) of one kind. `kind` is a lowercase word.
     #[must_use]
     pub fn notes(&self, info: NotesAbout, kind: &str) -> NotesKey {
         NotesKey::new(match info {

@@ -1,8 +1,9 @@
 //! Retries releases that a voter has not acknowledged. The retries belong to the process, because they may
 //! outlive their lock.
 //!
-//! A voter that has missed a release keeps the dead ballot until a candidate has watched it for a TTL,
-//! however old the ballot is. A late or repeated release does no harm.
+//! A voter that has missed a release keeps the former holder's ballot, however old. The next candidate must then
+//! watch that ballot for a whole TTL before the voter grants the lease again. A late or repeated release does no
+//! harm.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
@@ -29,7 +30,8 @@ const LONG_PAUSE: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct OwedReleases {
     queue: VecDeque<OwedRelease>,
-    /// Has a strong reference while the retry task runs. The task may be dropped with its tokio runtime.
+    /// Shows whether the retry task is alive: the task holds the only strong reference. This also works if the
+    /// task is dropped with its tokio runtime.
     task: Weak<()>,
 }
 
@@ -77,7 +79,7 @@ impl OwedReleases {
 }
 
 impl OwedRelease {
-    /// Returns the release, and a receiver for the voter's acknowledgement.
+    /// Creates a lease release that is to be retried, and a receiver for the voter's acknowledgement.
     pub(super) fn new(
         key_prefix: Arc<str>,
         scope: Scope,

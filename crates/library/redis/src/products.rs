@@ -5,13 +5,14 @@
 
 use super::error::{VoterError, VoterErrorKind};
 
-/// Fields of the reply to `HELLO` that Redis and Valkey do not have.
+/// Server products that cannot vote. Each entry has the `HELLO` field that identifies the product, its name, and
+/// the reason.
 const BY_HELLO: [(&str, &str, &str); 2] = [
     ("dragonfly_version", "Dragonfly", "keeps its replication id when it has been a replica"),
     ("garnet_version", "Garnet", "always shows the same replication id"),
 ];
 
-/// The error of Redis Enterprise when a script calls `INFO`. Older versions write "scripts".
+/// The error of Redis Enterprise when a script calls `INFO`. The text also matches older servers, which write "scripts".
 const NOT_IN_SCRIPTS: &str = "command is not allowed from script";
 
 /// An error if a product that cannot vote gave this reply to `HELLO`. `fact` returns the text of a field.

@@ -43,7 +43,8 @@ pub struct QueuePlace {
 pub struct Ticket {
     voter: Voter,
     scope: Scope,
-    /// The ticket's ID: 16 hexadecimal digits for the process, and 8 for the wait.
+    /// The ticket's ID: 16 hexadecimal digits that identify the process, and 8 that identify the ticket within
+    /// the process.
     text: String,
     calls: Arc<Calls>,
 }
@@ -55,7 +56,7 @@ struct Calls {
     second: Notify,
 }
 
-/// The tickets that this process has at one voter, by their text.
+/// The entries (tickets) that this process has in the lock queues of one voter, by ID.
 #[derive(Default)]
 pub(super) struct Tickets(Mutex<HashMap<String, Arc<Calls>>>);
 
@@ -104,8 +105,8 @@ impl Ticket {
         self.calls.first.notified().await;
     }
 
-    /// Waits until the voter announces that this ticket is second. No announcement is made when a waiter of
-    /// version 0.1.0 leaves.
+    /// Waits until the voter announces that this ticket is second in the queue. No announcement is made when a
+    /// waiter that runs Quorate 0.1.0 leaves.
     pub async fn became_second(&self) {
         self.calls.second.notified().await;
     }

@@ -42,7 +42,7 @@ use super::{ScopedRequest, products, wire};
 /// timeouts.
 pub(super) const MAX_REQUESTS_IN_FLIGHT: usize = 256;
 
-/// The first major version that supports `#!lua` headers.
+/// The first major version of Redis that supports `#!lua` headers.
 const FIRST_WITH_FLAGS: u32 = 7;
 
 pub(super) struct Login<'a> {
@@ -69,8 +69,8 @@ pub(super) struct VoterConnection {
     pub(super) has_subscribed: AtomicBool,
     /// How long the server may take to confirm a subscription.
     command_timeout: Duration,
-    /// The instance of the voter's data for which the marker script was loaded. Behind a proxy a connection
-    /// may outlive its server.
+    /// The ID of the voter's data when the script that marks the server as used was last loaded. A flag would
+    /// not suffice: behind a proxy, the server may be replaced while the connection stays open.
     marked: tokio::sync::Mutex<Option<Instance>>,
     /// The subscribed channels on which lock queues notify this process, one per key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
@@ -159,7 +159,8 @@ impl VoterConnection {
 
     /// Prepares the connection for voting: loads the election script, and rejects unsuitable servers.
     pub(super) async fn get_ready(&mut self, naming: Naming) -> Result<(), VoterError> {
-        // Without `INFO` the scripts cannot recognize a replica that takes writes.
+        // Reject a replica here. With `trustServers` the scripts may lack `INFO`, and then cannot recognize a
+        // writable replica.
         if self.is_replica && self.trust != TrustServers::None {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
@@ -169,7 +170,7 @@ impl VoterConnection {
             future::join3(self.load(&OPERATIONS), self.info(&["memory"]), self.info(&["server"])).await;
         loaded?;
         self.node = server.ok().as_deref().and_then(crate::location::node).map(str::to_owned);
-        // If the user lacks the right to `INFO`, the scripts report that.
+        // Ignore a failed `INFO`. If the user lacks the permission, the scripts report that later.
         memory.ok().and_then(|info| products::by_memory(&info)).map_or(Ok(()), Err)
     }
 
@@ -308,7 +309,8 @@ impl VoterConnection {
         };
         match reply {
             Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
-            // A single text: the server is a replica, or there was only one request.
+            // A single text answers every request of the batch: either the server is a replica, or there was
+            // only one request.
             Value::BulkString(_) => Ok(vec![text(reply).ok_or(()).map_err(malformed)?; count]),
             Value::Array(values) if values.len() == count => {
                 values.into_iter().map(text).collect::<Option<_>>().ok_or(()).map_err(malformed)
@@ -317,7 +319,8 @@ impl VoterConnection {
         }
     }
 
-    /// Marks the connection as broken if the server demands another login, has no connections left, or has lost the slot.
+    /// Converts a server's error reply. Marks the connection as broken if the server demands another login, has
+    /// no connections left, or no longer serves the keys' cluster slot.
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
         let details = details.unwrap_or_default();
         let mut error = products::classify_script_error(code, details);
@@ -389,7 +392,7 @@ fn classify_error(error: &RedisError) -> VoterError {
 
 fn text(value: Value) -> Option<String> {
     match value {
-        // One damaged record must not make the responses about other records unreadable.
+        // Replace invalid UTF-8 instead of failing, so that one election's damaged data does not spoil the whole batch.
         Value::BulkString(bytes) => Some(
             String::from_utf8(bytes)
                 .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()),

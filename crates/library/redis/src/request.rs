@@ -89,8 +89,8 @@ impl<'a> Call<'a> {
         Ok(outcome.map(|(response, ())| response))
     }
 
-    /// Connects, and handles the marker script. Also returns the pending reply if the request was already
-    /// sent on that connection.
+    /// Connects, and checks or loads the script that marks the server as used. Also returns the pending reply if
+    /// the request was already sent on that connection.
     async fn prepare(
         &mut self,
         voter: &Voter,

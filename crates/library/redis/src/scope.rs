@@ -20,7 +20,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// The keys and names of an election at one of its voters.
+    /// Builds the keys and names of an election at one of its voters.
     ///
     /// `voters` are the names of all voters of the election, in any order; `voter` is the name of this
     /// scope's voter.
@@ -51,7 +51,7 @@ impl Scope {
         Self::with_keys(Arc::new(Keys::new(lists, texts)), voter)
     }
 
-    /// Creates a scope. Reuses the lists' allocation of the voter's name, so that all elections share it.
+    /// Creates a scope. Reuses the voter's name from the list of voters, so that all elections share one allocation.
     fn with_keys(keys: Arc<Keys>, voter: &str) -> Self {
         let listed = keys.lists.names().iter().find(|name| ***name == *voter);
         Self { voter: listed.map_or_else(|| voter.into(), Arc::clone), keys }
@@ -90,13 +90,13 @@ impl Scope {
         &self.keys.lists
     }
 
-    /// The key of the memory, the hash with the voter's state, which all elections of the key prefix share.
+    /// The key of the hash with the voter's state, which all elections of the key prefix share.
     #[must_use]
     pub fn memory_key(&self) -> &str {
         self.keys.memory()
     }
 
-    /// The key of the election's record in format 1.
+    /// The key of the election's record in the old storage format 1.
     #[must_use]
     pub fn record_key(&self) -> &str {
         self.keys.record()

@@ -105,8 +105,8 @@ pub struct Group {
 }
 
 impl Group {
-    /// The minimum number of listed members that can serve as the witnesses. With fewer, the loss of one
-    /// member would silence the voter.
+    /// How many Sentinels or nodes a URL must name for their majority to confirm the primary. With fewer, the
+    /// loss of one would make the voter unusable.
     const MIN_WITNESSES: usize = 3;
 
     /// The addresses of the Sentinels or nodes that the URL names.
@@ -114,7 +114,8 @@ impl Group {
         self.members.iter().map(|(host, port)| self.member(host, *port))
     }
 
-    /// Whether a response of the server counts only if a majority of the members names that server.
+    /// Whether a response of the server counts only if a majority of the Sentinels or nodes confirms that server
+    /// as the primary.
     #[must_use]
     pub fn has_witnesses(&self) -> bool {
         self.primary_name.is_some() || self.members.len() >= Self::MIN_WITNESSES
@@ -127,12 +128,12 @@ impl Group {
         self.primary_name.is_some() && self.members.len() < Self::MIN_WITNESSES
     }
 
-    /// The address of a Sentinel that a member has listed.
+    /// The address of a Sentinel that another Sentinel has listed.
     pub(super) fn member(&self, host: &str, port: u16) -> Address {
         Address::network(host, port, self.members_use_tls.then_some(&self.tls))
     }
 
-    /// The address of a server that a member has named.
+    /// The address of a server that a Sentinel or cluster node has reported.
     pub(super) fn server(&self, host: &str, port: u16) -> Address {
         Address::network(host, port, self.servers_use_tls.then_some(&self.tls))
     }

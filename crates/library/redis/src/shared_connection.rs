@@ -8,11 +8,11 @@
 //! A timeout does not close the connection. If the connection may be dead (`super::liveness`), requests wait
 //! for what comes first: a response on it, or a new connection.
 //!
-//! Each lane of timeouts has at most one connection attempt, and the first success cancels the other
-//! attempts. So a short timeout does not abort the handshake for a request with a long timeout, and a long
-//! attempt that hangs does not delay short requests. After an attempt times out, a longer attempt with
-//! [`CONNECT_TIMEOUT`] starts, in case the voter is only slow. The longer attempt ends early if requests stop
-//! coming.
+//! Each lane (a class of requests with similar timeouts) has at most one connection attempt, and the first
+//! success cancels the other attempts. So a short timeout does not abort the handshake for a request with a long
+//! timeout, and a long attempt that hangs does not delay short requests. After an attempt times out, a longer
+//! attempt with [`CONNECT_TIMEOUT`] starts, in case the voter is only slow. The longer attempt ends early if
+//! requests stop coming.
 
 use std::collections::HashMap;
 use std::slice;
@@ -38,25 +38,25 @@ use super::redis::VoterConnection;
 use super::subscriptions::Subscriptions;
 use super::{Group, SharedLog, lock};
 
-/// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round
-/// trips that is too slow for one request is finished for the next request, and an attempt that began during
-/// an outage soon makes room for a new attempt.
+/// The timeout of a connection attempt, as a multiple of the request timeout. A handshake that is too slow for
+/// one request can then finish in time for the next. The factor is small, so that an attempt that began during
+/// an outage is soon replaced.
 pub(super) const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 /// The timeout for connecting to a slow voter. Connecting takes four round trips, and up to fourteen with TLS
 /// and Sentinels. Each round trip may take a second.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
-/// For how many timeouts after a request a connection attempt continues. A standby polls at least every four
-/// timeouts, and the fifth is margin.
+/// How long a connection attempt continues after the last request, as a multiple of the request timeout. A
+/// standby polls at least once in four timeouts, and the fifth is a margin.
 const WANTED_FOR_TIMEOUTS: u32 = 5;
-/// A caller that does not retry, such as an operator's command, gives up connecting after this long without a
-/// response: a round trip of a second, and a margin.
+/// How long a caller that does not retry, such as an operator's command, waits for each step of connecting.
+/// Allows for a round trip of a second, plus a margin.
 pub(super) const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
 /// The minimum timeout for confirming a subscription, whichever request has opened the connection. The value
 /// is the timeout that the default TTL yields.
 const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The minimum delay between two connection attempts if the server refuses to vote. Not more than the
-/// shortest TTL, which a promoted replica has to wait anyway.
+/// The minimum delay between two connection attempts if the server refuses to vote. The delay does not slow a
+/// failover, because a promoted replica must wait at least the shortest TTL before it votes.
 const PAUSE_AFTER_SERVER_ERROR: Duration = Duration::from_secs(1);
 /// The minimum delay between two connection attempts after an error that may persist while other requests
 /// succeed. Reconnecting is costly, because it subscribes to all channels again.
@@ -68,8 +68,8 @@ const MAX_BATCH_SIZE: usize = 500;
 
 /// The minimum delay after the last connection attempt before this error triggers a reconnect.
 fn pause_after(error: &VoterError) -> Duration {
-    // If the address briefly led to another voter's server, reconnect soon, before that server would be
-    // renamed.
+    // If the address briefly led to another voter's server, reconnect soon, before this candidate overwrites the
+    // voter name that the server stores.
     if error.may_concern_one_name() && !error.is_of_other_name() {
         PAUSE_AFTER_REQUEST_ERROR
     } else {
@@ -89,7 +89,8 @@ type Attempt = watch::Receiver<Option<Opened>>;
 /// The state that all handles of a voter share: one connection, and the parts that use it.
 pub(super) struct ConnectedVoter {
     pub(super) connector: Connector,
-    /// A cluster needs a connection per key prefix, because each prefix has its own slot. The owner of this map then does not connect.
+    /// The connection for each key prefix, if the voter is a cluster: each prefix has its own slot, and so may
+    /// be on another node. The struct that owns this map then opens no connection itself.
     in_cluster: Mutex<HashMap<Arc<str>, Arc<Self>>>,
     /// The connection and the attempts to open one. Never locked across an `await`.
     state: Mutex<ConnectionState>,
@@ -117,8 +118,8 @@ struct LaneState {
     attempt: Option<Attempt>,
     /// When the last attempt ended.
     attempted: Moment,
-    /// The timeout of a connection attempt, derived from the longest request timeout that has needed an
-    /// attempt in this lane.
+    /// The timeout of a connection attempt, derived from the longest timeout among the requests of this timeout
+    /// class that had to connect.
     limit: Duration,
 }
 
@@ -217,7 +218,7 @@ impl ConnectedVoter {
         sent: Moment,
         timeout: Duration,
     ) {
-        // While a DNS lookup hangs, timeouts are reported as `Dns` errors.
+        // Treat a `Dns` error as a timeout, because timeouts are reported that way while a DNS lookup hangs.
         if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
             connection.record_timeout(sent);
         } else {
@@ -242,7 +243,7 @@ impl ConnectedVoter {
         }
     }
 
-    /// Returns the running connection attempt of this timeout's lane, or starts an attempt.
+    /// Returns the running connection attempt for requests with about this timeout, or starts an attempt.
     fn attempt(self: &Arc<Self>, state: &mut ConnectionState, timeout: Duration) -> Attempt {
         let lane = Lane::of(timeout);
         let own = state.lanes.get_mut(lane);
@@ -292,7 +293,8 @@ impl ConnectedVoter {
         }
     }
 
-    /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
+    /// Publishes the outcome of a connection attempt, unless another attempt has succeeded first. After a
+    /// success, subscribes to all channels on the new connection.
     async fn end_attempt(
         self: &Arc<Self>,
         lane: Lane,
@@ -388,7 +390,8 @@ impl ConnectedVoter {
         let together = connection.subscribe(channels).await;
         let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
         let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {
-            // If the right to one channel is missing, the server refuses the whole command.
+            // Retry each channel alone, because the server refuses the whole command if the permission for one
+            // channel is missing.
             join_all(channels.iter().map(|channel| connection.subscribe(slice::from_ref(channel)))).await
         } else {
             vec![together; channels.len()]
@@ -398,7 +401,8 @@ impl ConnectedVoter {
         }
         let given_up =
             self.subscriptions.record_outcomes(channels, outcomes, self.connector.settings.username());
-        // If the listeners left before this command was sent, nothing else ends the subscription.
+        // Unsubscribe from channels whose listeners have left meanwhile. Their own `UNSUBSCRIBE` may have
+        // preceded this `SUBSCRIBE`.
         if !given_up.is_empty() {
             let _ = connection.unsubscribe(&given_up).await;
         }

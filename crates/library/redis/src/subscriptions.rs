@@ -23,7 +23,7 @@ pub struct Notification {
     pub voter: Arc<str>,
     /// What was released; `None` if the message does not say.
     pub released: Option<ReleasedRecord>,
-    /// The election or set that a [`Hint`](crate::Hint) names.
+    /// The election or set whose stored notes have changed, if the message is a [`Hint`](crate::Hint) that names one.
     pub topic: Option<Box<str>>,
 }
 
@@ -55,7 +55,9 @@ struct ChangedChannels {
 pub(super) struct Subscriptions {
     /// The listeners of each channel. All connections to a cluster share this map.
     listeners: Arc<Mutex<BTreeMap<String, Vec<Listener>>>>,
-    /// Channels that still have to be subscribed or unsubscribed. Kept per tokio runtime, because a runtime may end or stall.
+    /// Pub/Sub channels that still have to be subscribed or unsubscribed. Each tokio runtime has its own list
+    /// and update task, so that a runtime that ends or stalls does not hold up the subscriptions of other
+    /// runtimes.
     changed: Mutex<HashMap<runtime::Id, ChangedChannels>>,
     /// Channels to which the current connection could not subscribe, each with its error.
     failed: Mutex<BTreeMap<String, VoterError>>,

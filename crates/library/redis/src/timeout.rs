@@ -11,11 +11,11 @@ use quorate_proto::Moment;
 const MAX_WAIT: u32 = 10;
 /// The longest single extension of the wait, as a multiple of the timeout.
 const MAX_STEP: u32 = 3;
-/// A timer that is late by 1/N of the timeout indicates a busy process, which may not have read the response
-/// yet.
+/// A timer that is late by more than the timeout divided by this number indicates a busy process, which may not
+/// have read the response yet.
 const LATE_OF_TIMEOUT: u32 = 10;
-/// The lateness that is always tolerated. tokio's timers count whole milliseconds, so they are always a
-/// little late.
+/// How late a timer may always fire without the process counting as busy. tokio's timers count whole
+/// milliseconds, so they are always a little late.
 const MIN_LATENESS: Duration = Duration::from_millis(3);
 
 /// The length of tokio's global run queue from which the process counts as busy, because the task that reads

@@ -103,7 +103,8 @@ async fn certified_key(
         Err(error @ Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
             Err(refused(&error).and(&format!("{} and {}", cert_file.display(), key_file.display())))
         }
-        // The server checks this certificate, and may accept one that webpki cannot read, such as X.509 version 1.
+        // Ignore other errors. The server checks this certificate, and may accept one that webpki cannot read,
+        // such as X.509 version 1.
         _ => Ok(certified),
     }
 }

@@ -20,10 +20,11 @@ use super::error::{VoterError, VoterErrorKind};
 use super::settings::Address;
 use super::tls::{self, CertificateValidity};
 
-/// How many bytes each write adds to the stream's read budget. At most 1,600 polls of a lane are outstanding
-/// (`super::batches`), usually of less than 1 KiB each, and notifications have about 100 bytes.
+/// How many bytes each write adds to the stream's read budget. At most 1,600 polls per request queue are
+/// outstanding (`super::batches`), usually of less than 1 KiB each, and notifications have about 100 bytes.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
-/// The most bytes that are read between two writes: enough for five lanes that are all full.
+/// The most bytes that are read between two writes: enough for the responses to five request queues, each with
+/// its maximum of requests in flight.
 const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
 const HUNG_UP: &str =
@@ -48,7 +49,7 @@ struct Resolver {
 }
 
 struct Lookup {
-    /// The host and port being resolved. They change when a group's primary fails over.
+    /// The host and port being resolved. They change when the primary under Sentinel or in a cluster fails over.
     name: (String, u16),
     task: JoinHandle<io::Result<Vec<SocketAddr>>>,
     found: Option<Resolved>,
@@ -113,7 +114,7 @@ pub(super) struct Route {
     is_connected: AtomicBool,
     /// Whether the current attempt uses TLS.
     is_tls: AtomicBool,
-    /// A connection was opened completely at least once.
+    /// Whether a connection to this voter has ever succeeded. If so, errors are not blamed on the URL's scheme.
     is_known: AtomicBool,
     /// When the server last responded to a step of connecting.
     last_step: std::sync::Mutex<Moment>,

@@ -27,8 +27,8 @@ use super::{
     Notification, Reply, Scope, SharedLog, Ticket, VoterError, VoterErrorKind, VoterSettings, Warnings, lock,
 };
 
-/// How many round trips an adapted timeout allows. The first call of a script takes three round trips,
-/// because it loads the script. One more is margin.
+/// How many round trips a timeout allows after it has been extended for a slow voter. The first call of a script
+/// takes three round trips, because it loads the script. One more is margin.
 const ROUND_TRIPS_IN_TIMEOUT: u32 = 4;
 /// The maximum factor by which a timeout grows for a slow voter. The default timeout can reach 4 s, which
 /// allows for round trips of a second.
@@ -177,8 +177,9 @@ impl Voter {
         lock(&self.shared().known).failure.clone()
     }
 
-    /// Returns the voter's clock from another election's poll in this `interval`, so that the caller can skip
-    /// a poll. `instance` must match the voter's current data.
+    /// Returns the voter's clock from another election's poll in this `interval`, so that the caller can skip a
+    /// poll. `instance` identifies the voter's data as the caller knows it; returns `None` if that data has been
+    /// lost since.
     #[must_use]
     pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
         lock(&self.shared().known).share_poll(scope, instance, interval)
@@ -202,12 +203,13 @@ impl Voter {
         }
     }
 
-    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
+    /// Sends one request and waits for the response for `timeout`, connecting included. `who` is JSON about the
+    /// candidate, which the voter stores with a granted lease.
     ///
-    /// Any number of requests may be under way. They share the connection and the attempt to open it, and
-    /// many at a time are sent together. A queued request may wait for up to ten timeouts while the voter
-    /// answers earlier requests. A request that fixes no version of the voter lists is repeated if the voter
-    /// has a later version.
+    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many
+    /// at a time are sent together. A queued request may wait for up to ten timeouts while the voter answers
+    /// earlier requests. If the voter has a newer list of voters, the request is repeated with that list, unless
+    /// `request.list` is set.
     ///
     /// Must be called inside a tokio runtime.
     pub async fn send_request(
@@ -245,7 +247,7 @@ impl Voter {
                 Ok(Ok(_)) => return,
                 Ok(Err(error)) => break error.for_user(self.username()),
                 Err(_) if !left.is_zero() => {}
-                // The first request finds out which members of the group are silent.
+                // Record no error here: the first request reports which Sentinels or cluster nodes do not respond.
                 Err(_) if self.shared().connector.kind.members().is_some() => return,
                 Err(_) => {
                     break self
@@ -325,9 +327,9 @@ impl Voter {
     }
 
     /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's
-    /// election, on this connection and all later ones. A notification for a full listener is dropped; the
-    /// next poll makes up for it. If there is a connection already, returns a future that ends when the
-    /// server has responded or the subscription has timed out. The subscription does not depend on that
+    /// election, on this connection and all later ones. A notification is dropped if the listener's channel is
+    /// full; the next poll makes up for it. If there is a connection already, returns a future that ends when
+    /// the server has responded or the subscription has timed out. The subscription does not depend on that
     /// future.
     #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
     pub fn listen(
@@ -355,8 +357,8 @@ impl Voter {
         Ticket::new(self, scope, process, number)
     }
 
-    /// The last instance of this voter's data to which this process has copied the other voters' notes. The
-    /// mutex is held during a copy.
+    /// The ID that this voter's data had when this process last copied the other voters' notes (auxiliary texts)
+    /// to it. The ID changes with each loss of data. The mutex is held during a copy.
     #[must_use]
     pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
         &self.root.memory_with_notes
@@ -392,8 +394,8 @@ impl Voter {
         NotesRequest::for_notes(writes)?.send(self, timeout).await
     }
 
-    /// Registers `member` in a group, if given, and returns all members. Members' notes are short, so a group
-    /// may hold more of them than other kinds of notes.
+    /// Registers `member`, if given, as a candidate of the election set `group`, and returns all registered
+    /// candidates. These entries are short, so a voter keeps more of them than of other notes.
     ///
     /// # Errors
     ///

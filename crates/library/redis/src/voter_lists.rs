@@ -31,8 +31,8 @@ pub struct VoterLists {
 }
 
 impl VoterLists {
-    /// Creates the lists. `voters` must name each voter once, in the order of the voters' indices in
-    /// `quorate_proto`.
+    /// Creates the lists of current and former voters. `voters` must name each voter once, in the order of the
+    /// voters' indices in `quorate_proto`.
     #[must_use]
     pub fn new<'a>(voters: impl IntoIterator<Item = (&'a str, Listed)>) -> Arc<Self> {
         Self::with_addresses(voters, Vec::new())
@@ -95,7 +95,7 @@ impl VoterLists {
         names.into_iter().filter_map(|name| self.index_of(name)).collect()
     }
 
-    /// Whether the voters with these names are a quorum, under the latest known version of the lists.
+    /// Whether the voters with these names are a quorum, under the latest known list of voters.
     #[must_use]
     pub fn is_quorum<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
         self.list().is_quorum(self.set_of(names))
@@ -107,7 +107,7 @@ impl VoterLists {
         sorted(&self.names, voters)
     }
 
-    /// Whether this voter gets requests: it has not been retired.
+    /// Whether this voter gets requests: no completed change of voters has removed it.
     #[must_use]
     pub fn asks(&self, voter: VoterIndex) -> bool {
         self.list().asked().contains(voter)
@@ -125,13 +125,13 @@ impl VoterLists {
         &self.text
     }
 
-    /// The lists at the latest version that a voter has shown to this process.
+    /// The current and former voters, at the latest stage of a voter change that any voter has reported to this process.
     #[must_use]
     pub fn list(&self) -> VoterList {
         *lock(&self.latest)
     }
 
-    /// The latest version of the lists, in the text form that voters store.
+    /// The latest known list of voters with its version, in the text form that voters store.
     #[must_use]
     pub fn electorate(&self) -> String {
         self.list().version().text(&self.text)

@@ -19,7 +19,7 @@ use super::{Details, Scope};
 pub(super) struct Arguments<F> {
     push: F,
     scratch: String,
-    /// The instance in the latest request's high-water mark. A repetition of this instance is sent as `=`.
+    /// The ID of the voter's data that the latest request has named. A repetition of this ID is sent as `=`.
     last_instance: Option<Instance>,
     /// The send time of the previous request, with its cached text. Requests within one millisecond share the
     /// value.
@@ -102,8 +102,8 @@ impl<F: FnMut(&str)> Arguments<F> {
         }
     }
 
-    /// Writes an instance ID, or `=` if it repeats the last ID. The IDs are nearly always equal, and would
-    /// make up a third of a command's bytes.
+    /// Writes the ID of a voter's data, or `=` if it repeats the last ID. The IDs are nearly always equal, and
+    /// would make up a third of a command's bytes.
     fn instance(&mut self, instance: Option<Instance>) {
         if instance.is_some() && instance == self.last_instance {
             self.text("=");
@@ -247,11 +247,11 @@ fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FI
 /// The number of fields in a poll's response, which is the longest response. The last field is free text and
 /// may contain tabs.
 const MAX_FIELDS: usize = 25;
-/// How many leading fields of a poll's response describe the memory hash. The fields for the server and the
-/// record follow.
+/// How many leading fields of a poll's response describe the voter's state for the whole key prefix. The fields
+/// for the server and the election's record follow.
 const MEMORY_FIELDS: usize = 9;
 
-/// The index of the holder's TTL in an observation.
+/// The index of the holder's TTL in the fields of a poll's response.
 const TTL_FIELD: usize = 17;
 
 fn memory(fields: &[&str]) -> Option<Memory> {
@@ -259,8 +259,8 @@ fn memory(fields: &[&str]) -> Option<Memory> {
     else {
         return None;
     };
-    // These TTLs are advisory, and count for at most twice the candidate's TTL. A damaged value must not
-    // exclude the voter.
+    // Replace a damaged TTL by the maximum instead of rejecting the response. These TTLs are only advisory, and
+    // a candidate caps them at twice its own TTL.
     let hint = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
     let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
     let waited = number(waited).map(Duration::from_millis)?;
@@ -434,7 +434,7 @@ pub(super) fn stored_ttl(text: &str) -> Option<Duration> {
     ms(text).filter(|ttl| (MIN_TTL..=MAX_TTL).contains(ttl))
 }
 
-/// Parses a term or a version, which must be an integer below 2^53.
+/// Parses a term or a counter, such as the version of an election's record, which must be an integer below 2^53.
 fn number(text: &str) -> Option<u64> {
     text.parse().ok().filter(|&number| number < TERM_LIMIT)
 }

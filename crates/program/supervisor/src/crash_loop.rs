@@ -1,8 +1,8 @@
 //! Counts how often in a row a pod's `exec` has failed soon after its start. After several crashes, the next
 //! `exec` stays up for a while before it campaigns.
 //!
-//! Containers in a crash loop run for seconds, and are down for minutes. Prometheus would scrape none of them, and no alert
-//! on failed work could fire.
+//! Containers in a crash loop run for seconds, and are down for minutes. Without that delay, Prometheus would
+//! scrape none of them, and no alert on failed work could fire.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ const FILE: &str = "crashes";
 /// How many consecutive crashes happen without a delay, so that Kubernetes shows the crash loop at once.
 const QUICK_CRASHES: u32 = 3;
 /// How long a process in a crash loop stays up without campaigning: longer than the usual 30 s between two
-/// scrapes.
+/// Prometheus scrapes.
 const STAY_UP: Duration = Duration::from_secs(45);
 
 /// The number of consecutive crashes before this process started, as stored in `--state-dir`.

@@ -26,11 +26,11 @@ use futures_util::future::BoxFuture;
 use quorate_proto::{EndReason, Term};
 use tokio::sync::oneshot;
 
-/// The time allowed for killed processes to exit and for healthy gates to close, even after the drain
-/// timeout.
+/// How long `quorate` still waits, even after the drain timeout, for killed processes to exit and for the status
+/// file and Kubernetes objects to stop showing it as leader.
 pub const SETTLE_TIME: Duration = Duration::from_secs(1);
 
-/// What a gate controls.
+/// The kinds of things that are active only while the candidate leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GateKind {
     /// The command of `exec`.
@@ -46,39 +46,42 @@ pub enum GateKind {
 /// Something that is started (opened) when the candidate becomes leader, and stopped (closed) when the
 /// leadership ends.
 pub trait Gate: Send + 'static {
-    /// What this gate controls.
+    /// What this gate starts and stops, such as the command or the status file.
     fn kind(&self) -> GateKind;
 
-    /// Opens the gate because the candidate now leads in `term`. Must not block.
+    /// Starts the leader-only activity, because the candidate now leads in `term`. Must not block.
     fn open(&mut self, term: Term);
 
-    /// Starts to close the gate. The future completes when nothing that the gate has started still acts for
-    /// the term. A gate that only publishes the leader applies its own timeout. If a gate cannot prove that
-    /// its work has stopped, the future stays pending, and the lease expires instead of being released.
+    /// Begins to stop the leader-only activity. The future completes when nothing that the gate has started
+    /// still acts for the term. A gate that only publishes the leader applies its own timeout. If a gate cannot
+    /// prove that its work has stopped, the future stays pending, and the lease expires instead of being
+    /// released.
     fn close(&mut self, reason: EndReason) -> BoxFuture<'static, ()>;
 }
 
-/// A command to a gate that runs in a thread of its own.
+/// A message that starts or stops a leader-only activity (a gate) which runs in its own thread.
 pub enum GateCommand {
     /// The candidate leads in this term.
     Open(Term),
-    /// The leadership ends. The gate answers when it has closed.
+    /// The leadership ends. The recipient confirms through the sender once its activity has stopped.
     Close(EndReason, oneshot::Sender<()>),
 }
 
-/// Completes when the gate has closed. Stays pending if the gate's thread exits without confirming, because
-/// the work may still run.
+/// Completes when a gate (a leader-only activity) confirms that it has stopped. Stays pending if the gate's
+/// thread exits without confirming, because the work may still run.
 async fn closed(done: oneshot::Receiver<()>) {
     if done.await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
-/// The election waits until a gate has closed before it opens the gate again, so at most two commands are queued.
+/// The capacity of a channel for `GateCommand` messages. The election waits for the confirmation of a `Close`
+/// before it sends the next `Open`, so at most two messages are queued.
 pub const COMMAND_QUEUE_CAPACITY: usize = 2;
 
-/// Creates the election's handle for a gate that runs in its own thread. `send` passes a command to the
-/// thread, and may fail only if the thread has exited or hangs. Closing the gate waits for at most `longest`.
+/// Creates the election's handle for a gate (a leader-only activity) that runs in its own thread. `send` passes
+/// a command to the thread, and may fail only if the thread has exited or hangs. Closing the gate waits for at
+/// most `longest`.
 pub fn threaded(
     kind: GateKind,
     send: impl FnMut(GateCommand) + Send + 'static,

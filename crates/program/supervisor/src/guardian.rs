@@ -54,19 +54,21 @@ pub mod code {
     pub const NOT_FOUND: u8 = 127;
 }
 
-/// What a guardian guards.
+/// What a guardian supervises. A guardian is the parent process that kills the work if its child, the elector, cannot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// The whole program. The guardian is the program's first process.
     Program,
-    /// One command of a set. The guardian closes its standard input once the elector has inherited it. The
-    /// parent then sees end-of-file when the elector exits, even if killed processes remain.
+    /// The command of one election in a set. The guardian closes its standard input, a socket to the set's
+    /// process, once its child (the elector) has inherited it. The set's process then sees end-of-file when the
+    /// elector exits, even if killed processes remain.
     CommandOfSet,
 }
 
-/// Starts the elector with the same command line, and supervises it. Returns the elector's exit status once
-/// all its descendants have exited. Exits the program if killing them is not permitted. `stops` are the
-/// signals that shut the elector down gracefully. Must be called before there is a second thread.
+/// Starts the elector (the child process that campaigns and runs the work) with the same command line, and
+/// supervises it. Returns the elector's exit status once all its descendants have exited. Exits the program if
+/// killing them is not permitted. `stops` are the signals that shut the elector down gracefully. Must be called
+/// before there is a second thread.
 ///
 /// # Errors
 ///
@@ -87,8 +89,7 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());
     fcntl_setfd(&pipe, FdFlags::empty())?;
     fcntl_setfd(&stops_pipe, FdFlags::empty())?;
-    // The elector gets its own process group, so that Ctrl-C reaches only the guardian, which forwards it
-    // once.
+    // The child gets its own process group, so that Ctrl-C reaches only this process, which forwards it once.
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
     if scope == Scope::CommandOfSet {
@@ -96,8 +97,8 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
         // If closing fails, the parent sees end-of-file only when the guardian exits.
         let _ = take_input();
     }
-    // Raise the priority after the spawn, so that the elector does not inherit it. The elector raises only
-    // its critical threads.
+    // Raise the priority after the spawn, so that the child does not inherit it. The child raises only its
+    // critical threads.
     let _ = processes::raise_priority();
     let elector = pid_of(&elector);
     let forward = |received| stops.forward(received, elector);
@@ -111,14 +112,14 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     Ok(ended)
 }
 
-/// Sets up this process as the elector, which gets SIGTERM if its guardian dies. `stops` are the signals for
-/// a graceful shutdown. The signals in `held` would terminate the process, so they stay blocked until a
-/// thread handles them. Returns the sender for the fence's deadline, and the receiver of stop signals. Must
-/// be called before there is a second thread.
+/// Sets up this process as the elector, which campaigns and runs the work. It gets SIGTERM if its parent, the
+/// guardian, dies. `stops` are the signals for a graceful shutdown. The signals in `held` would terminate the
+/// process, so they stay blocked until a thread handles them. Returns the sender for the kill deadline, and the
+/// receiver of stop signals. Must be called before there is a second thread.
 ///
 /// # Errors
 ///
-/// The guardian is gone already.
+/// The supervising parent process has already exited.
 pub fn begin_elector(
     guarded: Guarded,
     stops: &[Signal],
@@ -139,7 +140,7 @@ pub fn begin_elector(
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
 }
 
-/// Whether the guardian of this elector is process 1, as in most containers.
+/// Whether the supervising parent of this process is PID 1, as in most containers.
 #[must_use]
 pub fn is_process_one() -> bool {
     getppid() == Pid::from_raw(1)

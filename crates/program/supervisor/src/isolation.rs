@@ -32,15 +32,16 @@ pub enum PidNamespace {
 )]
 pub struct NoNamespace;
 
-/// Chooses the command's isolation. Must be called on the thread that will start the command, or before there
-/// is a second thread. `has_command_probe` says that a probe or hook runs a command, which would see other
-/// PIDs than the work in its namespace.
+/// Chooses the command's isolation. Must be called on the thread that will start the command, or before there is
+/// a second thread. `has_command_probe` says that a probe or hook runs a command, which would run outside the
+/// work's namespace and so see different PIDs.
 ///
 /// # Errors
 ///
 /// [`PidNamespace::Always`] cannot be met.
 pub fn choose(wanted: PidNamespace, has_command_probe: bool) -> Result<Isolation, NoNamespace> {
-    // If parts of `/proc` are hidden from this process, they have to stay hidden from the command, too.
+    // `Auto` avoids a namespace if parts of `/proc` are hidden, because the namespace's fresh `/proc` would
+    // reveal them to the command.
     let is_wanted = match wanted {
         PidNamespace::Auto => !has_command_probe && !is_proc_masked(),
         PidNamespace::Always => true,

@@ -23,7 +23,7 @@ pub use self::tree::{
 };
 pub(crate) use self::tree::{are_all_related, renice_descendants, signal_some_descendants};
 
-/// What `ps` shows for a guardian.
+/// The name that `ps` shows for the supervising parent process (the guardian).
 pub(crate) const GUARDIAN_NAME: &std::ffi::CStr = c"quorate-guard";
 /// A shell's exit code for a process that signal n ended is 128 + n.
 const SIGNALLED: i32 = 128;
@@ -150,7 +150,7 @@ pub fn raise_priority() -> i32 {
 
 /// Undoes [`raise_priority`], for a program that this process is about to execute.
 pub fn restore_priority(given: i32) {
-    // Every user may lower a priority.
+    // Ignore the result: lowering a priority needs no privilege.
     let _ = setpriority_process(None, given);
 }
 

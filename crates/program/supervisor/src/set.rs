@@ -33,8 +33,8 @@ pub struct SetPlan {
     pub command: CommandPlan,
     /// Time between killing a command and the end of its lease.
     pub fence_margin: Duration,
-    /// Builds the child process for the named election. The child must call [`follow_parent`] under a
-    /// guardian.
+    /// Builds the child process for the named election. The child must call [`follow_parent`] under a guardian
+    /// (a supervising parent process).
     pub child: Box<dyn Fn(&str) -> Command + Send + Sync>,
 }
 
@@ -61,7 +61,7 @@ impl CommandSet {
         let forwards = Forwards::new()?;
         let commands = Arc::new(Commands {
             plan,
-            // Each running command costs this process two descriptors.
+            // Raise the limit of open files, because each running command costs this process two descriptors.
             open_files_limit: crate::processes::replace_open_files_limit(None),
             shutdown,
             guardians: watch::Sender::default(),
@@ -73,12 +73,12 @@ impl CommandSet {
         Ok((Self { commands, added }, supervising))
     }
 
-    /// Adds an election, and returns its gate. The election must not have begun, and must have received
-    /// [`CommandPlan::first_reports`].
+    /// Adds an election, and returns the handle with which the election starts and stops its command. The
+    /// election must not have begun, and must have received [`CommandPlan::first_reports`].
     #[must_use]
     pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
         let (gate, command) = ElectionCommand::new(Arc::clone(&self.commands), election);
-        // Sending fails only while the process shuts down, and then no gate opens.
+        // Sending fails only while `exec` shuts down, and then no command is started anyway.
         let _ = self.added.send(command);
         gate
     }
@@ -90,16 +90,16 @@ struct Commands {
     /// The soft limit of open files that this process was started with.
     open_files_limit: Option<u64>,
     shutdown: CancellationToken,
-    /// The guardians of the children that have not been reaped, each with its election.
+    /// The PIDs of the unreaped child processes, each with the election whose command it supervises.
     guardians: watch::Sender<BTreeMap<Pid, String>>,
-    /// When a signal that may stop a command was last forwarded, and to which guardians.
+    /// When a signal that may stop a command was last forwarded, and to which child processes.
     signalled: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
-    /// The outcome of `exec`, set by the first command that makes the process exit.
+    /// The outcome of `exec`, set by the first command that makes `exec` exit.
     outcome: OnceLock<ExecOutcome>,
 }
 
 impl Commands {
-    /// Runs the task of each election, and forwards signals. Returns when the process ends and no task is left.
+    /// Runs the task of each election, and forwards signals. Returns when `exec` shuts down and no task is left.
     async fn supervise(
         self: Arc<Self>,
         mut added: mpsc::UnboundedReceiver<ElectionCommand>,
@@ -147,7 +147,7 @@ impl Commands {
         )
     }
 
-    /// Ends the process because of this election, unless it is ending already.
+    /// Shuts `exec` down because of this election's command, unless a shutdown has already begun.
     fn end_process(&self, election: &str, outcome: ExecOutcome, option: &str) {
         if !self.shutdown.is_cancelled() {
             tracing::info!(election, option, "shutting down: the command of one election ends exec");

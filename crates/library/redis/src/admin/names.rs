@@ -7,14 +7,14 @@ use crate::{format_1, naming};
 /// The elections that have keys of their own at a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyedNames {
-    /// The elections that have notes or a record of format 1.
+    /// The elections that have a key for notes (auxiliary texts), or for a record in the old storage format 1.
     pub elections: BTreeSet<String>,
     /// Whether the scan has covered all keys of the server.
     pub is_complete: bool,
 }
 
-/// Extracts the election's name from a key for notes or for a record of format 1. `key` comes without the key
-/// prefix.
+/// Extracts the election's name from a key of the form `{NAME}:notes:KIND` or `{NAME}:record`. `key` comes
+/// without the key prefix.
 pub(super) fn election_of(key: &str) -> Option<String> {
     let (name, what) = key.strip_prefix('{')?.split_once("}:")?;
     (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::from_key(name))

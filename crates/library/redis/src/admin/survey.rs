@@ -16,46 +16,47 @@ pub struct Survey {
     pub run: ServerLife,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
-    /// The configurations that wrote the memory hash or records of format 1. Each maps to the elections of
-    /// its format 1 records.
+    /// The configurations that wrote this voter's data. Each maps to the elections for which it wrote a record
+    /// in the old storage format 1.
     pub owners: BTreeMap<Owner, Vec<String>>,
-    /// Whether the memory hash has a floor, the lower bound for new terms that a voter gets when it joins.
+    /// Whether the voter stores a floor, the lower bound for new terms that a voter gets when it joins.
     pub has_floor: bool,
-    /// The largest term in the memory hash; `None` if the field is not a number.
+    /// The largest term that the voter has stored for the key prefix; `None` if the stored value is not a number.
     pub highest: Option<Term>,
-    /// The longest TTL recorded in the memory hash (`:told`); `None` if the field is not a valid TTL.
+    /// The longest lease TTL that the voter has stored for the key prefix; `None` if the stored value is not a valid TTL.
     pub longest_ttl: Option<Duration>,
-    /// Who owns the lease key of the scope's election.
+    /// Who owns the lease key of the election for which the survey was requested.
     pub key: SurveyedKey,
-    /// Whether the user may list all elections (`HSCAN`, `SCAN`). If not, only the scope's election is known, and any
-    /// write to the server counts as a change.
+    /// Whether the user may list all elections (`HSCAN`, `SCAN`). If not, only the election named in the request
+    /// is known, and any write to the server counts as a change.
     pub is_complete: bool,
     pub(crate) old: OldRecords,
     pub(super) fingerprint: Fingerprint,
 }
 
-/// The configuration that wrote a memory hash or a record, as stored in its fields. Missing fields are empty.
+/// The configuration that wrote a voter's data, as stored with that data. Missing fields are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Owner {
     /// The version of the storage format.
     pub format: String,
-    /// The generation and the names of the voters.
+    /// The stored list of voters: its version, and the voters' names.
     pub voters: String,
     /// The name that this voter has in the stored configuration.
     pub voter: String,
 }
 
-/// Two fingerprints are equal if the surveyed data did not change in between and the server did not restart.
+/// A snapshot for detecting changes at a voter. Two fingerprints are equal if the data did not change between
+/// the two surveys and the server did not restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fingerprint {
-    /// A fingerprint of the server's process, and of the memory hash without its records.
+    /// A fingerprint of the server's process, and of the voter's stored state apart from the election records.
     pub(super) memory: String,
     /// Whether any write to the server changes [`Self::memory`].
     pub(super) counts_writes: bool,
-    /// The memory's records, by field.
+    /// The election records in the hash with the voter's state, by field name.
     pub(super) fields: BTreeMap<String, String>,
-    /// The fingerprints of format 1 records, by election. The text is empty for an election without such a
-    /// record.
+    /// The fingerprints of records in the old storage format 1, by election. The text is empty for an election
+    /// without such a record.
     pub(super) old: BTreeMap<String, String>,
 }
 
@@ -98,7 +99,7 @@ impl Survey {
         self.owners.is_empty() && self.fingerprint.fields.is_empty() && self.key != SurveyedKey::Ours
     }
 
-    /// All records, by election.
+    /// All election records that the survey has found, each with its election's name.
     pub fn records(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
         let in_memory = self.fingerprint.fields.iter().filter_map(|(field, text)| {
             let election = field.strip_prefix('=').filter(|election| !self.old.contains(election))?;
@@ -117,12 +118,12 @@ impl Survey {
         })
     }
 
-    /// Whether the survey has found a record of this election in the memory.
+    /// Whether the survey has found a record of this election in the hash with the voter's state.
     pub(crate) fn has_field_for(&self, election: &str) -> bool {
         self.fingerprint.fields.contains_key(&format!("={election}"))
     }
 
-    /// Adds what the script reports about one election.
+    /// Adds what the survey script reports about one election.
     pub(super) fn add(&mut self, election: &str, fields: &[String], is_own: bool) {
         let [fingerprint, key, old_record @ ..] = fields else { return };
         let key = match key.as_str() {
@@ -143,7 +144,7 @@ impl Survey {
 }
 
 impl SurveyedRecord {
-    /// Parses a record from a field of the memory hash. Invalid parts are left empty.
+    /// Parses an election's record from the space-separated text that the voter stores. Invalid parts are left empty.
     pub(super) fn from_field(text: &str) -> Self {
         let mut parts = text.splitn(6, ' ').skip(1);
         let mut next = || parts.next().unwrap_or_default();
@@ -165,7 +166,7 @@ impl SurveyedRecord {
     }
 }
 
-/// Parses what the script reports about the memory.
+/// Parses the first part of the survey script's response, which describes the voter as a whole.
 pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
     let [kind, fingerprint, is_there, run, time_us, format, voters, voter, floor, highest, told] = fields
     else {

@@ -1,4 +1,4 @@
-//! The queue of requests of one lane, and the order in which they are sent.
+//! The queue for requests with similar timeouts, and the order in which they are sent.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -11,8 +11,8 @@ use tokio::sync::oneshot;
 use super::ScriptReply;
 use crate::ScopedRequest;
 
-/// The maximum number of commands in flight per lane. One election has at most a poll, a renewal and an extra
-/// poll.
+/// The maximum number of commands in flight per queue. That is enough for a single election, which has at most
+/// two polls and a renewal in flight.
 const MAX_CONCURRENT_REQUESTS: usize = 4;
 /// The maximum number of commands in flight while batches are full. The higher limit keeps a distant voter
 /// busy.
@@ -29,8 +29,8 @@ pub(super) struct Queue {
     /// The total time that earlier commands have waited to be handed to the connection.
     sending_time: Duration,
     waiting: VecDeque<QueuedRequest>,
-    /// Grants and joins that a backlog has deferred behind `waiting`, and later requests with the same
-    /// ballots.
+    /// Low-priority requests, which are sent after `waiting`: grants and joins that arrived during a backlog.
+    /// Later requests with the same ballot are queued here, too, so that they keep their order.
     late: VecDeque<QueuedRequest>,
     /// How many requests of each ballot are in `late`.
     late_ballots: HashMap<Ballot, usize>,
@@ -45,8 +45,8 @@ pub(super) struct Queue {
     /// Whether the last response was slow. More commands in flight would then only queue at the server, and
     /// delay renewals.
     pub(super) is_slow: bool,
-    /// The last command had several requests, and the server is near. Then waiting for a response costs less than the
-    /// smaller commands that would be sent meanwhile.
+    /// Whether the last command had several requests, and the round trip is short. If so, collecting requests
+    /// until the next response arrives is cheaper than sending several small commands.
     pub(super) is_busy_and_near: bool,
     /// How many commands with several requests are under way.
     pub(super) shared: usize,
@@ -182,7 +182,7 @@ impl Queue {
     }
 }
 
-/// Whether a refusal of this command may be due to any one of several requests.
+/// Whether the batch goes out as one command with several requests, so that any of them may cause a refusal of all.
 pub(super) fn is_shared(batch: &[QueuedRequest]) -> bool {
     batch.len() > 1 && !batch[0].is_unbatched
 }

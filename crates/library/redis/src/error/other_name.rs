@@ -40,8 +40,8 @@ impl VoterError {
         } else if is_used_alone {
             format!("this server is one of the voters {list}, and must never be used alone: give all of them")
         } else if list == name {
-            // A stray client may have written this data. Advice to adopt its settings would split the
-            // configured voters in two.
+            // Do not advise adopting the stored settings. A misconfigured client may have written them, and
+            // following it would split the voters into separate elections.
             "a client has used this server alone. If that was a mistake, stop that client and restart this voter empty; if its \
              elections are other ones, give this list its own key prefix".to_owned()
         } else if name != &*scope.voter {

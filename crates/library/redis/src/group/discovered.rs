@@ -1,4 +1,5 @@
-//! The Sentinels that a voter's URL does not name, with their connections. The rule is [`quorate_proto::Discovery`].
+//! The Sentinels that a voter's URL does not name, with their connections. [`quorate_proto::Discovery`] decides
+//! which of them count.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +15,8 @@ pub(super) struct Discovered {
     pub(super) rule: Discovery<String>,
     /// The connection to each discovered Sentinel, by the Sentinel's ID.
     peers: BTreeMap<String, PeerConnection>,
-    /// Why the Sentinels that the URL does not name cannot be queried. Set while a single Sentinel determines
-    /// the primary.
+    /// Why the Sentinels that the URL does not name cannot be queried. While this is set, a single Sentinel
+    /// determines the primary.
     pub(super) hidden: Option<VoterError>,
 }
 
@@ -67,7 +68,8 @@ impl Discovered {
                 Some(known) => known.error.is_some() && peer.is_up() && known.voter.address() != address,
                 None => self.rule.is_member(&peer.id) && !peer.is_gone(),
             };
-            // Another program may get a dead Sentinel's address, and must not get the password.
+            // Stop connecting to a dead Sentinel. Another program may take over its address, and must not
+            // receive the password.
             if peer.is_gone() && self.peers.get(&peer.id).is_some_and(|known| known.error.is_some()) {
                 self.peers.remove(&peer.id);
             }

@@ -15,18 +15,18 @@ use crate::settings::{Address, Group};
 /// more only if most entries are dead.
 const MAX_PEERS: usize = 15;
 
-/// The response of a Sentinel or cluster node about the primary and the other members.
+/// The response of a Sentinel or cluster node about the primary and the other Sentinels or nodes.
 #[derive(Clone, Debug)]
 pub struct MemberInfo {
-    /// The IDs of the responding member and of the primary. The primary's ID is `HOST:PORT` under Sentinel,
-    /// and a node ID in a cluster.
+    /// The IDs of the responding Sentinel or node and of the primary. The primary's ID is `HOST:PORT` under
+    /// Sentinel, and a node ID in a cluster.
     pub witness_report: WitnessReport<String>,
     /// The address of the primary.
     pub address: Address,
-    /// How many other Sentinels or nodes the member knows.
+    /// How many other Sentinels or nodes the responding server knows.
     pub others: usize,
-    /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why the member does not
-    /// list them.
+    /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why the responding Sentinel
+    /// does not list them.
     pub peers: Result<Vec<(Peer<String>, Address)>, VoterError>,
     /// A Sentinel's setting `quorum`.
     pub quorum: usize,
@@ -55,7 +55,7 @@ pub(crate) fn own_id(nodes: &str) -> Option<&str> {
     nodes.lines().filter_map(Node::parse).find(|node| node.has_flag("myself")).map(|node| node.id)
 }
 
-/// Asks for the group's primary, or for the owner of `slot`.
+/// Asks a Sentinel for the primary, or a cluster node for the owner of `slot`.
 pub(super) async fn send_request(
     member: &Voter,
     group: &Group,
@@ -89,7 +89,8 @@ async fn query_sentinel(
             .with_problem(&format!("it watches no primary {name:?}"))
             .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
     };
-    // Rely on a single Sentinel only if it refuses to list its peers. A broken connection is an error.
+    // Fail if the list of peers is missing because the connection broke. Only an explicit refusal to list the
+    // peers justifies relying on this Sentinel alone.
     if let Err(error) = &peers
         && connection.is_broken()
     {

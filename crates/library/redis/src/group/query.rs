@@ -78,8 +78,8 @@ impl<'a> WitnessQuery<'a> {
     fn verdict(&self) -> Option<Primary<String>> {
         match &mut *lock(&self.members.rule) {
             Rule::Configured(witnesses) => {
-                // A node that no other witness knows may belong to another cluster, whose epochs are
-                // unrelated.
+                // Ignore a node that no other responding node knows. It may belong to another cluster, whose
+                // configuration epochs are unrelated.
                 let counts = |response: &&MemberInfo| {
                     self.members.key_prefix.is_none()
                         || self.given().any(|other| other.ids.contains(&response.witness_report.witness))

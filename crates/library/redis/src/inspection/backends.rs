@@ -15,8 +15,9 @@ use crate::{Address, Voter, VoterSettings};
 /// How many connections are open at once, so that a least-connections balancer also spreads them over its
 /// servers.
 const MAX_CONCURRENT: usize = 4;
-/// How many rounds of connections are opened. With the voter's own, that makes 17 connections, which miss one
-/// of two randomly chosen servers once in 65,536 times.
+/// How many rounds of connections are opened to find the servers behind an address. Together with the voter's
+/// regular connection, that makes 17. If a balancer picks one of two servers at random, all 17 reach the same
+/// server only once in 65,536 times.
 const ROUNDS: usize = 4;
 
 /// One of the servers behind an address.

@@ -69,7 +69,7 @@ pub(super) async fn peer(address: &Address, timeout: Duration) -> Peer {
 async fn first_bytes(mut socket: TcpStream, request: &[u8]) -> Vec<u8> {
     let mut reply = Vec::with_capacity(64);
     if socket.write_all(request).await.is_ok() {
-        // After an error the reply is empty.
+        // Ignore a read error: it leaves the reply empty, which counts as a closed connection.
         let _ = socket.read_buf(&mut reply).await;
     }
     reply

@@ -19,8 +19,8 @@ use super::InvalidText;
 const ELECTION_LIMIT: usize = 200;
 /// The longest DNS label, and the longest value of a label in Kubernetes.
 const LABEL_LIMIT: usize = 63;
-/// The hexadecimal digits of the hash in an object's name. With these 40 bits, among 1000 elections whose
-/// names begin alike, two share a hash once in two million installations.
+/// How many hexadecimal digits of a hash end the name of a Kubernetes object. With these 40 bits, the chance of
+/// a collision among 1000 elections whose names begin alike is one in two million.
 const HASH_DIGITS: usize = 10;
 const URL_BEGINNINGS: [&str; 3] = ["redis://", "rediss://", "unix://"];
 /// The readable part of the object name for an election whose name has no ASCII letter or digit.
@@ -57,7 +57,7 @@ pub fn check_election(name: &str) -> Result<String, InvalidText> {
         return refuse(rule, remedy);
     }
     if URL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning)) {
-        // A URL may contain a password, and the names of elections are displayed.
+        // Refuse a URL as a name: it may contain a password, and the names of elections are displayed.
         return refuse("must be a name, and is the URL of a voter".to_owned(), "give that as a voter");
     }
     if name.starts_with(' ') || name.ends_with(' ') {
@@ -89,7 +89,7 @@ fn character_problem(character: char) -> Option<(String, &'static str)> {
                 "remove it",
             ))
         }
-        // A later version of Unicode may define these code points, and change their normalization.
+        // Refuse these code points: a later version of Unicode may define them, and change their normalization.
         GeneralCategory::Unassigned | GeneralCategory::PrivateUse | GeneralCategory::Surrogate => Some((
             format!("must be printable text, and has {}, which is not a character of Unicode", number()),
             "remove it, or choose another character",

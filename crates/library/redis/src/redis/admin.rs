@@ -6,7 +6,7 @@ use redis::{Cmd, ToRedisArgs, Value, cmd};
 use super::{KeyLayout, NOTES, QUEUE, Script, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
 
-/// About how many entries a server reads for one page, which takes well below a millisecond.
+/// The `COUNT` of `SCAN` and `HSCAN`. A server reads this many entries in well under a millisecond.
 const PAGE: u32 = 1000;
 
 impl VoterConnection {
@@ -17,11 +17,11 @@ impl VoterConnection {
         keys: &[&str],
         arguments: &[&str],
     ) -> Result<Vec<String>, VoterError> {
-        // Damaged records must be shown and removed, too: invalid UTF-8 is replaced.
+        // Replace invalid UTF-8 instead of failing, so that operators can still see and remove damaged data.
         self.run(script, keys, arguments).await?.into_iter().map(lossy).collect()
     }
 
-    /// Runs the script for notes, and returns the fields of its response for each kind.
+    /// Runs `notes.lua`, which writes and reads auxiliary texts. Returns the fields of its response for each key.
     ///
     /// # Errors
     ///
@@ -74,7 +74,8 @@ impl VoterConnection {
         try_join_all(commands.iter().map(|command| self.call(command))).await.map(drop)
     }
 
-    /// Runs the script for queues.
+    /// Runs `queue.lua` on a lock's queue. Returns the number of waiters ahead, and the milliseconds until the
+    /// next check.
     pub(crate) async fn queue(&self, keys: &[&str], arguments: &[&str]) -> Result<(i64, i64), VoterError> {
         match self.run(&QUEUE, keys, arguments).await?[..] {
             [Value::Int(ahead), Value::Int(check_in_ms)] => Ok((ahead, check_in_ms)),
@@ -167,9 +168,9 @@ impl VoterConnection {
         }
     }
 
-    /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None`
-    /// if the setting cannot be read. Redis 6.2 is not asked: its statistics show a `CONFIG GET` like a
-    /// `CONFIG RESETSTAT`.
+    /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None` if
+    /// the setting cannot be read. Redis 6.2 is not asked: its statistics do not distinguish `CONFIG GET` from
+    /// `CONFIG RESETSTAT`, so they would seem to have been reset.
     pub(crate) async fn backlog_ttl(&self) -> Option<u64> {
         let name = "repl-backlog-ttl";
         if !self.has_flags {

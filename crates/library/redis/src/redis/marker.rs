@@ -11,15 +11,17 @@ use redis::{ServerErrorKind, Value, cmd};
 use super::{Script, ScriptTexts, VoterConnection};
 use crate::error::VoterError;
 
-/// The marker script. Never change its text, because later versions look for its hash.
+/// The script whose presence in the script cache marks a server as used by Quorate. Never change its text,
+/// because later versions of Quorate look for its hash.
 const MARKER_TEXT: &str = "return 'Quorate has used this server'";
 static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
     with_flags: ScriptTexts::new(MARKER_TEXT),
     plain: ScriptTexts::new(MARKER_TEXT),
 });
 
-/// The hashes of the polling scripts of versions 0.1.0-pre1 and 0.1.0-pre2, with and without flags. Those
-/// versions load no marker. When called without keys, the scripts fail before they write.
+/// The hashes of the polling scripts of Quorate 0.1.0-pre1 and 0.1.0-pre2, with and without flags. Those
+/// versions load no marker script, so these scripts show instead that they have used a server. When called
+/// without keys, the scripts fail before they write.
 const RELEASED_SCRIPTS: [&str; 4] = [
     "18abb3e5d8b1c370ddfcc0865e92775ac4f500a0",
     "8408cebff42a4436ddb30d0fea400454daa97bc6",
@@ -27,16 +29,16 @@ const RELEASED_SCRIPTS: [&str; 4] = [
     "5201055f116ce2174ee8fd352352c8637cea6ad5",
 ];
 
-/// The step concerning the marker script that must precede an operation.
+/// What must happen before an operation is sent, with regard to the cached script that marks a server as used.
 enum Preparation {
     None,
-    /// Check for the marker before a poll that asks whether the server is unused.
+    /// Check whether the marker script is cached, before a poll that asks whether Quorate has never used the server.
     LookForMarker,
-    /// Load the marker before an operation that enables the server to grant leases with this instance of its
-    /// data.
+    /// Load the marker script before an operation that enables the server to grant leases. The field identifies
+    /// the voter's current data.
     LoadMarker(Instance),
-    /// Wait until the marker is loaded. If a release overtook an adopting grant that waits for the marker,
-    /// the voter would stay held for a TTL.
+    /// Wait for a running load of the marker script, so that a release cannot overtake a grant that waits for
+    /// that load. Otherwise the voter would keep the released lease for a TTL.
     AwaitMarker,
 }
 
@@ -92,8 +94,8 @@ impl VoterConnection {
         Ok(false)
     }
 
-    /// Whether the server has the marker or a script of an early release. Tests with `EVALSHA`, because the
-    /// user may lack permission for `SCRIPT EXISTS`.
+    /// Whether the server has cached the marker script or a script of an early Quorate version, which proves
+    /// earlier use. Tests with `EVALSHA`, because the user may lack permission for `SCRIPT EXISTS`.
     async fn knows_quorate(&self) -> Result<bool, VoterError> {
         let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
         let replies =

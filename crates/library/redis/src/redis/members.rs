@@ -9,8 +9,8 @@ use redis::{Value, cmd};
 use super::{VoterConnection, fact, text};
 use crate::error::{VoterError, VoterErrorKind};
 
-/// Two ping times of a Sentinel within this tolerance count as equal. Distinct pings are at least 100 ms
-/// apart.
+/// The tolerance within which `last-ping-sent` and `last-ok-ping-reply` of a Sentinel's peer count as the same
+/// instant. It is far below the 100 ms or more between two pings.
 const SAME_INSTANT_MS: u64 = 5;
 
 /// A Sentinel's response about one primary.
@@ -70,7 +70,7 @@ impl VoterConnection {
 
     /// Asks a Sentinel about the primary `name`; `None` if it watches no such primary. The address in
     /// `SENTINEL MASTER` is not used, because during a failover that reply pairs the old address with the new
-    /// epoch.
+    /// configuration epoch.
     pub(crate) async fn sentinel(&self, name: &str) -> Result<Option<SentinelResponse>, VoterError> {
         let send_request = async |words: &[&str]| self.call(cmd("SENTINEL").arg(words)).await;
         let (id, facts, address) = join3(
@@ -110,8 +110,8 @@ fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
     let age_ms = |name| fact(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
     let ping = age_ms("last-ping-sent")?;
     let reply = age_ms("last-ok-ping-reply")?;
-    // Both ages count from when the Sentinel starts, or learns of the peer. `ping` is 0 once a ping is
-    // answered.
+    // Until the peer first replies, both ages count from when the Sentinel started or learned of the peer, and
+    // so are equal. `ping` is 0 once a ping is answered.
     let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
     let is_flagged = fact(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
     let peer = Peer {

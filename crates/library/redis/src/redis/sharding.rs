@@ -1,9 +1,9 @@
 //! Servers that are sharded behind one address, such as Redis Enterprise: they show no cluster mode, but refuse a script whose
 //! keys are in several slots (protocol.md §2).
 //!
-//! The memory hash has the same key in both layouts, so all clients share it whether or not they have
-//! detected the sharding. The keys of elections move into its slot. A connection detects sharding from a
-//! refusal, either by the server or by a script that finds the sharded layout in use.
+//! The hash with the voter's state has the same key in the ordinary and the sharded layout, so all clients share
+//! it whether or not they have detected the sharding. The keys of elections move into its slot. A connection
+//! detects sharding from a refusal, either by the server or by a script that finds the sharded layout in use.
 
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
@@ -61,9 +61,9 @@ impl VoterConnection {
 }
 
 /// `PREFIX:{ELECTION}:lease` becomes `PREFIX:{PREFIX:memory}:(ELECTION):lease`. A key without a hash tag is
-/// hashed whole, so this tag has the memory's slot. The tag is the only pair of braces, because Redis
-/// Enterprise's standard policy takes the last pair and Redis Cluster the first. The key still begins with
-/// the prefix, so access rights stay the same.
+/// hashed whole, so this tag selects the slot of the key `PREFIX:memory`. The tag is the only pair of braces,
+/// because Redis Enterprise's standard policy takes the last pair and Redis Cluster the first. The key still
+/// begins with the prefix, so access rights stay the same.
 fn in_slot_of_memory(key: &str) -> Cow<'_, str> {
     let parts = key.split_once('{').and_then(|(prefix, rest)| Some((prefix, rest.split_once('}')?)));
     parts.map_or(key.into(), |(prefix, (election, what))| {

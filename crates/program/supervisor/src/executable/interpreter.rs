@@ -24,7 +24,7 @@ const SHELLS: [&[u8]; 5] = [b"sh", b"bash", b"dash", b"ksh", b"zsh"];
 ///
 /// The interpreter or loader is missing.
 pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
-    // A user may be allowed to run a program and not to read it.
+    // Let an unreadable file pass: a user may have permission to execute a program but not to read it.
     let Ok(file) = File::open(command) else { return Ok(()) };
     let mut beginning = Vec::new();
     if (&file).take(BEGINNING).read_to_end(&mut beginning).is_err() {

@@ -27,12 +27,12 @@ type Awaited = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
 pub(super) struct Children {
     ends: Signal,
     awaited: Awaited,
-    /// The keeper (the parent process of a PID namespace), and a pipe that may deliver the command's exit
-    /// code before the keeper exits.
+    /// The child that has created the command's PID namespace, and a pipe that may deliver the command's exit
+    /// code before that child exits.
     namespace: Option<(Pid, pipe::Receiver)>,
 }
 
-/// Starts children, on the thread of its [`Children`] only.
+/// Starts child processes. Usable only on the thread that owns the [`Children`] which reaps them.
 #[derive(Clone)]
 pub(super) struct Starter(Awaited);
 
@@ -43,7 +43,7 @@ impl Starter {
     ///
     /// The system cannot start the process.
     pub(super) fn start(&self, mut command: Command) -> io::Result<Child> {
-        // `Children::reap` reaps every child of this process.
+        // No `wait` is needed here, because `Children::reap` reaps every child of this process.
         let started = command.spawn()?;
         let pid = Pid::from_raw(i32::try_from(started.id()).unwrap_or(i32::MAX));
         let (sender, ended) = oneshot::channel();
@@ -53,7 +53,7 @@ impl Starter {
 }
 
 impl Children {
-    /// Must be called within a tokio runtime.
+    /// Starts to listen for SIGCHLD. Must be called within a tokio runtime.
     ///
     /// # Errors
     ///
@@ -66,7 +66,8 @@ impl Children {
         Starter(Rc::clone(&self.awaited))
     }
 
-    /// Starts the keeper of a PID namespace. The child counts as ended as soon as an exit code comes through the pipe.
+    /// Starts the child that creates the command's PID namespace. The child counts as ended as soon as an exit
+    /// code comes through the pipe.
     ///
     /// # Errors
     ///

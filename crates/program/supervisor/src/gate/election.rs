@@ -23,21 +23,21 @@ pub trait Leadership: Send + Sync {
     /// The name of the lease, for the environment of the command.
     fn lease_name(&self) -> LeaseName;
 
-    /// Returns the claim as of the last renewal, even if it has expired. Implementations must not take a
-    /// lock.
+    /// Returns the term and deadlines as of the last renewal, even if the lease has expired. Implementations
+    /// must not take a lock.
     fn claim(&self) -> Option<Claim>;
 
-    /// Whether the work has to stop at `now`. Seals a claim that has passed its soft deadline, so that no
-    /// later renewal restores it.
+    /// Whether the work has to stop at `now`. Once the soft deadline has passed, this call makes the stop final,
+    /// so that no later renewal undoes it.
     fn seal_past_soft(&self, now: Now) -> StopDecision;
 
-    /// Notifies when the claim may have changed.
+    /// Returns a receiver that is notified when the lease's deadlines may have changed.
     fn deadline_changes(&self) -> watch::Receiver<()>;
 }
 
 /// The election that a command runs for. With `--limit` it stands for the elections of all slots.
 pub trait Election: Send + Sync {
-    /// The leadership for which the gate was opened last. It stays the same until the gate has closed.
+    /// The leadership for which the work was last told to start. It stays the same until that work has stopped.
     fn leadership(&self) -> Arc<dyn Leadership>;
 
     /// Reports an event of the command to the election.

@@ -1,11 +1,11 @@
 //! The *fence*: a kernel timer on `CLOCK_BOOTTIME` that kills this process if it is suspended while its lease
 //! runs out.
 //!
-//! Promise: unless the timer is moved or stopped before, the kernel kills this process in the middle of the
-//! fence margin, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace is not killed, and
-//! with a cgroup v1 freezer the kill waits for the thaw: there the guardian, which knows the same instant,
-//! kills the work. A process that is not suspended disarms the fence itself, between the hard deadline and
-//! the timer's expiry.
+//! Promise: unless the timer is moved or stopped before, the kernel kills this process halfway between the hard
+//! deadline and the end of the lease, even while it is stopped or frozen by cgroup v2. PID 1 of a PID namespace
+//! is not killed, and with a cgroup v1 freezer the kill waits for the thaw: there the guardian, which knows the
+//! same instant, kills the work. A process that is not suspended disarms the fence itself, between the hard
+//! deadline and the timer's expiry.
 
 use std::io;
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub(super) struct Fence {
 }
 
 impl Fence {
-    /// Creates a disarmed fence.
+    /// Creates the kill timer, without arming it.
     ///
     /// # Errors
     ///
@@ -47,12 +47,12 @@ impl Fence {
         Ok(Self { timer, deadline_sender, armed: None })
     }
 
-    /// Sets the kill timer to the middle of the claim's fence margin, and sends that deadline to the
-    /// guardian.
+    /// Sets the kill timer to halfway between the hard deadline and the end of the lease, and sends that time to
+    /// the guardian (the parent process).
     ///
     /// # Errors
     ///
-    /// The kernel refuses the timer, or the guardian does not read its pipe.
+    /// The kernel refuses the timer, or the pipe to the supervising parent process is full.
     pub(super) fn arm(&mut self, claim: &Claim, now: Moment) -> io::Result<()> {
         let instant = instant(claim);
         if self.armed == Some(instant) {
@@ -73,14 +73,14 @@ impl Fence {
         self.set(0)
     }
 
-    /// Disarms the fence, and logs a failure.
+    /// Stops the kill timer. If that fails, logs the error.
     pub(super) fn disarm_or_log(&mut self) {
         if let Err(error) = self.disarm() {
             tracing::error!(%error, "cannot stop the timer that kills the command in time");
         }
     }
 
-    /// Sets the timer and the guardian's deadline to `boot_ns`. The value 0 disarms both.
+    /// Sets the kill timer and the supervising parent's kill deadline to `boot_ns`. The value 0 disarms both.
     fn set(&mut self, boot_ns: u64) -> io::Result<()> {
         if let Some(timer) = &mut self.timer {
             let at = TimeSpec::from_duration(Duration::from_nanos(boot_ns));
@@ -95,14 +95,16 @@ fn is_without_timer() -> bool {
     cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_FENCE_WITHOUT_TIMER").is_some()
 }
 
-/// When the fence fires: halfway between the hard deadline, when the runner kills the work, and the end of
-/// the lease, when the guardian must have finished.
+/// When the kill timer fires: halfway between the hard deadline and the end of the lease. The first half is for
+/// this process to kill the work itself. The second half is for the guardian (the parent process) to kill what
+/// is left.
 fn instant(claim: &Claim) -> Moment {
     claim.hard.plus(claim.until.leader_elapsed(claim.hard) / 2)
 }
 
-/// Keeps the fence armed while a candidate without a command leads. Returns when [`Watchdog::Exit`] requires
-/// the process to end, or with an error. The future is not `Send`, because it owns a timer.
+/// Keeps the timer that kills this process armed while a candidate without a command leads. Returns when
+/// [`Watchdog::Exit`] requires the process to end, or with an error. The future is not `Send`, because it owns a
+/// timer.
 ///
 /// # Errors
 ///

@@ -21,12 +21,12 @@ const MAX_LINE_BYTES: u64 = 300;
 /// Runs the commands of health checks, probes and hooks. Usable only on the thread that created `starter`.
 pub(super) struct Helpers {
     pub(super) starter: Starter,
-    /// The task of the main command. Helpers run with its nice value.
+    /// The settings of the main command. Checks, probes and hooks run with its nice value.
     pub(super) task: Task,
     pub(super) environment: Environment,
 }
 
-/// Why a helper command has not exited with 0.
+/// Why the command of a check, probe or hook has not exited with 0.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HelperError {
     /// The program ran, and exited with an error.
@@ -41,7 +41,7 @@ impl Helpers {
     /// Runs a program with its arguments. Dropping the future kills it.
     pub(super) async fn run(&self, words: &[impl AsRef<str>]) -> Result<(), HelperError> {
         let words = words.iter().map(|word| OsString::from(word.as_ref())).collect();
-        // The launcher gives the helper normal priority, and lets it die with this process.
+        // `work_command` restores the normal priority for the program, and makes it die with this process.
         let mut command = work_command(&Task { command: words, ..self.task.clone() });
         set_environment(&mut command, &self.environment);
         command.process_group(0).stdin(Stdio::null());
@@ -61,7 +61,7 @@ impl Helpers {
     }
 }
 
-/// A guard that kills the helper on drop if it still runs, as after a timeout.
+/// A guard that kills the command of a check, probe or hook on drop if it still runs, as after a timeout.
 struct Running(Child);
 
 impl Drop for Running {

@@ -90,10 +90,11 @@ pub enum Obstacle {
     Other,
 }
 
-/// Starts the runner. Returns the gate, and a receiver for the outcome, which is sent when no command runs any more.
+/// Starts the thread that runs the command. Returns the handle with which the election starts and stops the
+/// command, and a receiver for the outcome. The outcome is sent when no command runs any more.
 ///
-/// The election must have received [`CommandPlan::first_reports`]. `shutdown` is cancelled when the process
-/// must end; the runner cancels it, too.
+/// The election must have received [`CommandPlan::first_reports`]. `shutdown` is cancelled when `exec` must
+/// exit; the runner cancels it, too.
 ///
 /// # Errors
 ///
@@ -111,7 +112,8 @@ pub fn start(
     Ok((threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None), outcome))
 }
 
-/// The event loops of the command's thread. Only the runner waits: its parts handle each event synchronously.
+/// The event loops of the command's thread. Only this struct's methods await events. Its components handle each
+/// event synchronously.
 struct Runner {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
@@ -127,7 +129,7 @@ struct Runner {
 
 /// An event that interrupts a leader which is waiting without a running command.
 enum Interruption {
-    /// The leadership is ending. The sender confirms to the election that the gate has closed.
+    /// The leadership is ending. The sender confirms to the election that the work has stopped.
     Close(EndReason, oneshot::Sender<()>),
     /// A signal has arrived that shuts down a candidate with no running command.
     Signal(Signal),
@@ -188,7 +190,7 @@ impl Runner {
                         self.link.refresh_leadership();
                         return Some(term);
                     }
-                    // The process is shutting down, so the election sends `Close` next.
+                    // Do not start the command: `exec` is shutting down, so the election sends `Close` next.
                     GateCommand::Open(term) => tracing::debug!(election = self.link.name(), term,
                         "not starting the work: the process is ending"),
                     GateCommand::Close(_, done) => drop(done.send(())),
@@ -281,7 +283,7 @@ impl Runner {
         }
     }
 
-    /// Waits until the next run may start. Returns `false` if the term or the process ends instead.
+    /// Waits until the command may be restarted. Returns `false` if the leadership ends or `exec` shuts down first.
     async fn prepare_restart(&mut self, term: Term, work: &ProcessTree) -> bool {
         self.fence.disarm_or_log();
         let next_start = work.begun.plus(restart::MIN_INTERVAL);
@@ -307,7 +309,7 @@ impl Runner {
                 if reason != EndReason::Resigned && self.plan.on_lost == OnLost::Exit {
                     self.policy.end(ExecOutcome::Lost);
                 }
-                // Sending fails only if the election no longer waits for the gate.
+                // Sending fails only if the election no longer waits for the work to stop.
                 let _ = done.send(());
             }
             Interruption::Signal(signal) => self.policy.end_without_command(signal),
@@ -316,8 +318,8 @@ impl Runner {
         false
     }
 
-    /// Handles the exit of the command's last process. Decides between exit and backoff before it reports the
-    /// gate as closed, because the election may end after that report.
+    /// Handles the exit of the command's last process. Decides between exit and backoff before it confirms to
+    /// the election that the work has stopped, because the election may end right after that.
     async fn finish(&mut self, leading: Leading) {
         let Leading { lease, work, reason, .. } = leading;
         self.fence.disarm_or_log();
@@ -334,15 +336,15 @@ impl Runner {
                 "handing over: the command has ended");
         }
         for done in closing {
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }
     }
 
-    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other
-    /// hosts that start the same job a moment later then see a leader. Returns early after a stop signal, or
-    /// when the leadership ends. In the latter case, the caller must report the gate as closed through the
-    /// returned sender.
+    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other hosts
+    /// that start the same job a moment later then see a leader. Returns early after a stop signal, or when the
+    /// leadership ends. In the latter case, the caller must confirm through the returned sender that the work
+    /// has stopped.
     async fn keep_lease(&mut self, begun: Moment, ending: &mut CommandExit) -> Option<oneshot::Sender<()>> {
         let end = begun.plus(self.policy.min_hold());
         let left = end.observer_elapsed(clock::now().at);
@@ -376,7 +378,7 @@ impl Runner {
                 biased;
                 order = self.gate_commands.recv() => match order {
                     Some(GateCommand::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
-                    // Cannot happen: the election closes a gate before it opens the gate again.
+                    // Cannot happen: the election always sends `Close` before the next `Open`.
                     Some(GateCommand::Open(_)) => {}
                     None => return Some(Interruption::ElectionEnded),
                 },

@@ -1,12 +1,13 @@
-//! The instant at which a guardian kills the work itself, whatever has happened to its elector.
+//! The instant at which a guardian (the supervising parent process) kills the work itself, whatever has happened
+//! to its elector (the child that runs the work).
 //!
-//! A cgroup v1 freezer delays the SIGKILL of the elector's timer until the thaw, while the work may run on. So the
-//! elector also sends the instant of the fence to its guardian, through a pipe: eight bytes each time, nanoseconds of
-//! `CLOCK_BOOTTIME`. The last value counts; 0 means that there is no fence.
+//! A cgroup v1 freezer delays the SIGKILL of the elector's timer until the thaw, while the work may run on. So
+//! the elector also sends that timer's deadline to its guardian, through a pipe: eight bytes each time,
+//! nanoseconds of `CLOCK_BOOTTIME`. The last value counts; 0 means that there is no deadline.
 //!
-//! Promise: a guardian that runs misses no deadline, and ignores a deadline that was moved in time, because
-//! it reads the pipe before it checks the timer. If the guardian has not run for so long that the pipe is
-//! full, the elector cannot move the fence, and the guardian kills earlier than necessary.
+//! Promise: a guardian that runs misses no deadline, and ignores a deadline that was moved in time, because it
+//! reads the pipe before it checks the timer. If the guardian has not run for so long that the pipe is full, the
+//! elector cannot postpone the deadline, and the guardian kills earlier than necessary.
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
@@ -22,16 +23,16 @@ const BYTES: usize = size_of::<u64>();
 /// How many deadlines one read takes from the pipe.
 const INSTANTS: usize = 64;
 
-/// The guardian's end of the deadline pipe, with a timer for the latest deadline.
+/// The supervising parent's end of the pipe that carries kill deadlines, with a timer for the latest deadline.
 pub(super) struct Deadline {
-    /// The reading end of the pipe; `None` once the elector has closed its end.
+    /// The reading end of the pipe; `None` once the child process has closed its end.
     pipe: Option<PipeReader>,
     timer: TimerFd,
     has_expired: bool,
 }
 
 impl Deadline {
-    /// Creates an unset deadline. Also returns the writing end of the pipe, which the elector inherits.
+    /// Creates an unset deadline. Also returns the writing end of the pipe, which the child process inherits.
     ///
     /// # Errors
     ///
@@ -49,8 +50,8 @@ impl Deadline {
         self.pipe.iter().map(AsFd::as_fd).chain([self.timer.as_fd()])
     }
 
-    /// Whether the last deadline that the elector sent has passed. Expiry is final: later deadlines are
-    /// ignored.
+    /// Whether the last kill deadline that the child process sent has passed. Expiry is final: later deadlines
+    /// are ignored.
     pub(super) fn has_expired(&mut self) -> bool {
         if !self.has_expired {
             if let Some(boot_ns) = self.last_received() {
@@ -63,7 +64,7 @@ impl Deadline {
         self.has_expired
     }
 
-    /// The newest deadline that the elector has sent since the previous call.
+    /// The newest kill deadline that the child process has sent since the previous call.
     fn last_received(&mut self) -> Option<u64> {
         let mut last = None;
         let mut bytes = [0; INSTANTS * BYTES];
@@ -89,10 +90,10 @@ impl Deadline {
     }
 }
 
-/// The elector's end of the pipe that carries the fence's deadline to the guardian.
+/// The pipe on which this process tells its supervising parent (the guardian) when to kill the work.
 #[derive(Debug, Default)]
 pub struct DeadlineSender {
-    /// The writing end of the pipe; `None` if no guardian reads it.
+    /// The writing end of the pipe; `None` if no supervising parent reads it.
     pipe: Option<File>,
     last_sent: u64,
 }
@@ -106,13 +107,14 @@ impl DeadlineSender {
         Self { pipe: pipe.ok(), last_sent: 0 }
     }
 
-    /// Whether a guardian receives the deadlines.
+    /// Whether a supervising parent process receives the kill deadlines.
     #[must_use]
     pub fn is_heard(&self) -> bool {
         self.pipe.is_some()
     }
 
-    /// Sends the fence's deadline to the guardian, without blocking. The value 0 clears the deadline.
+    /// Tells the guardian (the supervising parent) when to kill the work, without blocking. The value 0 clears
+    /// the deadline.
     ///
     /// # Errors
     ///
@@ -125,7 +127,8 @@ impl DeadlineSender {
         let Some(pipe) = &mut self.pipe else { return Ok(()) };
         match pipe.write_all(&boot_ns.to_ne_bytes()) {
             Ok(()) => self.last_sent = boot_ns,
-            // The guardian is gone, and the kernel has sent this process SIGTERM.
+            // The supervising parent has exited. That needs no error, because the kernel has already sent this
+            // process SIGTERM.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => self.pipe = None,
             Err(error) => return Err(error),
         }

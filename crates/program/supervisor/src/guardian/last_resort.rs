@@ -20,14 +20,14 @@ pub(crate) const LEASE_LOST: u8 = 75;
 pub(crate) const REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";
 
-/// How a guardian terminates `exec` when it has no permission to kill the work.
+/// How a guardian (a supervising parent process) terminates `exec` when it has no permission to kill the work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LastResort {
-    /// The guardian is the first process of `exec`, and exits with this code.
+    /// Exit with this code. Used by the outermost process of `exec`.
     Exit(u8),
-    /// The guardian supervises one command of a set, and kills the set's elector, so that the outermost
-    /// guardian inherits the work. If this guardian exited instead, the elector would assume that the work
-    /// has ended.
+    /// Kill the parent, which runs a set of elections, so that the outermost process of `exec` inherits the
+    /// work. Used by the supervisor of one election's command: if it exited instead, the parent would assume
+    /// that the work has ended.
     KillParent(Pid),
 }
 
@@ -54,7 +54,8 @@ impl LastResort {
     }
 }
 
-/// Ends this process at once. The guardian of an elector then finds the work, and applies its [`LastResort`].
+/// Ends this process at once. Its supervising parent, if there is one, then finds the work, and applies its
+/// [`LastResort`].
 pub(crate) fn exit(code: u8) -> ! {
     std::process::exit(code.into())
 }

@@ -38,15 +38,15 @@ pub enum LauncherRole {
     Keeper {
         /// The process whose death kills the namespace.
         parent: Pid,
-        /// The inherited pipe for the command's exit code, which the keeper passes on to PID 1 of the
-        /// namespace.
+        /// The inherited pipe for the command's exit code, which this process passes on to PID 1 of the namespace.
         pipe: RawFd,
         /// The command line to execute, with its nice value.
         task: Task,
     },
     /// PID 1 of a namespace for the command.
     Init {
-        /// The keeper's PID as `/proc` shows it. The keeper's death kills this process.
+        /// The PID, as `/proc` shows it, of the parent process that has created the namespace. That parent's
+        /// death kills this process.
         keeper: Pid,
         /// The inherited pipe for the exit code of a command that leaves processes behind.
         pipe: RawFd,
@@ -92,7 +92,7 @@ fn exec_command(parent: Pid, task: &Task) -> io::Result<u8> {
 /// children.
 fn leave_namespaces() -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
-    // Every other mount stays shared with the host as it was.
+    // Make only `/proc` private. Every other mount stays shared with the host as it was.
     Ok(mount(None::<&str>, "/proc", None::<&str>, MsFlags::MS_PRIVATE, None::<&str>)?)
 }
 
@@ -117,8 +117,8 @@ pub fn can_thread_make_namespaces() -> bool {
     thread::Builder::new().spawn(attempt).is_ok() && result.recv().unwrap_or(false)
 }
 
-/// Runs the keeper, the parent of PID 1. The keeper stays outside the namespace, so that its death can kill
-/// PID 1.
+/// Creates the PID namespace, starts its PID 1, and waits for it. This process (the *keeper*) stays outside the
+/// namespace, so that its death can kill PID 1.
 fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-keeper");
     set_parent_death_signal(parent, || Ok(getppid()))?;
@@ -129,11 +129,12 @@ fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     Ok(relay.until_ended(pid_of(&init)).code)
 }
 
-/// Runs PID 1 of the namespace. PID 1 stays until the command's leftover processes have exited, because the
-/// elector decides when to stop them.
+/// Runs PID 1 of the namespace. PID 1 stays until the command's leftover processes have exited, because `exec`,
+/// outside the namespace, decides when to stop them.
 fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     set_process_name(c"quorate-init");
-    // A namespace cannot see the parent of its PID 1, but the /proc of the keeper can, and is still mounted.
+    // `getppid` cannot see a parent outside the namespace. Read the parent's PID from the outer `/proc`, which
+    // is still mounted.
     set_parent_death_signal(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
     let exit_code = inherit_writer(pipe);
     mount_proc()?;
@@ -144,8 +145,8 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     let command = work_command(task).process_group(0).spawn()?;
     let ended = relay.until_ended(pid_of(&command));
     if processes::reap_all() {
-        // If the exit code cannot be sent, exit now. The exit informs the elector, and kills the leftover
-        // processes.
+        // If the exit code cannot be sent, exit now. The exit tells `exec` that the command has ended, and kills
+        // the leftover processes.
         if exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code])).is_ok() {
             relay.until_none_left();
         }

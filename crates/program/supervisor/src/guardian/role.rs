@@ -21,24 +21,24 @@ const WORK: &str = "__work";
 const INIT: &str = "__init";
 const KEEPER: &str = "__keeper";
 
-/// Whether this process was started by a user, or by Quorate as an elector or launcher.
+/// Whether this process was started by a user, or by Quorate as one of its internal child processes.
 #[derive(Debug, PartialEq, Eq)]
 pub enum ProcessRole {
     /// Started by a user, with these arguments.
     CommandLine(Vec<OsString>),
-    /// Started by a guardian, with the user's arguments.
+    /// Started by a supervising `quorate` process (the guardian) to campaign and run the work, with the user's arguments.
     Elector(Guarded, Vec<OsString>),
-    /// The launcher of the work.
+    /// Started by Quorate to execute the command, or to set up the command's PID namespace.
     Launcher(LauncherRole),
 }
 
-/// What a guardian passes to its elector.
+/// What a supervising parent process (the guardian) passes to its child: its own PID, and two pipes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guarded {
     pub(super) by: Pid,
-    /// The inherited pipe on which the elector sends deadlines to the guardian.
+    /// The inherited pipe on which this process sends kill deadlines to its parent.
     pub(super) pipe: RawFd,
-    /// The inherited pipe on which the elector receives stop signals from the guardian.
+    /// The inherited pipe on which this process receives stop signals from its parent.
     pub(super) stops: RawFd,
 }
 
@@ -52,11 +52,12 @@ pub enum Isolation {
 }
 
 impl Isolation {
-    /// The depth of the command and its orphans in the process tree below the elector.
+    /// The depth of the command and its orphans in the process tree below this process. A direct child has depth 1.
     pub(crate) fn generation_of_command(self) -> usize {
         match self {
             Self::Group => 1,
-            // The keeper and PID 1 are between the elector and the command.
+            // Two processes lie between this process and the command: the creator of the namespace, and the
+            // namespace's PID 1.
             Self::Namespace => 3,
         }
     }
@@ -161,7 +162,8 @@ pub fn current_exe_command() -> Command {
     command
 }
 
-/// A `Command` that reruns this process's command line as the elector, which inherits both descriptors.
+/// A `Command` that reruns this process's command line in a supervised child (the elector), which inherits both
+/// descriptors.
 pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
     let mut command = current_exe_command();
     let numbers = [Pid::this().as_raw(), pipe, stops].map(|number| number.to_string());
@@ -169,7 +171,8 @@ pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
     command
 }
 
-/// A `Command` that runs the task through the launcher. The process dies with the thread that spawns it.
+/// A `Command` that runs the task by way of this program, which resets the signal mask and the priority first.
+/// The new process dies with the thread that spawns it.
 #[must_use]
 pub fn work_command(task: &Task) -> Command {
     let mut command = current_exe_command();

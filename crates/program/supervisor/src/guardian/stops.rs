@@ -1,11 +1,11 @@
 //! Counts requests to shut down (*stops*). A stop counts once, however many of Quorate's processes receive
 //! its signal.
 //!
-//! systemd and Heroku send SIGTERM to every process of a service, so an elector gets one signal directly and
-//! another through its guardian. A wrapper such as `npm` passes on the Ctrl-C that the terminal has sent to
-//! every process. Such copies are distinguished from a second stop by their route, not by the time between
-//! them. A stop arrives at most once on each route, so the number of stops is the number of signals on the
-//! busiest route.
+//! systemd and Heroku send SIGTERM to every process of a service, so the elector (the process that campaigns)
+//! gets one signal directly and another through its parent, the guardian. A wrapper such as `npm` passes on the
+//! Ctrl-C that the terminal has sent to every process. Such copies are distinguished from a second stop by their
+//! route, not by the time between them. A stop arrives at most once on each route, so the number of stops is the
+//! number of signals on the busiest route.
 //!
 //! A guardian forwards stops through a pipe, one byte each. The kernel would merge a forwarded signal with the copy
 //! that the elector got itself, and the next stop would look like the missing copy.
@@ -44,10 +44,10 @@ pub(crate) fn container_stop_signal() -> Option<Signal> {
     CONTAINER_STOP.get().copied().filter(|signal| *signal != Signal::SIGTERM)
 }
 
-/// The signals that end an elector in an orderly way.
+/// The signals that request a graceful shutdown.
 #[derive(Clone, Copy, Debug)]
 pub struct StopSignals<'a> {
-    /// Signals that count as a stop regardless of their sender.
+    /// Signals that count as a shutdown request regardless of their sender.
     pub kinds: &'a [Signal],
     /// Signals that stop the container if they come from outside the PID namespace.
     pub from_runtime: &'a [Signal],
@@ -65,7 +65,7 @@ pub(super) enum SignalRoute {
     Group,
     /// Another process sent the signal.
     Other,
-    /// The guardian received the signal, and forwarded it through the pipe.
+    /// The supervising `quorate` parent received the signal, and forwarded it through the pipe.
     Guardian,
 }
 
@@ -79,7 +79,8 @@ impl SignalRoute {
         } else if !is_from_parent {
             Self::Other
         } else if getpgrp() == parent && processes::ignores(parent, signal) {
-            // A process that signals its own group has to ignore the signal itself.
+            // A process that signals its own group has to ignore the signal itself, so a parent that ignores it
+            // has probably done that.
             Self::Group
         } else {
             Self::Parent
@@ -124,18 +125,18 @@ impl StopCounter {
     }
 }
 
-/// Forwards stop signals from the guardian to the elector, without duplicates.
+/// Forwards stop signals from the supervising parent process to its child, without duplicates.
 pub(super) struct StopSender {
     kinds: Vec<Signal>,
     from_runtime: Vec<Signal>,
     is_container_stopping: bool,
     counter: StopCounter,
-    /// The pipe to the elector; `None` if the elector cannot read it.
+    /// The pipe to the child process; `None` if the child cannot read it.
     pipe: Option<PipeWriter>,
 }
 
 impl StopSender {
-    /// Creates the sender, and the reading end of the pipe, which the elector inherits.
+    /// Creates the sender, and the reading end of the pipe, which the child process inherits.
     ///
     /// # Errors
     ///
@@ -144,7 +145,7 @@ impl StopSender {
         StopSignals { kinds, from_runtime }: StopSignals<'_>,
     ) -> io::Result<(Self, PipeReader)> {
         let (inherited, pipe) = io::pipe()?;
-        // Without `/proc` the elector cannot take over the pipe, so stops are forwarded as signals.
+        // Without `/proc` the child cannot take over the pipe, so shutdown requests are forwarded as signals.
         let pipe = Path::new(DESCRIPTORS).exists().then_some(pipe);
         let sender = Self {
             kinds: kinds.to_vec(),
@@ -156,7 +157,7 @@ impl StopSender {
         Ok((sender, inherited))
     }
 
-    /// Forwards every stop once, and all other signals as they come.
+    /// Forwards each shutdown request to the child once, without its duplicates. Forwards all other signals as they come.
     pub(super) fn forward(&mut self, received: Received, elector: Pid) {
         let signal = received.signal;
         let is_from_runtime = self.from_runtime.contains(&signal) && received.is_from_outside;
@@ -231,7 +232,7 @@ impl Stops {
 pub struct StopListener {
     signals: AsyncFd<SignalFd>,
     parent: Pid,
-    /// The pipe on which the guardian forwards stop signals; `None` without a running guardian.
+    /// The pipe on which the supervising parent forwards stop signals; `None` if there is no such parent.
     guardian: Option<pipe::Receiver>,
     counter: StopCounter,
 }
@@ -270,7 +271,7 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
 async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
     while let Some(pipe) = guardian {
         let Ok(byte) = pipe.read_u8().await else {
-            // The guardian has exited. The kernel sends this process SIGTERM for that.
+            // The supervising parent has exited. No action is needed, because the kernel then sends this process SIGTERM.
             *guardian = None;
             break;
         };

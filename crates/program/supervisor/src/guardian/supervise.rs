@@ -1,7 +1,8 @@
 //! Waits for a child, forwards signals to it, and reaps all other children.
 //!
-//! Signals are blocked and read from a descriptor, so that none is lost. For PID 1 of a namespace, the kernel drops
-//! signals that are neither blocked nor handled. Children inherit the mask: each role clears it first.
+//! Signals are blocked and read from a descriptor, so that none is lost. For PID 1 of a namespace, the kernel
+//! drops signals that are neither blocked nor handled. Children inherit the mask: each of Quorate's child
+//! processes replaces it first.
 
 use std::cell::Cell;
 use std::io;
@@ -17,8 +18,9 @@ use super::last_resort::{LEASE_LOST, LastResort};
 use super::stops::Received;
 use crate::processes::{self, ProcessExit, Reaped};
 
-/// The signals in these two lists are not forwarded. A fault concerns only the process that caused it.
-/// Suspending one process would leave the other unguarded. The remaining signals mean nothing to the work.
+/// The signals in these two lists are not forwarded. A fault concerns only the process that caused it. A
+/// job-control signal would suspend a process that has to kill the work in time. The remaining signals mean
+/// nothing to the work.
 const NOT_HANDLED: [Signal; 9] = [
     Signal::SIGSEGV,
     Signal::SIGBUS,
@@ -36,10 +38,10 @@ const NOT_FORWARDED: [Signal; 6] =
 /// the next.
 const SWEEP_PAUSE_MS: u16 = 5;
 
-/// How many sweeps run at the fast rate. Processes that are left after this many sweeps are frozen, or in an
-/// uninterruptible wait.
+/// How many rounds of killing descendants run at the short interval. Processes that are left after this many
+/// rounds are frozen, or in an uninterruptible wait.
 const SWEEPS: u32 = 200;
-/// The time between two sweeps after the first [`SWEEPS`].
+/// The time between two rounds of killing descendants after the first [`SWEEPS`].
 const LATER_PAUSE_MS: u16 = 100;
 
 pub(super) struct Supervisor {
@@ -71,7 +73,8 @@ impl Supervisor {
         })
     }
 
-    /// Configures the guardian of one command of a set, whose last resort is to kill its parent.
+    /// Configures this process to supervise one command of an election set. If it may not kill the work, it then
+    /// kills its parent instead of exiting.
     pub(super) fn in_set(self) -> Self {
         Self { last_resort: LastResort::KillParent(self.parent), ..self }
     }
@@ -117,7 +120,7 @@ impl Supervisor {
         }
     }
 
-    /// Kills every descendant and waits until none is left. `elector` is the exit status of the elector.
+    /// Kills every descendant and waits until none is left. `elector` is the exit status of the supervised child.
     pub(super) fn end_all(mut self, elector: ProcessExit) {
         if let (LastResort::Exit(code), None) = (&mut self.last_resort, elector.signal) {
             *code = elector.code;

@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use rustix::process::{getpriority_process, setpriority_process};
 
-/// Inits, shells and wrappers, which only wait for the program that they have started.
+/// The names of init programs, shells and wrappers that only wait for their child, and so use no CPU time.
 const IDLE_PARENTS: [&str; 10] =
     ["tini", "dumb-init", "docker-init", "catatonit", "sh", "ash", "bash", "dash", "sudo", "timeout"];
 
@@ -69,7 +69,8 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
     Ok(find_descendants()?.iter().map(|descendant| descendant.pid).collect())
 }
 
-/// Gives at least this nice value to all threads of the descendants from this generation on, as far as that is permitted.
+/// Raises the nice value of the descendants' threads to at least `nice`, as far as that is permitted. Skips
+/// descendants above the depth `first_generation`; children have depth 1.
 pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
     let found = find_descendants().unwrap_or_default();
     for descendant in found.iter().filter(|descendant| descendant.generation >= first_generation) {
@@ -85,8 +86,8 @@ pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
     }
 }
 
-/// Whether each of these processes descends from the outermost guardian, or is an idle ancestor of this process.
-/// False if `/proc` belongs to another PID namespace.
+/// Whether each of these processes descends from the outermost `quorate` supervisor, or is an ancestor of this
+/// process that only waits, such as a shell. False if `/proc` belongs to another PID namespace.
 pub(crate) fn are_all_related(processes: &[i32]) -> bool {
     let lineage = |pid: i32| {
         let row = |pid: i32| Row::of(&pid.to_string()).ok().flatten();

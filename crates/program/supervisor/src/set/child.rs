@@ -1,8 +1,9 @@
 //! The parent's side of one election's command: starts a child (`follow`), sends it the lease, and applies its reports.
 //!
-//! Promise: the gate closes only when the child's runner has reported it closed, or the child's guardian has
-//! exited. A guardian exits only after all processes of the command. A guardian that was killed proves
-//! nothing: then the gate stays open until the last deadline that the child knew has passed.
+//! Promise: the work is reported as stopped only when the child has confirmed that, or the child's guardian (its
+//! supervising process) has exited. A guardian exits only after all processes of the command. A guardian that
+//! was killed proves nothing: then the work counts as running until the last deadline that the child knew has
+//! passed.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -47,11 +48,12 @@ struct Child {
     begun: Moment,
     /// The term that the child may act for, and the last deadline that was sent to the child.
     lease: Option<(Term, Moment)>,
-    /// The channel for reporting the gate as closed, once no process acts for the term any more.
+    /// The sender that confirms to the election that the work has stopped, once no process acts for the term any more.
     closing: Option<oneshot::Sender<()>>,
     /// Whether the child has been asked to exit, because the election or this process is ending.
     is_exit_requested: bool,
-    /// Whether the child can take no more work, because its guardian was killed or its elector has exited.
+    /// Whether the child can take no more work, because it has closed the connection, or its supervising process
+    /// was killed.
     is_gone: bool,
     /// Whether the child has exited without being asked to by this process.
     has_left_unasked: bool,
@@ -59,7 +61,7 @@ struct Child {
 }
 
 impl ElectionCommand {
-    /// Creates the command's state, and the gate through which the election controls the command.
+    /// Creates the command's state, and the handle through which the election controls the command.
     pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
         let leadership = election.leadership();
         let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
@@ -71,7 +73,7 @@ impl ElectionCommand {
         )
     }
 
-    /// Runs until the election has ended. With roles, also waits until the command has exited.
+    /// Runs until the election has ended. With `--promote` and `--demote`, also waits until the command has exited.
     pub(super) async fn run(mut self) {
         // The futures are boxed, so that thousands of elections without a child need little memory.
         if self.has_roles() {
@@ -101,8 +103,8 @@ impl ElectionCommand {
         self.leadership.claim().is_some_and(|claim| claim.leads_before_soft(clock::now().at))
     }
 
-    /// Waits for the backoff before the next start of a command with roles. Returns `false` if the election
-    /// or the process ends.
+    /// Waits for the backoff before the next start of a command with `--promote` and `--demote`. Returns `false`
+    /// if the election ends or `exec` shuts down.
     async fn wait_for_next_start(&mut self) -> bool {
         let election = self.leadership.election().to_owned();
         let pause = self.next_start.observer_elapsed(clock::now().at);
@@ -117,7 +119,8 @@ impl ElectionCommand {
                 biased;
                 () = self.commands.shutdown.cancelled() => return false,
                 order = self.gate_commands.recv() => match order {
-                    // The candidate has stopped campaigning, which ends this term.
+                    // Ignore a term that is won during the backoff. The candidate has already been told to hand
+                    // over, which ends that term.
                     Some(GateCommand::Open(_)) => {}
                     Some(GateCommand::Close(_, done)) => drop(done.send(())),
                     None => return false,
@@ -160,7 +163,8 @@ impl ElectionCommand {
                 message = child.link.next(), if is_connected => if let Some(message) = message {
                     self.handle_message(&mut child, message);
                 } else {
-                    // Give up the child now, because its guardian may wait indefinitely for killed processes.
+                    // Treat the child as gone now. Its supervising process may wait indefinitely for killed
+                    // processes before it exits.
                     is_connected = false;
                     self.give_up(&mut child);
                 },
@@ -289,7 +293,7 @@ impl ElectionCommand {
             return;
         }
         child.link.close();
-        // Without roles, a child is expected to exit when its term ends.
+        // Without `--promote` and `--demote`, a child is expected to exit when its term ends.
         let is_expected = child.is_exit_requested || !self.has_roles() && child.closing.is_some();
         child.has_left_unasked = !is_expected;
         tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
@@ -324,7 +328,7 @@ impl ElectionCommand {
         }
     }
 
-    /// Hands over after the end of a child, as a runner does after the end of its command.
+    /// Hands over after a child process has exited or failed to start, and delays the next start by the backoff.
     fn back_off(&mut self, lasted: Duration, has_failed: bool) {
         let pause = self.backoffs.exit.after(lasted);
         self.next_start = clock::now().at.plus(pause);
@@ -341,8 +345,8 @@ impl ElectionCommand {
         }
     }
 
-    /// Handles the exit of the child's guardian and elector. Reports the gate as closed once no process can
-    /// rely on the lease.
+    /// Handles the exit of the child and its supervising process. Tells the election that the work has stopped,
+    /// once no process can rely on the lease.
     async fn finish(&mut self, mut child: Child, status: io::Result<ExitStatus>) {
         if let Some((term, until)) = child.lease {
             let election = self.leadership.election();
@@ -374,8 +378,8 @@ impl ElectionCommand {
 }
 
 impl Child {
-    /// Whether the child has reported a lost lease, or was killed while it had a lease, for example by its
-    /// fence.
+    /// Whether the child has reported a lost lease, or was killed while it had a lease, for example by its own
+    /// kill timer.
     fn has_lost_lease(&self) -> bool {
         self.outcome == Some(ChildOutcome::Lost) || self.lease.is_some()
     }
@@ -389,7 +393,7 @@ impl Child {
     fn report_closed(&mut self) {
         self.lease = None;
         if let Some(done) = self.closing.take() {
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }
     }

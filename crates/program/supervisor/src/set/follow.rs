@@ -1,9 +1,9 @@
 //! The child process that runs the command of one election of a set. Its parent takes part in the election.
 //!
-//! The child uses the same runner, fence and guardian as a single election. The parent sends the lease's
+//! The child uses the same runner, kill timer and guardian as a single election. The parent sends the lease's
 //! deadlines, and the runner's reports go to the parent. If the parent sends nothing any more, the command is
-//! still stopped in time. Without roles a child serves one leadership. With roles a child lives as long as
-//! the election.
+//! still stopped in time. Without `--promote` and `--demote`, a child serves one leadership. With these hooks, a
+//! child lives as long as the election.
 
 use std::io;
 use std::os::unix::net::UnixStream;
@@ -27,7 +27,7 @@ use crate::processes;
 /// Why a child process cannot run the command that its parent assigns.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
-    /// The system refuses the connection.
+    /// The socket to the parent process cannot be set up.
     #[error(transparent)]
     Connection(io::Error),
     /// The connection has ended before the first message.
@@ -36,10 +36,10 @@ pub enum FollowError {
     /// The system refuses a signal handler.
     #[error("cannot listen for signals")]
     Signals(#[source] io::Error),
-    /// The runner cannot be started.
+    /// The thread that runs the command cannot be started.
     #[error("no thread for the command")]
     NoThread(#[source] io::Error),
-    /// The runner has ended without an outcome.
+    /// The thread that runs the command has ended without an outcome.
     #[error("the thread of the command broke")]
     RunnerBroke(#[from] oneshot::error::RecvError),
 }
@@ -84,19 +84,18 @@ impl Election for ParentElection {
     }
 }
 
-/// Takes the place of the election in a child process: opens and closes the runner's gate as the parent
-/// instructs.
+/// Takes the place of the election in a child process: starts and stops the work as the parent instructs.
 struct Follower {
     link: Link<ToChild, FromChild>,
-    /// The child's copy of the claim, built from the parent's messages.
+    /// The child's copy of the lease's term and deadlines, built from the parent's messages.
     leadership: Arc<RelayedLeadership>,
     shutdown: CancellationToken,
     has_roles: bool,
-    /// The runner's gate. Dropping the gate ends the runner.
+    /// The handle that starts and stops the work. Dropping it ends the thread that runs the command.
     gate: Option<Box<dyn Gate>>,
-    /// The term for which the gate is open, or is closing.
+    /// The term for which the work is running, or is being stopped.
     term: Option<Term>,
-    /// Completes when the gate has closed. Set only while the gate is closing.
+    /// Completes when the work has stopped. Set only while the work is being stopped.
     closed: Option<BoxFuture<'static, ()>>,
     /// The runner's reports. The channel needs no bound: each report follows a process exit or a health
     /// check, and is read promptly.
@@ -210,8 +209,8 @@ impl Follower {
     }
 
     /// Applies a renewal from the parent. A renewal that is read after the hard deadline does not restore the
-    /// work. The child reports that case, or the parent, whose own renewals were in time, would keep leading
-    /// without work.
+    /// work. The child reports that case. Otherwise the parent, whose own renewals were in time, would keep
+    /// leading without work.
     fn renew(&mut self, until: Moment) {
         let claim = self.leadership.extend(clock::now().at, until);
         if let Some(claim) =
@@ -221,7 +220,7 @@ impl Follower {
         }
     }
 
-    /// Closes the gate if it is open. A second call can only bring the kill forward.
+    /// Stops the work of the current term, if there is one. A second call can only bring the kill forward.
     fn stop(&mut self, reason: EndReason) {
         let (Some(gate), Some(_)) = (&mut self.gate, self.term) else { return };
         if self.closed.is_none() || reason != EndReason::Resigned {
@@ -237,8 +236,8 @@ impl Follower {
         if self.has_roles {
             self.link.send(&FromChild::Closed(term));
         } else {
-            // Without roles the child exits, and the guardian's exit shows the parent that the gate has
-            // closed.
+            // Without `--promote` and `--demote`, no message is needed: this child exits, which shows the parent
+            // that the work has stopped.
             self.shutdown.cancel();
         }
     }

@@ -17,8 +17,8 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use crate::gate::LeaseName;
 use crate::gate::runner::{CommandPlan, Report};
 
-/// The backlog above which the connection counts as congested. The socket's buffer is then full, with
-/// hundreds of unread messages.
+/// The number of unsent bytes above which the connection counts as congested. The socket's buffer is then full,
+/// with hundreds of unread messages.
 const MAX_BACKLOG_BYTES: usize = 4096;
 
 /// A message from the parent.
@@ -36,13 +36,15 @@ pub(super) enum ToChild {
     End,
 }
 
-/// The settings of a child: the command of one election, the name of its lease, and the fence margin.
+/// The settings of a child: the command of one election, the name of its lease, and the time between killing the
+/// command and the end of the lease.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Assignment {
     pub(super) plan: CommandPlan,
     pub(super) lease_name: LeaseName,
     pub(super) fence_margin: std::time::Duration,
-    /// The soft limit of open files for the command. The child inherits the raised limit of its parent.
+    /// The soft limit of open files to restore for the command. Otherwise the command would inherit the parent's
+    /// raised limit.
     pub(super) open_files_limit: Option<u64>,
 }
 
@@ -51,7 +53,7 @@ pub(super) struct Assignment {
 pub(super) enum FromChild {
     /// A report from the child's runner.
     Report(Report),
-    /// The child's gate has closed: no process acts for this term any more.
+    /// The work has stopped: no process acts for this term any more.
     Closed(Term),
     /// The last message: why the child exits.
     Exiting(ChildOutcome),
@@ -80,7 +82,7 @@ pub(super) struct Link<In, Out> {
 }
 
 impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
-    /// Must be called within a tokio runtime.
+    /// Wraps one end of the socket pair. Must be called within a tokio runtime.
     pub(super) fn new(socket: UnixStream) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let (reader, writer) = tokio::net::UnixStream::from_std(socket)?.into_split();

@@ -1,7 +1,8 @@
-//! A child's copy of the claim, made from the deadlines that its parent sends.
+//! A child's copy of the claim (the lease's term and deadlines), made from the messages that its parent sends.
 //!
-//! Promise: the runner's thread reads and seals the claim without a lock, so the thread that talks to the
-//! parent cannot delay a kill. Each change replaces the claim atomically, so a renewal never undoes a seal.
+//! Promise: the runner's thread reads the claim and seals it (marks it as ended for good) without a lock, so the
+//! thread that talks to the parent cannot delay a kill. Each change replaces the claim atomically, so a renewal
+//! never undoes a seal.
 
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ impl RelayedLeadership {
         self.changes.send_replace(());
     }
 
-    /// Applies a renewal. Returns the new claim.
+    /// Applies a renewal. Returns the new deadlines.
     pub(super) fn extend(&self, now: Moment, until: Moment) -> Option<Claim> {
         let extended = |claim: Claim| claim.extended(now, until, self.margins);
         let before = self.update(extended);
@@ -40,7 +41,7 @@ impl RelayedLeadership {
         before.map(extended)
     }
 
-    /// Seals the claim: no work may begin any more.
+    /// Marks the leadership as ended for good, so that no work may begin any more.
     pub(super) fn give_up(&self, now: Moment) {
         self.update(|claim| claim.given_up(now));
         self.changes.send_replace(());
@@ -66,7 +67,8 @@ impl Leadership for RelayedLeadership {
         self.claim.load().as_deref().copied()
     }
 
-    /// Seals without a notification, because the calling runner is the only watcher of the claim.
+    /// Makes a missed soft deadline final. Sends no change notification, because the caller is the only watcher
+    /// of the deadlines.
     fn seal_past_soft(&self, now: Now) -> StopDecision {
         let before = self.update(|claim| match claim.stop_decision(now.at) {
             StopDecision::RanOut => claim.given_up(now.at),

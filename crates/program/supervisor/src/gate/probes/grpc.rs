@@ -88,7 +88,7 @@ async fn call(
             return Err("the response is too long for that of a health check".into());
         }
     }
-    // A call that fails at once has only headers.
+    // A call that fails at once has no trailers, and carries its status in the headers.
     Ok((body, receiving.trailers().await?.unwrap_or(head.headers)))
 }
 

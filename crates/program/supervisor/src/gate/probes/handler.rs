@@ -10,12 +10,12 @@ use super::manifest::{Action, Hook, HttpGet};
 use super::{grpc, http, unknown};
 use crate::gate::helper::{HelperError, Helpers};
 
-/// How often a `postStart` request is retried while its connection is refused. The retries stand in for the
-/// kubelet's delay, during which a fast server starts to listen.
+/// How many times a `postStart` request is retried while its connection is refused. The kubelet sends the
+/// request late enough for a fast server to be listening, and the retries have the same effect.
 const LISTEN_ATTEMPTS: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 
-/// How the outcome of an action becomes a verdict.
+/// The rules that decide whether a probe or health check has passed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Rules {
     /// The kubelet's rules: the response body must arrive, and the verdict may be unknown.

@@ -32,7 +32,7 @@ pub struct Check {
     pub probe: Probe,
     /// Time between health checks.
     pub interval: Duration,
-    /// A check that takes longer has failed.
+    /// The time after which an unanswered check counts as failed.
     pub timeout: Duration,
     /// Consecutive failed checks before handing over.
     pub failures: u32,

@@ -93,7 +93,7 @@ pub enum BadRequest {
 }
 
 impl From<ManifestError> for BadRequest {
-    /// Leaves out the advice about actions that a health check does not take.
+    /// Converts the error, but drops its advice about probe types, such as `exec`, that `--health-probe` does not accept.
     fn from(error: ManifestError) -> Self {
         match error {
             ManifestError::Json(error) => Self::Form(error.to_string()),

@@ -83,7 +83,7 @@ pub(super) fn authority(host: &str, port: u16) -> String {
 /// Replaces a placeholder in a path and its query by a value, which is percent-encoded.
 pub(super) fn fill_in(path: &str, placeholder: &str, value: &str) -> String {
     let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
-    // A plus stands for a space only in a query.
+    // Encode spaces as `%20`, because `+` stands for a space only in a query, and not in a path.
     path.replace(placeholder, &encoded.replace('+', "%20"))
 }
 

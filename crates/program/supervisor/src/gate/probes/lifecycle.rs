@@ -25,8 +25,8 @@ pub struct Lifecycle {
     pub liveness: Option<ContainerProbe>,
     /// The readiness probe, which decides whether the work is reported as ready.
     pub readiness: Option<ContainerProbe>,
-    /// Probes of the pod's other containers. Each has to pass once before the work is ready. Otherwise a
-    /// rollout's trial would accept a revision whose pods never get Ready.
+    /// Probes of the pod's other containers. Each has to pass once before the work is ready. Otherwise a new
+    /// revision would count as working even if its pods never get Ready.
     pub other_containers: Vec<ContainerProbe>,
     /// The hook that runs after each start of the work, before any probe.
     pub post_start: Option<Hook>,

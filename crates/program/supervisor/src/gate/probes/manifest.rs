@@ -211,11 +211,11 @@ impl FromStr for Hook {
 
     fn from_str(text: &str) -> Result<Self, ManifestError> {
         let fields: HookFields = serde_json::from_str(text)?;
-        // The API server accepts `tcpSocket` in a hook, which then fails in the kubelet.
+        // Accept `tcpSocket` in a hook, and let it fail when the hook runs, as Kubernetes does.
         let unusable = Action::TcpSocket { host: None, port: 0 };
         let actions = [
             fields.exec.map(|exec| Action::Exec(exec.command)),
-            // The kubelet reads `protocol` only in probes.
+            // Ignore `protocol` in a hook, because the kubelet reads it only in probes.
             fields.http_get.map(|request| Action::HttpGet(HttpGet { protocol: None, ..request })),
             fields.sleep.map(|sleep| Action::Sleep(seconds(sleep.seconds))),
             fields.tcp_socket.map(|_| unusable),

@@ -21,8 +21,8 @@ use super::unknown;
 
 /// The time between two attempts while the work is starting: the shortest period that Kubernetes allows.
 const STARTUP_PERIOD: Duration = Duration::from_secs(1);
-/// While the work starts, an `exec` probe runs for at most 1/N of the time, unless its configured period is
-/// shorter. The probe competes with the work for CPU time.
+/// While the work starts, the period of an `exec` probe is this multiple of its run time, but at most the
+/// configured period. That limits the CPU time which the probe takes from the work.
 const COMMAND_SHARE_OF_TIME: u32 = 5;
 
 /// A failed probe or hook, because of which the work is stopped.
@@ -137,7 +137,7 @@ impl<'a> Schedule<'a> {
 
     async fn until_dead(mut self) -> Failure {
         let mut ticks = ticks(self.probe.period);
-        // The first tick comes at once.
+        // Consume the first tick, which comes at once, so that the first attempt waits for a full period.
         ticks.tick().await;
         while !self.prober.has_failed() {
             ticks.tick().await;

@@ -75,7 +75,7 @@ impl WorkerHealth {
     async fn follow(self, elections: &impl WorkerElections, starter: Starter) {
         let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
-        // Failures count only after a success, so the worker may take any time to start.
+        // No start period is needed: failures count only after a first success, so the worker may take any time to start.
         let check = Check { start_period: Duration::ZERO, ..check };
         let election = elections.name();
         let helpers = Helpers { starter, task, environment: Vec::new() };

@@ -18,7 +18,7 @@ use super::spawner::Spawner;
 use crate::gate::children::Child;
 use crate::guardian::Task;
 
-/// `QUORATE_TERM` of the demotion at the start: smaller than every real term.
+/// The value of `QUORATE_TERM` for the `--demote` that runs when `exec` starts. It is smaller than every real term.
 pub(super) const NO_TERM: Term = 0;
 
 /// The exit codes of `sh` for a program that it may not execute, and for one that it does not find.
@@ -31,8 +31,8 @@ pub(super) struct Cleanup {
     term: Term,
     /// When the demotion is killed.
     pub(super) limit: Moment,
-    /// The senders that report the gate as closed after the demotion; `None` if no lease waits for the
-    /// demotion.
+    /// The senders that tell the election, once the demotion has ended, that the lease may be released; `None`
+    /// if no release waits for this demotion.
     pub(super) closing: Option<Vec<oneshot::Sender<()>>>,
     /// A term that was won during the demotion, by a campaign that had started earlier.
     pub(super) elected: Option<Term>,
@@ -65,8 +65,8 @@ impl Cleanup {
         }
     }
 
-    /// Returns whether the demotion has exited or was killed at its deadline. If so, reports the gate as
-    /// closed.
+    /// Returns whether the demotion has exited or was killed at its deadline. If so, tells a waiting election
+    /// that the work has stopped.
     pub(super) fn poll(&mut self, now: Moment) -> bool {
         let election = &self.election;
         let term = self.term;
@@ -88,19 +88,19 @@ impl Cleanup {
             }
         }
         for done in self.closing.take().into_iter().flatten() {
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }
         true
     }
 
-    /// Records a command from the election for the time after the demotion.
+    /// Records an `Open` or `Close` message from the election, to be acted on after the demotion.
     pub(super) fn apply_command(&mut self, order: Option<GateCommand>) {
         self.elected = None;
         match (order, &mut self.closing) {
             (Some(GateCommand::Open(term)), _) => self.elected = Some(term),
             (Some(GateCommand::Close(_, done)), Some(closing)) => closing.push(done),
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             (Some(GateCommand::Close(_, done)), None) => drop(done.send(())),
             (None, _) => {}
         }

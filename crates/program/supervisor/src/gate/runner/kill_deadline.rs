@@ -7,38 +7,39 @@ use quorate_work_contract::Claim;
 
 use crate::guardian::Task;
 
-/// How long the work may take to stop after its `preStop` hook was aborted. The kubelet allows the same time.
+/// How long the work may take to stop after its `preStop` hook was aborted for running too long. The kubelet
+/// allows the same time.
 const AFTER_HOOK: Duration = Duration::from_secs(2);
 
-/// The latest time at which the work is killed. The claim's hard deadline, which moves with each renewal,
+/// The latest time at which the work is killed. The lease's hard deadline, which moves with each renewal,
 /// applies if it is earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Limit(Moment);
 
 impl Limit {
-    /// A limit `timeout` from now, for work that stops while renewals may continue.
+    /// A kill deadline `timeout` from now, for work that stops while renewals may continue.
     pub(super) fn after(now: Moment, timeout: Duration) -> Self {
         Self(now.plus(timeout))
     }
 
-    /// A limit fixed at the current hard deadline. After the soft deadline, later renewals do not extend the
-    /// stop grace.
+    /// A kill deadline fixed at the lease's current hard deadline. Once the soft deadline has passed, later
+    /// renewals do not give the work more time to stop.
     pub(super) fn hard(claim: &Claim) -> Self {
         Self(claim.hard)
     }
 
-    /// The limit for a leadership that the election has ended for `reason`.
+    /// When to kill the work after its leadership has ended for `reason`.
     pub(super) fn of(reason: EndReason, claim: &Claim, now: Moment, drain_timeout: Duration) -> Self {
         match reason {
             EndReason::Resigned => Self::after(now, drain_timeout),
-            // The work can keep its stop grace, because no new leader starts before the claim expires.
+            // The work may take until the hard deadline to stop, because no new leader starts before the lease expires.
             EndReason::Lost | EndReason::Lapsed => Self::hard(claim),
             // Kill at once, because the clock that would measure the remaining time cannot be trusted.
             _ => Self(now),
         }
     }
 
-    /// The earlier of the two limits.
+    /// The earlier of the two kill deadlines.
     pub(super) fn and(self, other: Self) -> Self {
         Self(self.0.earliest(other.0))
     }
@@ -47,8 +48,8 @@ impl Limit {
         self.0.earliest(claim.hard)
     }
 
-    /// When a running `preStop` hook is aborted and the stop signal is sent. Leaves the work its stop grace
-    /// even if renewals fail.
+    /// When a running `preStop` hook is aborted and the stop signal is sent. Leaves the work `timing.stopGrace`
+    /// to stop, even if renewals fail.
     pub(super) fn for_hook(self, claim: &Claim, task: &Task) -> Moment {
         let reserve = AFTER_HOOK.min(task.drain_timeout / 2);
         self.0.minus(reserve).earliest(claim.hard.minus(task.stop_grace))

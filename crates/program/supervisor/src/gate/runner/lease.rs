@@ -1,5 +1,5 @@
-//! Tracks the lease of one term: moves the fence with each renewal, and determines why and by when the work
-//! must stop.
+//! Tracks the lease of one term: postpones the kill timer with each renewal, and determines why and by when the
+//! work must stop.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,18 +13,17 @@ use super::kill_deadline::Limit;
 use super::{ElectionLink, GateCommand, Report};
 use crate::gate::fence::Fence;
 
-/// Killed processes are logged if they survive for 1/N of the fence margin. After half of the margin, the
-/// fence kills this process.
+/// The time from the hard deadline to the end of the lease, divided by this number, is how long killed processes
+/// may survive before an error is logged. That is early enough to precede the timer that kills this process.
 const EXIT_TIMEOUT_PART: u32 = 4;
 
 pub(super) struct Lease {
     link: Rc<ElectionLink>,
     drain_timeout: Duration,
     pub(super) term: Term,
-    /// The latest claim seen for this term. Its deadlines still apply after the election has withdrawn the
-    /// claim.
+    /// The latest deadlines seen for this term. They still apply after the election has ended the leadership.
     pub(super) claim: Claim,
-    /// The channel for reporting the gate as closed, once no process acts for the term any more.
+    /// The senders that confirm to the election that the work has stopped, once no process acts for the term any more.
     pub(super) closing: Vec<oneshot::Sender<()>>,
 }
 
@@ -83,7 +82,8 @@ impl Lease {
         Some((EndReason::Lapsed, Limit::hard(&self.claim)))
     }
 
-    /// Handles a command from the election. If the work must stop, returns the reason and the kill deadline.
+    /// Handles an `Open` or `Close` message from the election. If the work must stop, returns the reason and the
+    /// kill deadline.
     pub(super) fn apply_command(&mut self, order: Option<GateCommand>) -> Option<(EndReason, Limit)> {
         let now = clock::now().at;
         match order {
@@ -91,9 +91,9 @@ impl Lease {
                 self.closing.push(done);
                 Some((reason, Limit::of(reason, &self.claim, now, self.drain_timeout)))
             }
-            // Cannot happen: the election closes a gate before it opens the gate again.
+            // Cannot happen: the election always sends `Close` before the next `Open`.
             Some(GateCommand::Open(_)) => None,
-            // The election has ended without waiting for this gate.
+            // The election has ended without waiting for the work to stop, so kill the work at once.
             None => Some((
                 EndReason::Resigned,
                 Limit::of(EndReason::ClockStood, &self.claim, now, Duration::ZERO),
@@ -107,11 +107,13 @@ impl Lease {
     }
 }
 
-/// The claim of `term`, if work may still start under it. Seals a claim whose soft deadline has passed.
+/// The deadlines of `term`, if work may still start in that term. If the soft deadline has passed, ends the
+/// leadership for good.
 pub(super) fn usable_claim(link: &ElectionLink, term: Term, now: Now) -> Option<Claim> {
     let leadership = link.leadership();
     let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
-    // Seal the claim, or a late renewal would keep a leader whose work never starts.
+    // Make a missed soft deadline final. Otherwise a late renewal would keep this candidate leading although its
+    // work never starts.
     if leadership.claim()?.term == term && leadership.seal_past_soft(now) == StopDecision::RanOut {
         link.report(Report::RanOut(term));
     }

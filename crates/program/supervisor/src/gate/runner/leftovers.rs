@@ -22,8 +22,8 @@ pub(super) fn timeout(plan: &CommandPlan, code: u8) -> Duration {
     // `--on-exit exit` alone does not identify a job: services use it, too, so that a supervisor restarts
     // them after a crash.
     let is_job = plan.is_job() || plan.runs_once() && code == 0;
-    // PID 1 uses the short timeout: jobs in containers rely on their own exit to stop a proxy that they have
-    // started.
+    // As PID 1, `exec` uses the short timeout: jobs in containers rely on their own exit to stop a proxy that
+    // they have started.
     plan.children_timeout.unwrap_or(if is_job && !plan.is_process_one {
         JOB_TIMEOUT
     } else {

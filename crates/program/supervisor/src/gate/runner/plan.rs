@@ -33,7 +33,7 @@ pub enum OnExit {
 pub enum OnLost {
     /// Campaign again.
     Restandby,
-    /// End the process.
+    /// Exit `exec`.
     Exit,
     /// Exit after a loss and also after a handover, because the command is a job that must not start twice.
     ExitJob,
@@ -44,24 +44,24 @@ pub enum OnLost {
 pub enum Acquire {
     /// Wait without a timeout.
     Forever,
-    /// Wait for this long, and then until another candidate is seen to lead, or fewer than a quorum of voters
-    /// respond after half a TTL. Voters that were just started, and the lease of a crashed leader, get more
-    /// time: otherwise a nightly job would be skipped although nobody runs it.
+    /// Wait for at least this long. After that, give up if another candidate is seen to lead, or if no quorum of
+    /// voters responds after half a TTL. Keep waiting for voters that have just started, and for the lease of a
+    /// crashed leader to expire: otherwise a nightly job would be skipped although nobody runs it.
     Within(Duration),
     /// Like `Within` with a zero timeout, but waits out a longer outage of the voters. After an outage the
     /// command starts only if no other host has run it meanwhile.
     Once {
         /// Whether a supervisor retries failed runs. If so, a failed run does not count as done.
         retries_failures: bool,
-        /// Whether `--hold-at-least` has its default value. The default hold must end within cron's shortest
-        /// period.
+        /// Whether `--hold-at-least` has its default value. Only the default is shortened after a late start,
+        /// because it must end within cron's shortest period.
         has_default_hold: bool,
     },
 }
 
 impl Acquire {
-    /// The longest wait after which a job keeps its full hold. A job that starts later than this would keep
-    /// its default hold of 30 s almost until the next minute.
+    /// How long a job may wait to be elected before its default `--hold-at-least` of 30 s is shortened. After a
+    /// longer wait, the lease would be held almost until cron starts the next run, a minute later.
     const MAX_WAIT_FOR_FULL_HOLD: Duration = Duration::from_secs(25);
 
     /// Shortens the default `--hold-at-least` of a job that has `waited` long to start. At least half
@@ -82,16 +82,15 @@ pub type Environment = Vec<(String, Option<OsString>)>;
 pub struct CommandPlan {
     /// The command line, with its stop signal and timeouts.
     pub task: Task,
-    /// Whether the user has chosen the command's stop signal. If not, the STOPSIGNAL of the image is passed
-    /// on.
+    /// Whether the user has chosen the command's stop signal. If not, the STOPSIGNAL of the container image is passed on.
     pub is_stop_signal_given: bool,
     /// Variables to set or remove in the command's environment, in addition to the election and the term.
     pub environment: Environment,
     /// What happens after the command has ended by itself.
     pub on_exit: OnExit,
-    /// Whether a failure of the work ends the process, whatever `on_exit` says.
+    /// Whether a failure of the work makes `exec` exit, whatever `on_exit` says.
     pub exits_on_failure: bool,
-    /// The delay before the first campaign, if the work of earlier processes has failed repeatedly.
+    /// The delay before the first campaign, if the work of earlier `exec` processes has failed repeatedly.
     pub first_pause: Duration,
     /// What happens after leadership was lost.
     pub on_lost: OnLost,
@@ -143,7 +142,8 @@ impl CommandPlan {
     /// The reports that the election must receive before its first campaign.
     pub fn first_reports(&self) -> impl Iterator<Item = Report> {
         let Self { first_pause: pause, backoffs, .. } = *self;
-        // The election may begin before the runner has started the first demotion.
+        // Hold back the campaign from the start, because the election may begin before the initial `--demote`
+        // has been started.
         let demotion = self.roles.is_some().then_some(Report::Preparing(true));
         let pause = (!pause.is_zero()).then_some(Report::HandOver { pause, has_failed: true, backoffs });
         demotion.into_iter().chain(pause)

@@ -19,8 +19,8 @@ use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report};
 use crate::gate::Backoff;
 use crate::guardian::last_resort::{self, LEASE_LOST};
 
-/// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
-/// that fails at once neither spins nor keeps other candidates from trying.
+/// The shortest and longest delay between two runs of a command that ends by itself. With a delay of a second, a
+/// command that fails at once neither spins nor keeps other candidates from trying.
 const PAUSES_AFTER_EXIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
 /// The backoff after unhealthy work grows up to this multiple of its configured initial value.
 const MAX_HEALTH_PAUSE: u32 = 16;
@@ -50,7 +50,7 @@ impl Backoffs {
 pub(super) struct Policy {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
-    /// Cancelled when the process must exit, by the policy or from outside the runner.
+    /// Cancelled when `exec` must exit, by the policy or from outside the runner.
     pub(super) shutdown: CancellationToken,
     /// The current backoffs. The plan only has their initial values.
     pub(super) backoffs: Backoffs,
@@ -101,8 +101,8 @@ impl Policy {
     pub(super) fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
         if ending.is_fatal_failure(plan) {
-            // Work that fails a probe may exit with 0 when it is stopped, which a Kubernetes Job would count
-            // as success.
+            // Exit with at least 1. Work that fails a probe may exit with 0 when it is stopped, which a
+            // Kubernetes Job would count as success.
             return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
         }
         // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
@@ -191,8 +191,8 @@ impl Policy {
         }
     }
 
-    /// Kills the work. If permission to kill is denied, `exec` exits at the hard deadline. A finished job or
-    /// PID 1 exits sooner.
+    /// Kills the work. If permission to kill is denied, `exec` exits at the hard deadline. It exits sooner if
+    /// its job has finished, or if it is PID 1.
     pub(super) fn kill_or_exit(
         &self,
         work: &mut ProcessTree,
@@ -208,10 +208,11 @@ impl Policy {
         // A job that has finished but left a daemon behind keeps its exit code, or it would be retried.
         let finished_job = if has_left_daemon && plan.on_exit == OnExit::Exit { work.end } else { None };
         let exits_early = if finished_job.is_some() {
-            // A lease that is kept for the daemon would stop all later runs, on every host.
+            // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable daemon
+            // would block all later runs, on every host.
             (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(self.min_hold))
         } else {
-            // The exit of `exec` is certain to kill the work only if `exec` is PID 1.
+            // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.
             plan.is_process_one
         };
         if exits_early || reason == KillReason::HardDeadline {
@@ -229,7 +230,7 @@ impl Policy {
             self.outcome = Some(outcome);
             tracing::debug!(election = self.link.name(), ?outcome, "the command is not started again");
         }
-        // With roles, the outcome is sent later, because the command still has to be stopped.
+        // With `--promote` and `--demote`, the outcome is sent later, because the command still has to be stopped.
         if self.plan.roles.is_none() {
             self.send_outcome();
         }

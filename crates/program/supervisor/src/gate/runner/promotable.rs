@@ -75,7 +75,7 @@ impl PromotableProcess {
         }
     }
 
-    /// Whether the election still runs, and so may send commands to the gate.
+    /// Whether the election still runs, and so may send `Open` and `Close` messages.
     pub(super) fn has_election(&self) -> bool {
         self.has_election
     }
@@ -140,10 +140,10 @@ impl PromotableProcess {
             return cleanup.apply_command(order);
         }
         match order {
-            // The process is shutting down, so the election sends `Close` next.
+            // Do not promote the command: `exec` is shutting down, so the election sends `Close` next.
             Some(GateCommand::Open(_)) if policy.shutdown.is_cancelled() => {}
             Some(GateCommand::Open(term)) => self.lead(term, fence, spawner, policy),
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             Some(GateCommand::Close(_, done)) => drop(done.send(())),
             None => {}
         }
@@ -168,7 +168,7 @@ impl PromotableProcess {
     }
 
     /// Handles a failed health check. A leader hands over. A standby does not campaign while it is unhealthy,
-    /// and for a pause after that.
+    /// and for a backoff delay after that.
     pub(super) fn handle_unhealthy(&mut self, why: &str, spawner: &Spawner, policy: &mut Policy) {
         if let (Some(work), Some(_)) = (&self.work, &self.acting) {
             policy.resign_unhealthy(work, why);
@@ -225,7 +225,7 @@ impl PromotableProcess {
         } else if let (None, None, Some(last)) = (self.limit, &self.acting, self.last) {
             tracing::info!(election = %self.link.name(), "stopping the command");
             work.request_stop(stop_signal);
-            // A demotion may have used up most of the drain timeout.
+            // Allow at least `timing.stopGrace`, because a demotion may have used up most of the drain timeout.
             self.limit = Some(last.latest(now.at.plus(stop_grace)));
         }
         if self.limit.is_some() || work.end.is_some() {
@@ -271,8 +271,8 @@ impl PromotableProcess {
         }
     }
 
-    /// Handles the exit of the command's last process. Decides between exit and backoff before it reports the
-    /// gate as closed, because the election may end after that report.
+    /// Handles the exit of the command's last process. Decides between exit and backoff before it confirms to
+    /// the election that the work has stopped, because the election may end right after that.
     fn finish(&mut self, fence: &mut Fence, spawner: &Spawner, policy: &mut Policy) {
         let Some(work) = self.work.take() else { return };
         self.limit = None;
@@ -342,7 +342,7 @@ impl PromotableProcess {
         let search =
             self.work.as_ref().and_then(|work| work.next_search).filter(|search| now.is_before(*search));
         let next = [start, self.limit, acting, cleanup, search].into_iter().flatten();
-        // After a kill only the next sweep matters, because the deadlines have already passed.
+        // After a kill wake up only for the next round of SIGKILL, because the deadlines have already passed.
         sweep.unwrap_or_else(|| next.fold(now.plus(IDLE), Moment::earliest))
     }
 }

@@ -1,4 +1,4 @@
-//! What a runner reports to its election.
+//! The events that the runner (the thread that runs the command) reports to its election.
 //!
 //! A runner reads its lease, and changes the election only by a [`Report`]. So a runner works the same in the
 //! election's process and in a child process, which sends its reports to the parent.
@@ -19,14 +19,14 @@ use crate::gate::{Election, Leadership};
 pub enum Report {
     /// Whether the work cannot begin yet. The candidate does not campaign meanwhile.
     Preparing(bool),
-    /// The candidate has to hand over if it leads, and must not campaign for a pause.
+    /// The candidate has to hand over if it leads, and must not campaign until `pause` has passed.
     HandOver {
         /// How long the candidate must not campaign.
         pause: Duration,
         /// Whether the work has failed. Then its state is `failed` before the handover begins, and the candidate
-        /// is not ready during the pause.
+        /// is not ready until it may campaign again.
         has_failed: bool,
-        /// The current backoffs, so that the next runner of this election can continue with them.
+        /// The current backoffs, so that the delays keep growing if a new child process runs this election's command.
         backoffs: Backoffs,
     },
     /// The state of this term's work has changed.
@@ -66,7 +66,7 @@ impl ElectionLink {
         Self { leadership: RefCell::new(election.leadership()), election }
     }
 
-    /// Switches to the leadership that has just opened the gate. With `--limit`, each term may belong to another slot.
+    /// Switches to the leadership that has just begun. With `--limit`, each term may belong to another slot.
     pub(super) fn refresh_leadership(&self) {
         self.leadership.replace(self.election.leadership());
     }

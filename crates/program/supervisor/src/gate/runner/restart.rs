@@ -46,8 +46,8 @@ impl Runs {
         if plan.on_exit != OnExit::Restart || !has_succeeded || is_stop_signal && work.was_signalled(plan) {
             return false;
         }
-        // A success resets the backoff. The delay must not keep growing for a worker with very short runs,
-        // either.
+        // A success resets the backoff, however short the run was. Otherwise the delay would keep growing for a
+        // worker with very short runs.
         backoffs.exit.reset();
         backoffs.health.reset_after(clock::now().at.observer_elapsed(self.begun));
         self.short_in_a_row = if work.ran_for() < MIN_INTERVAL { self.short_in_a_row + 1 } else { 0 };

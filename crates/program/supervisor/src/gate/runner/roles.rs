@@ -1,10 +1,10 @@
-//! Promotes and demotes the process that runs on every candidate.
+//! Promotes and demotes the command that runs on every candidate.
 //!
-//! Promise: the process is promoted only before the soft deadline, and demoted when leadership ends. The gate
-//! reports "closed" only after the demotion has succeeded, or when no process is left. The process is killed
-//! if its demotion has not succeeded by the hard deadline, or by the end of the drain timeout. The fence is
-//! armed from before the promotion until the demotion or kill, as for a command that runs only while leading.
-//! If the process ends without a demotion, `cleanup` takes over.
+//! Promise: the command is promoted only before the soft deadline, and demoted when leadership ends. The work is
+//! reported as stopped only after the demotion has succeeded, or when no process is left. The command is killed
+//! if its demotion has not succeeded by the hard deadline, or by the end of the drain timeout. The kill timer is
+//! armed from before the promotion until the demotion or kill, as for a command that runs only while leading. If
+//! the command ends without a demotion, `cleanup` takes over.
 
 use std::io;
 use std::rc::Rc;
@@ -27,14 +27,14 @@ use crate::gate::children::Child;
 use crate::gate::fence::Fence;
 use crate::processes::ProcessExit;
 
-/// Lines for `sh -c` that promote and demote the process. Exit code 0 means success.
+/// Lines for `sh -c` that promote and demote the command. Exit code 0 means success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
-    /// The shell line that makes the process act as leader for the term in `QUORATE_TERM`.
+    /// The shell line that makes the command act as leader for the term in `QUORATE_TERM`.
     pub promote: String,
-    /// The shell line that makes the process stop acting as leader.
+    /// The shell line that makes the command stop acting as leader.
     pub demote: String,
-    /// A promotion that takes longer has failed.
+    /// The time after which an unfinished promotion counts as failed.
     pub promote_timeout: Duration,
 }
 
@@ -45,11 +45,11 @@ pub(super) struct PromotedTerm {
     pub(super) lease: Lease,
     /// The promotion or demotion that runs now.
     hook: Option<Hook>,
-    /// Why the process must be demoted, and when it is killed if the demotion has not succeeded.
+    /// Why the command must be demoted, and when it is killed if the demotion has not succeeded.
     end: Option<(EndReason, Limit)>,
     /// The demotion has failed, or has not ended in time.
     is_refused: bool,
-    /// The demotion has succeeded after the process had ended.
+    /// Whether `--demote` has succeeded after the command itself had exited.
     is_demoted: bool,
 }
 
@@ -66,7 +66,7 @@ impl Hook {
 }
 
 impl PromotedTerm {
-    /// Starts to promote a running process.
+    /// Starts the `--promote` hook for the running command. If the hook cannot be started, hands over and returns `None`.
     pub(super) fn promote(
         link: &Rc<ElectionLink>,
         roles: &Roles,
@@ -80,7 +80,7 @@ impl PromotedTerm {
         let election = link.name();
         tracing::info!(%election, term, "promoting the command");
         link.report(Report::Work(term, WorkState::Starting));
-        // Arm the fence first, because the process may act as leader as soon as the promotion has started.
+        // Arm the kill timer first, because the command may act as leader as soon as the promotion has started.
         let started =
             fence.arm(&lease.claim, now).and_then(|()| Hook::start(spawner, &roles.promote, term, true));
         match started {
@@ -116,8 +116,9 @@ impl PromotedTerm {
         }
     }
 
-    /// Checks the running hook, and starts the demotion when the term ends. Returns whether the running
-    /// process has been demoted.
+    /// Checks whether the `--promote` or `--demote` hook has exited, and starts `--demote` when the leadership
+    /// ends. Returns `true` once `--demote` has succeeded while the command still runs. `has_ended` says that
+    /// the command has exited.
     pub(super) fn poll_demoted(
         &mut self,
         has_ended: bool,
@@ -194,8 +195,7 @@ impl PromotedTerm {
         }
     }
 
-    /// Records why the term ends and when the process is killed. A later call can only bring the kill
-    /// forward.
+    /// Records why the term ends and when the command is killed. A later call can only bring the kill forward.
     pub(super) fn end_by(&mut self, end: Option<(EndReason, Limit)>) {
         self.end = match (self.end, end) {
             (Some((reason, before)), Some((_, limit))) => Some((reason, before.and(limit))),
@@ -223,7 +223,7 @@ impl PromotedTerm {
         self.end.map(|(reason, _)| reason)
     }
 
-    /// When the process is killed unless it has been demoted; `None` while the term continues.
+    /// When the command is killed unless it has been demoted; `None` while the term continues.
     pub(super) fn limit(&self) -> Option<Moment> {
         let (_, limit) = self.end?;
         Some(if self.is_refused { Moment::default() } else { limit.instant(&self.lease.claim) })
@@ -249,7 +249,7 @@ impl PromotedTerm {
 
     pub(super) fn report_closed(self) {
         for done in self.lease.closing {
-            // Sending fails only if the election no longer waits for the gate.
+            // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }
     }

@@ -49,7 +49,7 @@ impl Spawner {
         command.process_group(0);
         set_environment(&mut command, &self.environment(term));
         if io::stdin().is_terminal() {
-            // A terminal stops a background process group that reads from it.
+            // The command runs in a background process group, so reading from the terminal would suspend it.
             command.stdin(Stdio::null());
         }
         command

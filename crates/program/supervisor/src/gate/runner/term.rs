@@ -42,7 +42,8 @@ pub(super) struct Leading {
 }
 
 impl Leading {
-    /// Arms the fence, and starts the command. Returns `None` if the term is over or the start fails.
+    /// Arms the timer that kills this process before the lease ends, and starts the command. Returns `None` if
+    /// the term is over or the start fails.
     pub(super) fn begin(
         plan: &Rc<CommandPlan>,
         link: &Rc<ElectionLink>,
@@ -239,7 +240,7 @@ impl Leading {
     }
 
     /// Whether the lease is running out, and this thread has woken so late that the same delay at the hard
-    /// deadline would let the fence fire first.
+    /// deadline would let the kernel's timer kill this process before it has killed the work.
     fn may_miss_kill(&self, now: Moment) -> bool {
         let claim = &self.lease.claim;
         let is_in_grace =
@@ -248,7 +249,7 @@ impl Leading {
         self.limit.is_some() && !self.work.was_killed() && is_in_grace && is_late
     }
 
-    /// Whether the command has exited, or has been given a time to stop.
+    /// Whether the command has exited, or has been given a deadline by which it must stop.
     pub(super) fn is_ending(&self) -> bool {
         self.limit.is_some() || self.work.end.is_some()
     }

@@ -68,7 +68,7 @@ pub(super) struct ProcessTree {
     /// The leftover processes that have received the stop signal.
     signalled: BTreeSet<Pid>,
     has_signalled_all: bool,
-    /// When to look for further orphans.
+    /// When to search again for orphaned processes that have not received the stop signal yet.
     pub(super) next_search: Option<Moment>,
     killed: Option<Moment>,
     /// Whether permission for the first SIGKILL was denied for every process.
@@ -127,8 +127,8 @@ impl ProcessTree {
         self.was_killed() && !self.has_escaped_kill
     }
 
-    /// Returns `true` once, when the processes of an exited or overdue command have survived their kill for
-    /// [`SETTLE_TIME`].
+    /// Returns `true` once, when the processes of a command that has exited or exceeded `--hold-at-most` have
+    /// survived their kill for [`SETTLE_TIME`].
     pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
         let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
         (self.end.is_some() || self.is_overdue) && is_late && !std::mem::replace(&mut self.is_stuck, true)
@@ -210,15 +210,15 @@ impl ProcessTree {
         if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
-    /// Sends the stop signal once to each process that the command left behind. A process whose parent is
-    /// alive is signalled only one stop grace before `kill_at`, because a worker may let its running tasks
-    /// finish.
+    /// Sends the stop signal once to each process that the command left behind. A process whose parent is alive
+    /// is signalled only `timing.stopGrace` before `kill_at`, because a worker may let its running tasks finish.
     pub(super) fn signal_leftovers(&mut self, plan: &CommandPlan, kill_at: Moment, now: Moment) {
         if self.end.is_none() || self.has_signalled_all || self.was_killed() {
             return;
         }
         let last_call = kill_at.minus(plan.task.stop_grace);
-        // A search takes time, so the last search begins a little earlier.
+        // The last search signals all remaining processes. It begins one interval early, because searching
+        // `/proc` takes time.
         self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(last_call);
         let stop_signal = self.died_of_forwarded().unwrap_or(plan.task.stop_signal);
         let mut new = Vec::new();
