@@ -59,8 +59,8 @@ pub(super) enum Handling {
     Confirmation,
     /// A leader's confirm request, which gets a longer timeout at a slow voter.
     Renewal,
-    /// A request that re-admits a voter after a data loss. The pauses are copied to the voter first, because
-    /// candidates rely on its list of pauses afterwards.
+    /// A request that gives a new or emptied voter its floor (a bound on all earlier terms). The pauses are copied
+    /// to the voter first, because candidates rely on its list of pauses afterwards.
     Floor(CopyPlan),
 }
 

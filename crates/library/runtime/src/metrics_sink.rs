@@ -145,7 +145,7 @@ pub enum MetricEvent {
         /// Whether the revision has failed its trial.
         has_failed: bool,
     },
-    /// This candidate started a new epoch of terms, because a majority of voters lost their data.
+    /// This candidate started a new epoch of terms: at the first start, or after a data loss at the voters.
     EpochReset(ResetKind),
     /// The election's task woke up this much later than planned.
     LoopDelay(Duration),

@@ -40,7 +40,7 @@ pub struct CopyPlan {
     pub list: VoterList,
     /// The reachable voters from which the pauses are read.
     pub sources: VoterSet,
-    /// The other voters that may already vote, and therefore store the pauses.
+    /// The other voters that already have a floor (a bound on all earlier terms), and therefore store the pauses.
     pub informed: VoterSet,
     /// Whether the pauses must be read from a quorum. If false, the voters that respond are enough.
     pub needs_quorum: bool,

@@ -166,8 +166,8 @@ impl Predecessor {
             return;
         }
         let is_its_own = shown.holder == Some(seen.ballot);
-        // A record that has vanished without a data loss was released and then removed. Ignore the holder in
-        // that case: without a record, the voter reports a summary that several elections share.
+        // A record that has vanished without a data loss was removed after its release or expiry. Ignore the holder
+        // in that case: without a record, the voter reports a summary that several elections share.
         let is_removed =
             observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&life);
         if !is_its_own && !is_removed {

@@ -25,8 +25,8 @@ pub(crate) const TICK: Duration = Duration::from_millis(500);
 /// The shortest time between two checks of a set is this value times its number of elections. A check takes
 /// about 1 µs per election, or 2 % of that time.
 const CHECK_GAP_PER_ELECTION: Duration = Duration::from_micros(50);
-/// The shortest time between a candidacy's extra reads is this value times the number of candidacies. That
-/// allows 5000 reads a second, a tenth of what a voter can answer.
+/// A candidacy that polls for voters or other candidates spaces its reads by at least this value times the number
+/// of candidacies, up to its regular interval. That allows 5000 reads a second, a tenth of what a voter can answer.
 const READ_GAP_PER_CANDIDACY: Duration = Duration::from_micros(200);
 /// How many idle candidacies are checked per tick.
 const IDLE_CHECKS_PER_TICK: usize = 2500;

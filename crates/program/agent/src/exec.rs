@@ -100,7 +100,7 @@ fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec
     /// httpd.
     const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
     // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches the
-    // command only by forwarding. So it must not be caught as a request to shut down.
+    // command only by forwarding. So it is caught as a request to shut down only if there is a pre-stop hook.
     let gets_its_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
     let is_in_pod = settings.state_dir.is_some();
     if is_in_pod && gets_its_signal || settings.lifecycle.pre_stop.is_some() {

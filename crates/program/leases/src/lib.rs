@@ -36,8 +36,8 @@ pub struct LeaseLimits {
 }
 
 impl LeaseLimits {
-    /// How many requests may wait for one lock or election. A quarter of the limit on waiting requests is reserved
-    /// for others.
+    /// How many requests may wait for one lock or election. A quarter of `waiting` or `leases`, whichever is
+    /// smaller, is reserved for others.
     fn waiting_for_name(self) -> u16 {
         let places = self.waiting.min(self.leases);
         places - places / 4

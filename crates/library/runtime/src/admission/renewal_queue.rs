@@ -14,8 +14,9 @@ const BATCH_SIZE: usize = 50;
 /// The batch size while renewals are late. It is smaller because a CPU quota suspends the process again and
 /// again, and after each suspension every open request wakes up to check its timeout.
 const BATCH_SIZE_WHILE_BEHIND: usize = 25;
-/// A batch has at least one renewal for each such amount of CPU time that the thread has used since the last batch. A
-/// renewal needs several times less, so batches grow only if other tasks, such as the application's, compete for the thread.
+/// A batch has room for at least one renewal for each such amount of CPU time that the thread has used since the
+/// last batch. A renewal needs several times less, so batches grow only if other tasks, such as the application's,
+/// compete for the thread.
 const MAX_CPU_TIME_PER_RENEWAL: Duration = Duration::from_micros(500);
 /// How often other tasks may run before the next batch starts anyway. By then, unfinished renewals are waiting for the
 /// network and not for the CPU.

@@ -1,8 +1,9 @@
 //! How a driver obeys admission control (`crate::admission`). With few elections, every event passes straight through.
 //!
-//! A standby needs a permit for everything except shutting down. A leader needs one only to poll between two renewals, and
-//! its renewals wait for their batch. A leader whose renewal would come too late is *shed*: it handles no events until a
-//! batch has room for it. Its work stops by the deadlines of its leadership, as if the task hung.
+//! A standby needs a permit for everything except shutting down. A leader needs one only to poll between two
+//! renewals, and its renewals wait for their batch. A leader whose renewal would come too late is *shed*: it
+//! postpones most events until a batch has room for it. Its work stops by the deadlines of its leadership, as if
+//! the task hung.
 
 use std::time::Duration;
 

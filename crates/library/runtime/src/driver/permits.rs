@@ -22,7 +22,7 @@ use crate::in_flight::CompletedRequest;
 pub(crate) struct Admitted {
     admission: Option<Admission>,
     permit: Option<Permit>,
-    /// When the lock request started. `None` for an election, and once the lock's first permit has been returned.
+    /// When the lock request got its first permit. `None` for an election, and once that permit has been returned.
     started: Option<Moment>,
     held_back: Option<Box<HeldBack>>,
     pub(super) pacing: Pacing,
@@ -61,7 +61,7 @@ impl Admitted {
         self.started = Some(clock::now().at);
     }
 
-    /// When the lock request started, if it still has its first admission permit.
+    /// When the lock request got its first admission permit, if it still has that permit.
     pub(super) fn started(&self) -> Option<Moment> {
         self.started
     }

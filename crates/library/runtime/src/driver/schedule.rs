@@ -143,7 +143,7 @@ impl<W: Work> Driver<W> {
             return true;
         }
         if self.leadership.is_leading() || self.leadership.holds_release_back(&self.core) {
-            // Once the leadership has ended, this process exits even if stopping the work or its cleanup is stuck.
+            // Once the leadership has ended, the task ends even if stopping the work or its cleanup is stuck.
             return !self.leadership.is_leading() && self.reporter.handle.work().is_stuck();
         }
         if self.in_flight.open(OperationKind::Release) > 0 {

@@ -55,8 +55,9 @@ pub(crate) struct PendingActions {
     pub(crate) may_change: bool,
     /// Whether this leader delays a handover until the other candidates have read the pause or switchover that causes it.
     pub(crate) awaits_propagation: bool,
-    /// Whether the next status update notifies all candidates, so that each reads the operator requests and writes a new
-    /// status. Set only once per pause: this candidate is notified too, so notifying with every update would loop.
+    /// Whether the next status update notifies all candidates, so that each reads the operator requests and writes
+    /// a new status. A wait for a pause sets this only at its start: this candidate is notified too, so notifying
+    /// with every update would loop.
     pub(crate) calls: bool,
     /// Whether another candidate is expected to report soon if it can take over. The voters are then read more often.
     pub(crate) awaits_others: bool,

@@ -295,8 +295,8 @@ impl Trials {
         let has_failed = facts.results.has_failed && ready.clone().next().is_none();
         let has_worked =
             facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
-        // A proven revision becomes unproven only if another proven revision has a candidate. Ignore candidates
-        // without a revision: they may be in another cluster, where no trial could take the work back.
+        // Failed work makes a proven revision unproven only if another proven revision has a candidate. Ignore
+        // candidates without a revision: they may be in another cluster, where no trial could take the work back.
         let has_alternative =
             facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
         let record = self.ledger.record_mut(self.pod_owner.revision);

@@ -18,8 +18,8 @@ pub(super) struct LeaseHolder {
     terms: Vec<(VoterIndex, Term)>,
     /// The remaining time of the ballot's lease keys.
     left: Vec<(VoterIndex, Duration)>,
-    /// The voters that store this holder, but whose lease key another Redis client has overwritten. Whether the
-    /// lease is still valid there is unknown.
+    /// The voters that store this holder, but have another Redis client's value at the lease key. Whether the lease
+    /// is still valid there is unknown.
     pub(super) hidden: VoterSet,
     is_released: bool,
     who: HolderInfo,
@@ -102,8 +102,8 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
     holdings
 }
 
-/// Derives the election's state from the holder that is closest to leading. The `unread` voters may also have that
-/// holder's lease.
+/// Derives the election's state from the holder that has a quorum, or else the highest term. The `unread` voters
+/// may also have that holder's lease.
 pub(super) fn state(
     holding: Option<&LeaseHolder>,
     list: VoterList,

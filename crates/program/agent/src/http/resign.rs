@@ -32,7 +32,7 @@ const STAND_BACK: Duration = Duration::from_secs(30);
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 /// How long a request waits for the work to stop, before the response says that it is still running.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
-/// Time between two checks whether the lease of a candidate whose work does not stop has expired.
+/// Time between two checks whether the lease of a candidate that is stuck in ending its leadership has expired.
 const STUCK_PAUSE: Duration = Duration::from_millis(100);
 /// The timeout for reading the token's file: the file system may hang.
 const READING_LIMIT: Duration = Duration::from_secs(5);
@@ -126,7 +126,7 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
 #[derive(PartialEq, Eq)]
 enum Ending {
     Released,
-    /// The lease expired, because this candidate's work did not stop and so it could not be released.
+    /// The lease expired unreleased, because stopping the work or withdrawing the published leadership is stuck.
     Expired,
     /// The election's task has ended, because the agent is shutting down.
     WithAgent,

@@ -34,7 +34,8 @@ const STALL_LIMIT: Duration = Duration::from_secs(15);
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 /// How many times per TTL to scan for new leaderships, so that watchers can be told when a soft deadline passes.
-/// The interval is shorter than the time from an election to its first soft deadline, so no deadline is missed.
+/// With the default timing, the interval is shorter than the time from an election to its first soft deadline, so
+/// no deadline is missed.
 const POLLS_PER_TTL: u32 = 8;
 
 /// An event of an election, with its name if there are several; `None` if the watcher missed events.

@@ -31,9 +31,9 @@ impl Mirror {
         Self { context, name, seen: None, made: None }
     }
 
-    /// Builds a Kubernetes Lease without a holder. `acquireTime` is set so that the write conflicts if another
-    /// program has just created a Lease of this name as its own lock. Such a lock is also recognised later, by its
-    /// holder.
+    /// Builds a Kubernetes Lease without a holder. `acquireTime` is set so that the write usually conflicts if
+    /// another program has just created a Lease of this name as its own lock. A lock that names a holder is
+    /// recognised as foreign.
     fn lease(&self) -> Lease {
         let metadata = ObjectMeta {
             name: Some(self.name.clone()),

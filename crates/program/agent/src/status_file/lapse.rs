@@ -3,8 +3,8 @@
 //! A worker that reads the file has stopped then, so the leader hands over. Writing may hang or keep failing:
 //! the check therefore runs outside of the file's thread, and never touches the file system.
 //!
-//! Promise: once the deadline in the file has passed, the candidate counts as stuck (`closing`) until the file can
-//! be written again. So it does not campaign for a leadership that it could not show.
+//! Promise: a leader that hands over because the deadline in the file has passed counts as stuck (`closing`) until
+//! the file can be written again. So it does not campaign for a leadership that it could not show.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
