@@ -57,7 +57,7 @@ fn a_batch_grows_if_other_tasks_take_the_thread() {
 #[test]
 fn after_a_stall_all_keep_their_order_in_smaller_batches() {
     let mut leaders = Leaders::new();
-    assert_eq!([5, 6].map(|now| leaders.finish_batch(now).run).concat(), Vec::from_iter(0..50));
+    assert_eq!([5, 6].map(|now| leaders.finish_batch(now).run).concat(), (0..50).collect::<Vec<_>>());
     let load = leaders.policy.load(Some(QUEUE));
     assert_eq!(load.renewal_delay, Some(Duration::from_secs(1)));
     assert!(!load.has_shed_since(second(0)));
@@ -68,7 +68,7 @@ fn leaders_that_are_too_late_get_a_few_turns_and_all_spare_time() {
     let mut leaders = Leaders::new();
     leaders.finish_batch(1);
     let batch = leaders.finish_batch(4);
-    assert_eq!(batch.shed, Vec::from_iter(25..400));
+    assert_eq!(batch.shed, (25..400).collect::<Vec<_>>());
     assert_eq!(batch.run, (400..425).chain([25]).collect::<Vec<_>>());
     assert!(leaders.policy.load(Some(QUEUE)).has_shed_since(second(3)));
     let others: usize = (0..40).map(|_| leaders.finish_batch(4).run.len()).sum();
