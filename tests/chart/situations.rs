@@ -89,7 +89,7 @@ fn applicable(rules: &Value, input: &Value) -> Value {
         let expression = rule["expr"].as_str().unwrap();
         let names = series(expression);
         let counters = names.iter().map(String::as_str).filter(|name| name.ends_with("_total"));
-        let is_part_of_churn = rule["labels"]["source"].is_string();
+        let is_part_of_churn = rule["labels"]["source"].as_str().is_some_and(|source| source != "expiries");
         has_any(MATCHERS.into_iter().filter(|matcher| expression.contains(matcher)).collect())
             && (is_part_of_churn || has_any(counters.collect()))
     };
@@ -100,12 +100,16 @@ fn applicable(rules: &Value, input: &Value) -> Value {
     rules
 }
 
-/// Each alert of the cell fires in time, once, and until the end. No other alert fires at any time. Churn may fire for each shard.
+/// Each alert of the cell fires in time, once, and until the end. No other alert fires at any time.
+/// Churn and a missing leader may fire for each election of a set.
 fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
     let check = |expression: &str, minute: usize, names: &[&str]| {
         let sample = |name| json!({"labels": format!(r#"{{alertname="{name}"}}"#), "value": 1});
+        let named = format!(r#"label_replace({expression}, "name", "$1", "election", "(.*)")"#);
+        let by_set = format!(r#"label_replace({named}, "election", "$1", "election_set", "(.+)")"#);
+        let merged = format!(r#"label_replace({by_set}, "election", "", "alertname", "QuorateLeaseChurn")"#);
         json!({
-            "expr": format!("count by (alertname) (group without (shard) ({expression}))"),
+            "expr": format!("count by (alertname) (group without (shard, name, election_set) ({merged}))"),
             "eval_time": format!("{minute}m"),
             "exp_samples": names.iter().map(sample).collect::<Vec<_>>(),
         })
