@@ -468,7 +468,7 @@ sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.
 	scripts/sbom.sh target/quorate.cdx.json
 
 .PHONY: chart
-chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests
+chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests, deploy/hosts
 	@scripts/tools.sh chart
 	for chart in charts/*; do \
 	    node .tools/chart/node_modules/@bitnami/readme-generator-for-helm/bin/index.js \
@@ -476,6 +476,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 	done
 	scripts/share-templates.sh
 	scripts/render-manifests.sh
+	cp charts/quorate/files/alerts.yaml deploy/hosts/alerts.yaml
 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code

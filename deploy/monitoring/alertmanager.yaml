@@ -2,12 +2,12 @@
 route:
   receiver: default # stands for your own
   routes:
-    # Put these routes first. QuorateStandby, from standbys.yaml, exists only to inhibit other alerts.
+    # Put this route first. QuorateStandby, from standbys.yaml, exists only to inhibit other alerts.
     - matchers: [alertname = QuorateStandby]
       receiver: quorate-discard
     # A fault of the voters hits all their elections, in every namespace. Send one notification that lists them.
-    - matchers: [alertname =~ "Quorate(QuorumLost|EpochReset)", severity != warning]
-      receiver: default # stands for your pager
+    # Nest this route under each route that pages a team: it inherits the receiver. Before those routes it would bypass them.
+    - matchers: [alertname =~ "Quorate(QuorumLost|EpochReset)", severity = critical]
       group_by: [alertname, cluster]
       # Prometheus evaluates the rules of different releases up to a minute apart.
       group_wait: 1m
@@ -16,9 +16,13 @@ receivers:
   - name: quorate-discard
 inhibit_rules:
   # Without a quorum nobody can lead or stand by.
-  - source_matchers: [alertname = QuorateQuorumLost]
+  - source_matchers: [alertname = QuorateQuorumLost, severity = critical]
     target_matchers: [alertname =~ "Quorate(NoLeader|NoStandby|EpochReset)"]
-    equal: [cluster, namespace, election]
+    equal: [cluster, job, namespace, quorate_dev_release, election]
+  # A set or an agent loses the quorum for all its elections.
+  - source_matchers: [alertname = QuorateQuorumLost, severity = critical, election_set != ""]
+    target_matchers: [alertname = QuorateNoLeader]
+    equal: [cluster, job, namespace, quorate_dev_release, election_set]
   # Healthy standbys are not Ready under leader readiness (docs/kubernetes.md#alerts-about-unready-standbys).
   - source_matchers: [alertname = QuorateStandby, pod != ""]
     target_matchers: [alertname = KubePodNotReady]
