@@ -41,8 +41,8 @@ tests:
               runbook: docs/troubleshooting.md#quoratenoleader
           - exp_labels: {job: quorate-sets, namespace: n, election: shards, severity: critical}
             exp_annotations:
-              summary: Nobody leads.
-              description: No candidate of n/shards has seen a leader for every election for a minute or longer.
+              summary: An election has no leader.
+              description: No candidate of n/shards sees a leader for each election. One has had none for 2m 0s.
               runbook: docs/troubleshooting.md#quoratenoleader
 
   - name: agents expect a program only if one has campaigned for five minutes

@@ -1,5 +1,5 @@
 # Tests of the alerts of the release `release` in the namespace `n` with replicas=0, whose candidates come from `quorate inject`;
-# promtool runs them. Their churn is in alerts_churn.rs.
+# promtool runs them. Most of their churn is in alerts_churn.rs.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -114,3 +114,101 @@ tests:
               summary: If one node fails, nobody can lead.
               description: So many voters run on one node that its loss would end the quorum.
               runbook: docs/troubleshooting.md#quoratevoterssharenode
+
+  - name: an agent's election has no leader, while another agent has only a healthy election
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0+60x3'}
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '0x3'}
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="b"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="b"}', values: '0x3'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",quorate_dev_release="release",election="app",pod="b"}', values: '0+0x3'}
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="release",election="y",pod="b"}', values: '1x3'}
+    promql_expr_test:
+      - expr: 'group by (election, election_set) (count_over_time(ALERTS{alertname="QuorateNoLeader",alertstate="firing"}[1h]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{election="x",election_set="app"}', value: 1}]
+
+  - name: a missing leader is reported only under the name of its election
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0+60x3'}
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '0x3'}
+    promql_expr_test:
+      - expr: 'group by (election, election_set) (count_over_time(ALERTS{alertname="QuorateNoLeader",alertstate="firing"}[1h]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{election="x",election_set="app"}', value: 1}]
+
+  - name: a set without series per election is reported as a whole
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x3'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0+60x3'}
+    promql_expr_test:
+      - expr: 'group by (election, election_set) (count_over_time(ALERTS{alertname="QuorateNoLeader",alertstate="firing"}[1h]))'
+        eval_time: 3m
+        exp_samples: [{labels: '{election="app"}', value: 1}]
+
+  - name: a lost quorum names the set whose alerts it inhibits
+    interval: 1m
+    input_series:
+      - {series: 'quorate_quorum{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x1'}
+      - {series: 'quorate_voter_up{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0x1'}
+    promql_expr_test:
+      - expr: 'group by (election_set) (count_over_time(ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}[1h]))'
+        eval_time: 1m
+        exp_samples: [{labels: '{election_set="app"}', value: 1}]
+
+  - name: two gaps of 30 s in a set do not add up
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '8x16'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0x6 1 1 0 0 1 1 0x3'}
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0x7 15 0 0 0 15 0x3'}
+    promql_expr_test:
+      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateNoLeader",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: []
+
+  - name: churn is reported under the name of its election
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '2x4'}
+      - {series: 'quorate_term{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '1+1x4'}
+    promql_expr_test:
+      - expr: 'group by (election, shard) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: [{labels: '{election="x"}', value: 1}]
+
+  - name: a passive cluster does not report the churn of an election of a set
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '2x4'}
+      - {series: 'quorate_term{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '1+1x4'}
+      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0x4'}
+      - {series: 'quorate_other_cluster_candidates{namespace="n",quorate_dev_release="release",election="app",pod="a",state="able"}', values: '1x4'}
+    promql_expr_test:
+      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: []
+
+  - name: pods of 0.3.0 crash while they are replaced
+    interval: 1m
+    input_series:
+      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655851b-aaaaa"}', values: '_x1 51 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655851b-aaaaa",reason="elected_expired"}', values: '_x1 1 stale'}
+      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655852b-aaaaa"}', values: '_x2 111 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655852b-aaaaa",reason="elected_expired"}', values: '_x2 1 stale'}
+      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655853b-aaaaa"}', values: '_x3 171 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655853b-aaaaa",reason="elected_expired"}', values: '_x3 1 stale'}
+      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655854b-aaaaa"}', values: '_x4 231 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655854b-aaaaa",reason="elected_expired"}', values: '_x4 1 stale'}
+    promql_expr_test:
+      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: [{labels: '{election="app"}', value: 1}]

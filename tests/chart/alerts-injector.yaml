@@ -34,7 +34,35 @@ tests:
           - exp_labels: {severity: critical, namespace: space, quorate_dev_release: release}
             exp_annotations:
               summary: No replica of the injector responds.
-              description: The injector in space cannot be scraped. While it is down, no pod with the label quorate.dev/inject can be created.
+              description: The injector in space is not available. While it is down, no pod with the label quorate.dev/inject can be created.
               runbook: docs/troubleshooting.md#quorateinjectordown
       - {eval_time: 15m, alertname: QuorateInjectorDown, exp_alerts: *down}
       - {eval_time: 16m, alertname: QuorateInjectorDown}
+
+  - name: the injector was never scheduled
+    interval: 1m
+    input_series:
+      - {series: 'kube_deployment_status_replicas_available{namespace="space",deployment="release-quorate-injector"}', values: '0x4'}
+    promql_expr_test:
+      - expr: 'group by (namespace) (count_over_time(ALERTS{alertname="QuorateInjectorDown",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: [{labels: '{namespace="space"}', value: 1}]
+
+  - name: Prometheus has never reached the injector
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="space",pod="release-quorate-injector-7f5655854b-aaaaa"}', values: '0x4'}
+    promql_expr_test:
+      - expr: 'group by (namespace) (count_over_time(ALERTS{alertname="QuorateInjectorDown",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: []
+
+  - name: Prometheus no longer reaches an available injector
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="space",pod="release-quorate-injector-7f5655854b-aaaaa"}', values: '1 0x3'}
+      - {series: 'kube_deployment_status_replicas_available{namespace="space",deployment="release-quorate-injector"}', values: '2x4'}
+    promql_expr_test:
+      - expr: 'group by (namespace) (count_over_time(ALERTS{alertname="QuorateInjectorDown",alertstate="firing"}[1h]))'
+        eval_time: 4m
+        exp_samples: []

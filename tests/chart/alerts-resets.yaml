@@ -37,3 +37,53 @@ tests:
         eval_time: 3m
         exp_samples: [{labels: '{namespace="long"}', value: 1}]
       - {expr: *lost, eval_time: 4m, exp_samples: []}
+
+  - name: the work pauses after the term has grown
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x5'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 9 0x3'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+
+  - name: the pods end after the term has grown
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1 stale'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 stale'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+
+  - name: the term grew only before the reset
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0x2 1x3'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '6 7x5'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
+
+  - name: a standby shows the new term before the leader shows the reset
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 0 1x4'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x5'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+
+  - name: no leader follows a second reset
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1 1 2x3'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 9 0x3'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]

@@ -28,8 +28,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: n, election: l}
             exp_annotations:
-              summary: Nobody leads.
-              description: No candidate of n/l has seen a leader for every election for a minute or longer.
+              summary: An election has no leader.
+              description: No candidate of n/l sees a leader for each election. One has had none for 1m 45s.
               runbook: docs/troubleshooting.md#quoratenoleader
       - {eval_time: 6m, alertname: QuorateNoLeader}
 

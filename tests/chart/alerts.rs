@@ -75,6 +75,13 @@ fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_w
     }
 }
 
+#[test]
+fn events_are_counted_across_gaps_and_restarts_and_in_a_short_window() {
+    let set =
+        "--set=prometheusRule.alerts.ClockTrip.window=10s,prometheusRule.alerts.VoterAmnesia.threshold=3";
+    assert_tested_by("alerts-events.yaml", &spec(&[set]));
+}
+
 pub const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
@@ -147,6 +154,9 @@ fn each_can_be_switched_off_and_changed() {
 fn nobody_is_paged_for_a_crash_under_a_long_ttl_or_for_a_standby_that_nobody_asked_for() {
     let rules = spec(&["--set", "timing.ttl=2m", "--set", "replicas=1"]);
     assert_eq!(alert(&rules, "NoLeader")["for"], "360000ms");
+    let of_set = spec(&[SEVERAL[0], SEVERAL[1], "--set=timing.ttl=2m"]);
+    let expression = alert(&of_set, "NoLeader")["expr"].as_str().unwrap();
+    assert!(expression.contains(") > 360\n") && expression.contains("[660s] offset 660s"), "{expression}");
     assert!(alerts(&rules).iter().all(|alert| alert["alert"] != "QuorateNoStandby"));
 }
 
@@ -176,10 +186,10 @@ fn every_threshold_and_window_can_be_set() {
         let expression = rule["expr"].as_str().unwrap();
         let has_threshold = rule["alert"].is_string() || rule["record"] == "quorate:lease_churn_threshold";
         assert_eq!(expression.ends_with(" 1.75"), has_threshold, "{rule}");
-        // Two ranges are longer than the window, by a minute and by 150 minutes.
+        // Two ranges are longer than the window, by a minute and by 150 minutes. Events are counted with two fixed ranges.
         let mut ranges = expression.split('[').skip(1).filter_map(|rest| rest.split([':', ']']).next());
         assert!(
-            ranges.all(|range| ["47s", "107s", "9047s"].contains(&range) || range.contains('-')),
+            ranges.all(|range| ["47s", "107s", "9047s", "5s", "1h"].contains(&range) || range.contains('-')),
             "{rule}"
         );
         assert!(expression.split("time() - ").skip(1).all(|rest| rest.starts_with("47")), "{rule}");

@@ -22,6 +22,15 @@ pub fn rules() -> Value {
     serde_yaml::from_str(&fs::read_to_string(package().join("deploy/hosts/alerts.yaml")).unwrap()).unwrap()
 }
 
+#[test]
+fn the_rules_for_hosts_are_a_copy_of_those_of_the_chart() {
+    let [copy, source] =
+        ["deploy/hosts", "charts/quorate/files"].map(|folder| package().join(folder).join("alerts.yaml"));
+    assert!(!copy.is_symlink(), "a link breaks downloads and mounts");
+    let is_same = fs::read(copy).unwrap() == fs::read(source).unwrap();
+    assert!(is_same, "deploy/hosts/alerts.yaml is out of date: run make chart");
+}
+
 /// The page's scrape configuration.
 pub fn job() -> Value {
     serde_yaml::from_str::<Value>(&blocks("monitoring.md", "yaml")[0]).unwrap()["scrape_configs"][0].take()

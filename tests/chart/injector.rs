@@ -161,8 +161,24 @@ fn each_kind_of_monitor_scrapes_it() {
 
 #[test]
 fn pods_without_a_candidate_fire_one_alert_in_their_namespace() {
-    let all = with_injector(&["--set=prometheusRule.enabled=true"]);
+    let all = with_injector(&["--set=prometheusRule.enabled=true,podMonitor.enabled=true"]);
     assert_cases(include_str!("alerts-injector.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
+}
+
+#[test]
+fn no_alert_fires_when_an_upgrade_ends_the_scrapes_of_the_injector() {
+    let excluded =
+        "podMonitor.enabled=true,networkPolicy.enabled=true,injector.ingressFrom[0].ipBlock.cidr=10.0.0.0/28";
+    for (values, up) in [("podMonitor.enabled=false", "1 stale"), (excluded, "1 0x4")] {
+        let all = with_injector(&["--set=prometheusRule.enabled=true", "--set", values]);
+        let case = json!({
+            "interval": "1m",
+            "input_series": [{"series": r#"up{namespace="space",pod="release-quorate-injector-a"}"#, "values": up}],
+            "alert_rule_test": [{"eval_time": "4m", "alertname": "QuorateInjectorDown"}],
+        });
+        let cases = json!({"rule_files": ["rules.yaml"], "tests": [case]});
+        assert_cases(&cases.to_string(), &object(&all, "PrometheusRule", "")["spec"]);
+    }
 }
 
 #[test]

@@ -205,3 +205,45 @@ fn losing_two_voters_is_one_page_for_all_elections_and_their_return_is_a_warning
     eventually("the reset is reported", || !heard("QuorateEpochReset", "/groupKey").is_empty());
     assert_eq!(heard("QuorateEpochReset", "/labels/severity"), ["warning".to_owned()].into());
 }
+
+#[test]
+fn only_a_critical_lost_quorum_inhibits_and_only_the_alerts_of_its_own_elections() {
+    let monitoring = Monitoring::start(&json!({"groups": []}));
+    let url = format!("http://{}/api/v2/alerts", monitoring.alertmanager);
+    let cases = [
+        ("critical", json!({}), "suppressed"),
+        ("critical", json!({"election": "x", "election_set": "app"}), "suppressed"),
+        ("critical", json!({"election": "x", "election_set": "other"}), "active"),
+        ("critical", json!({"job": "other"}), "active"),
+        ("critical", json!({"quorate_dev_release": "other"}), "active"),
+        ("warning", json!({}), "active"),
+        ("info", json!({"election": "x", "election_set": "app"}), "active"),
+    ];
+    let mut alerts = Vec::new();
+    for (number, (severity, own, expected)) in cases.iter().enumerate() {
+        let namespace = number.to_string();
+        let source = json!({
+            "alertname": "QuorateQuorumLost", "namespace": namespace, "severity": severity,
+            "election": "app", "election_set": "app",
+        });
+        let mut target = json!({"alertname": "QuorateNoLeader", "namespace": namespace, "election": "app"});
+        target.as_object_mut().unwrap().extend(own.as_object().unwrap().clone());
+        alerts.push(json!({"labels": source, "annotations": {"expected": "active"}}));
+        alerts.push(json!({"labels": target, "annotations": {"expected": expected}}));
+    }
+    eventually("Alertmanager takes the alerts", || {
+        ureq::post(&url).header("Content-Type", "application/json").send(json!(alerts).to_string()).is_ok()
+    });
+    let sources = || monitoring.heard().into_iter().filter(|alert| alert["labels"]["severity"].is_string());
+    eventually("the last source is routed", || sources().any(|alert| alert["labels"]["severity"] == "info"));
+    eventually("each alert has its expected state", || {
+        let listed = ureq::get(&url).call().unwrap().body_mut().read_to_string().unwrap();
+        let listed: Vec<Value> = serde_json::from_str(&listed).unwrap();
+        listed.iter().filter(|alert| alert["status"]["state"] == alert["annotations"]["expected"]).count()
+            == alerts.len()
+    });
+    for alert in sources() {
+        let is_on_shipped_route = alert["groupKey"].as_str().unwrap().contains("severity");
+        assert_eq!(is_on_shipped_route, alert["labels"]["severity"] == "critical", "{alert}");
+    }
+}
