@@ -253,6 +253,11 @@ impl Steering {
         self.view.roster.may_have_earlier_version()
     }
 
+    /// Whether another candidate is running for the same elections.
+    pub(crate) fn has_rival(&self) -> bool {
+        self.view.roster.present(clock::now().at).any(|other| other.id != self.local.candidate.id)
+    }
+
     /// The narrowest Pub/Sub channel on which a notification reaches all other candidates.
     pub(crate) fn audience(&self) -> Audience {
         if self.is_election_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }

@@ -23,7 +23,7 @@ use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
 use crate::candidacy::{Change, EndingRead, PendingRead, ReadStart, Steering};
-use crate::history::recorder::Recorder;
+use crate::history::recorder::{Recorded, Recorder};
 use crate::notes::store::NoteStore;
 use crate::operator_requests::known::Topics;
 use crate::operator_requests::store::RequestStore;
@@ -365,6 +365,9 @@ impl Scheduler {
             // After a timeout, the entries at the voters expire by themselves.
             let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
+        if ended.iter().any(Steering::has_rival) {
+            self.candidacies.recorder.record(Recorded::LeftToRivals);
+        }
         let recording = self.candidacies.recorder.flush();
         self.tombstones.push(Box::pin(async move {
             tokio::join!(removing, recording);

@@ -27,6 +27,9 @@ const WRITE_DELAY: Duration = Duration::from_millis(300);
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// The approximate time that voters need per election when many change their leader at once.
 const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
+/// How long a departing leader leaves the voters to its successor's election, which takes a few milliseconds on a local
+/// network. Writing a full history blocks each voter for about 2 ms.
+const HANDOVER_TIME: Duration = Duration::from_millis(10);
 /// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which
 /// cancels the flush.
 const FLUSH_GRACE: Duration = Duration::from_millis(50);
@@ -39,6 +42,8 @@ pub(crate) enum Recorded {
     Members(usize),
     /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Earlier`].
     EarlierRival,
+    /// A candidacy has ended while other candidates are running, so an election may follow at once.
+    LeftToRivals,
     Left(Bucket, SteeringHandle),
 }
 
@@ -67,7 +72,7 @@ impl Recorder {
         let _ = self.queue.send(recorded);
     }
 
-    /// Writes the pending history at once. The future completes when the write has finished or timed out.
+    /// Writes the pending history without the usual delay. The future completes when the write has finished or timed out.
     pub(crate) fn flush(&self) -> impl Future<Output = ()> + use<> {
         let (done, is_done) = oneshot::channel();
         let _ = self.flushes.send(done);
@@ -103,6 +108,8 @@ async fn keep(
 struct Buckets {
     all: BTreeMap<Bucket, BucketRecorder>,
     last_event: Moment,
+    /// Whether the next flush follows a [`Recorded::LeftToRivals`].
+    expects_successor: bool,
 }
 
 impl Buckets {
@@ -150,10 +157,13 @@ impl Buckets {
 
     async fn flush(&mut self, note_store: &NoteStore) {
         let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
+        let expects_successor = std::mem::take(&mut self.expects_successor);
         if unwritten > MAX_NOTES {
             // Wait before writing: the successors are being elected, which keeps the voters busy.
             let wait = TIME_PER_ELECTION.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
+        } else if unwritten > 0 && expects_successor {
+            tokio::time::sleep(HANDOVER_TIME).await;
         }
         // Write concurrently, because each bucket may wait for a silent voter. Include due buckets, whose
         // write this flush may have interrupted.
@@ -182,6 +192,7 @@ impl Buckets {
                     .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
             }
             Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().meet_earlier_rival(),
+            Recorded::LeftToRivals => self.expects_successor = true,
             Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }
     }
