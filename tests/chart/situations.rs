@@ -101,13 +101,15 @@ fn applicable(rules: &Value, input: &Value) -> Value {
 }
 
 /// Each alert of the cell fires in time, once, and until the end. No other alert fires at any time.
-/// Churn and a missing leader may fire for each election of a set.
+/// Churn, a missing leader and a missing standby may fire for each election of a set.
 fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
     let check = |expression: &str, minute: usize, names: &[&str]| {
         let sample = |name| json!({"labels": format!(r#"{{alertname="{name}"}}"#), "value": 1});
         let named = format!(r#"label_replace({expression}, "name", "$1", "election", "(.*)")"#);
         let by_set = format!(r#"label_replace({named}, "election", "$1", "election_set", "(.+)")"#);
-        let merged = format!(r#"label_replace({by_set}, "election", "", "alertname", "QuorateLeaseChurn")"#);
+        let merged = format!(
+            r#"label_replace({by_set}, "election", "", "alertname", "Quorate(LeaseChurn|NoStandby)")"#
+        );
         json!({
             "expr": format!("count by (alertname) (group without (shard, name, election_set) ({merged}))"),
             "eval_time": format!("{minute}m"),
