@@ -212,3 +212,15 @@ tests:
       - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
         eval_time: 4m
         exp_samples: [{labels: '{election="app"}', value: 1}]
+
+  - name: a missing standby is reported under the name of its election
+    interval: 1m
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '1x20'}
+      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="b"}', values: '1x20'}
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '1x20'}
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="x",pod="b"}', values: '0x6 stale'}
+    promql_expr_test:
+      - expr: 'group by (election) (ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: [{labels: '{election="x"}', value: 1}]

@@ -2,33 +2,61 @@
 # The Helm charts fill in their own selectors, thresholds and labels.
 #
 # A threshold is the number at the end of an expression. Recording rules belong to the alert that follows them.
+# In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
+# job `quorate-sets`, that label always has the name of the set.
 groups:
   - name: quorate
     rules:
-      # The three parts find: no leader at all; one election of a set without a leader; and such an election while the
-      # candidates restart too often to measure the time. Paused elections do not count. The last scrape stays valid for 6m,
-      # because Kubernetes waits up to 5m before it restarts a crashing container.
+      # An election of a set gets the label `election_set`, by which QuorateQuorumLost inhibits the alert. Paused elections and
+      # spare slots are not leaderless. The last scrape stays valid for 6m, because Kubernetes waits up to 5m before it restarts
+      # a crashing container.
       - alert: QuorateNoLeader
         expr: |
-          last_over_time(max by (job, namespace, election) (
-              quorate_set_leaderless{job=~"quorate(-sets)?"} < bool clamp_min(quorate_set_size{job=~"quorate(-sets)?"}, 1)
-            or ignoring (election)
-              (quorate_paused{job=~"quorate(-sets)?"} == 1 or quorate_observed_leader{job=~"quorate(-sets)?"})
+          last_over_time(max by (job, namespace, election, election_set) (
+              (quorate_observed_leader{job="quorate"} unless quorate_set_leaderless{job="quorate"})
+                + ignoring (election, election_set) group_left (election_set) label_replace(
+                  topk without (election) (1, quorate_set_leaderless{job="quorate"}) == bool 0, "election_set", "$1", "election", "(.*)")
+            or ignoring (election_set) (
+              quorate_observed_leader{job="quorate"} + (quorate_set_leaderless{job="quorate"} == bool 0)
+                or quorate_paused{job="quorate"} == 1 or quorate_observed_leader{job="quorate"}
+            )
           )[6m:5s]) == 0
-          or
-          min by (job, namespace, election) (
-            quorate_set_leaderless_seconds{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} == 0
-          ) >= 10
-          or
-          min by (job, namespace, election) (min_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[6m])) > 0
-            and on (job, namespace, election) last_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[6m] offset 5m)
+          unless on (job, namespace, election) quorate_observed_leader{job="quorate"} == 1
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, election_set: "{{ $labels.election_set }}"}
         annotations:
           summary: Nobody leads.
+          description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader for a minute or longer.
+          runbook: docs/troubleshooting.md#quoratenoleader
+
+      # Candidates measure the time for a set, because `for` would add up the gaps of different elections. The next two parts
+      # are for crash loops, with some or all elections leaderless. The last part leaves out what the rule above reports.
+      - alert: QuorateNoLeader
+        expr: |
+          (
+            min by (job, namespace, election) (
+              quorate_set_leaderless_seconds{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} == 0
+            ) > 60
+            or
+            360 * sgn(min by (job, namespace, election) (min_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[360s]))) > 0
+              and on (job, namespace, election) last_over_time(quorate_set_leaderless{job=~"quorate(-sets)?"}[360s] offset 360s)
+            or
+            60 * last_over_time(min by (job, namespace, election) (
+              quorate_set_leaderless{job=~"quorate(-sets)?"} >= bool clamp_min(quorate_set_size{job=~"quorate(-sets)?"}, 1)
+            )[6m:5s] offset 60s) > 0 unless min_over_time(min by (job, namespace, election) (
+              quorate_set_leaderless{job=~"quorate(-sets)?"} >= bool clamp_min(quorate_set_size{job=~"quorate(-sets)?"}, 1)
+            )[60s:5s]) == 0
+          )
+          unless on (job, namespace, election) (
+            max_over_time(quorate_set_leaderless{job="quorate"}[480s]) > 0
+              and ignoring (election) last_over_time(quorate_observed_leader{job="quorate"}[480s])
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: An election has no leader.
           description: >-
-            No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader{{ if $value }} for every
-            election{{ end }} for a minute or longer.
+            No candidate of {{ $labels.namespace }}/{{ $labels.election }} sees a leader for each election. One has had none for
+            {{ $value | humanizeDuration }}.
           runbook: docs/troubleshooting.md#quoratenoleader
 
       # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
@@ -104,18 +132,21 @@ groups:
             election.
           runbook: docs/troubleshooting.md#quoratesplitbrain
 
-      # increase() misses events before the first scrape of a process. The second part finds them in the counters of processes
-      # that started within the window. The other alerts that count events have the same form.
+      # increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
+      # events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
+      # itself, if the process is older than the window; or else 0.
       - alert: QuorateOverrun
         expr: |
           sum by (job, namespace, election) (
-              increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or
-              max_over_time((
-                quorate_overruns_total{job=~"quorate(-sets)?"} > 0
-                  and quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
-              )[15m:5s])
-                and last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            sum_over_time((last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s]) - (
+              last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[1h] offset 5s)
+                <= last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
+                unless last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
+                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
+              or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
+                and last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
+              or 0 * last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
+            ))[15m:5s])
           ) >= 1
         labels: {severity: critical}
         annotations:
@@ -134,6 +165,21 @@ groups:
             or
               max_over_time(quorate_recent_failure_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
           ) > time() - 900)
+      # For candidates before 0.4.0, the leases that expired are a lower bound.
+      - record: quorate:unplanned_changes
+        expr: |
+          sum by (job, namespace, election) (
+            sum_over_time((last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s]) - (
+              last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[1h] offset 5s)
+                <= last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
+                unless ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[1h] offset 5s)
+                  != last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s])
+              or last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
+                and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s]) < time() - 900
+              or 0 * last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
+            ))[15m:5s]) unless ignoring (reason, rank) last_over_time(quorate_unplanned_change_timestamp_seconds{job="quorate"}[15m])
+          )
+        labels: {source: expiries}
       # A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
       # leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
       - record: quorate:leader_changes
@@ -205,7 +251,7 @@ groups:
         labels: {source: hosts}
       # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
       # candidate.
-      - record: quorate:lease_churn
+      - record: quorate:unexcused_changes
         expr: |
           clamp_min(max by (job, namespace, election, shard) (
               quorate:unplanned_changes{job=~"quorate(-sets)?"}
@@ -219,11 +265,25 @@ groups:
                 - min_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
               )
           ), 0)
+      # In the job `quorate`, the name of a shard becomes the label `election`.
+      - record: quorate:lease_churn
+        expr: |
+          max by (job, namespace, election) (
+            quorate:unexcused_changes{job="quorate",shard=""} or label_replace(
+              max by (job, namespace, shard) (quorate:unexcused_changes{job="quorate",shard!=""}), "election", "$1", "shard", "(.*)")
+          )
+          or
+          quorate:unexcused_changes{job="quorate-sets"}
       # The dashboard draws this line. Keep the number equal to the threshold of the alert.
       - record: quorate:lease_churn_threshold
         expr: 0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
-      # An alert for a shard replaces the alert for its whole set. A passive cluster does not see the rollouts of the active
-      # cluster, and so leaves the alert to that cluster.
+      # A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
+      - record: quorate:lease_churn_exempt
+        expr: |
+          max_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?"}[15m]) > 0
+            and on (job, namespace, election) quantile_over_time(0.5, quorate_set_leaderless{job=~"quorate(-sets)?"}[15m]) == 0
+            unless on (job, namespace, election) max_over_time(quorate_set_led{job=~"quorate(-sets)?"}[15m]) > 0
+      # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
         expr: |
           (
@@ -231,9 +291,9 @@ groups:
             unless on (job, namespace, election, shard)
               max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""} >= quorate:lease_churn_threshold{job=~"quorate(-sets)?"})
             unless on (job, namespace, election) (
-              max_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?"}[15m]) > 0
-                and on (job, namespace, election) quantile_over_time(0.5, quorate_set_leaderless{job=~"quorate(-sets)?"}[15m]) == 0
-                unless on (job, namespace, election) max_over_time(quorate_set_led{job=~"quorate(-sets)?"}[15m]) > 0
+              quorate:lease_churn_exempt{job=~"quorate(-sets)?"}
+              or (last_over_time(quorate_term{job="quorate"}[15m]) unless last_over_time(quorate_set_size{job="quorate"}[15m]))
+                and ignoring (election, state) quorate:lease_churn_exempt{job="quorate"}
             )
           ) >= 4
         labels: {severity: warning}
@@ -256,7 +316,7 @@ groups:
             sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"} offset 1m) - quorate_quorum{job=~"quorate(-sets)?"} offset 1m
           ) < 0 and on (job, namespace, election) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
         for: 30s
-        labels: {severity: critical}
+        labels: {severity: critical, election_set: "{{ $labels.election }}"}
         annotations:
           summary: No candidate reaches a quorum of voters.
           description: >-
@@ -324,16 +384,20 @@ groups:
             0.025 of the ttl.
           runbook: docs/troubleshooting.md#quoraterenewslow
 
+      # If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
       - alert: QuorateVoterAmnesia
         expr: |
           max by (namespace, voter) (
-              increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or
-              max_over_time((
-                quorate_voter_amnesia_total{job=~"quorate(-sets)?"} > 0
-                  and ignoring (voter) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
-              )[15m:5s])
-                and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            sum_over_time((last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s]) - (
+              last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[1h] offset 5s)
+                <= last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+                unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
+                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
+              or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+                and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
+              or 0 * last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
+            ))[15m:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
+            or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m])
           ) >= 1
         labels: {severity: warning, job: quorate}
         annotations:
@@ -347,13 +411,15 @@ groups:
       - alert: QuorateClockTrip
         expr: |
           sum by (job, namespace, election, pod) (
-              increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or
-              max_over_time((
-                quorate_clock_trips_total{job=~"quorate(-sets)?"} > 0
-                  and ignoring (kind) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 900
-              )[15m:5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            sum_over_time((last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s]) - (
+              last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[1h] offset 5s)
+                <= last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
+                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
+                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
+              or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
+                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
+              or 0 * last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
+            ))[15m:5s])
           ) >= 1
         labels: {severity: warning}
         annotations:
@@ -388,7 +454,7 @@ groups:
         expr: |
           min_over_time((
             count by (job, namespace, election) (
-              (quorate_set_size{job=~"quorate(-sets)?"} or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"})
+              (quorate_set_size{job=~"quorate(-sets)?"} or quorate_is_leader{job="quorate"})
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
                 unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
@@ -405,7 +471,7 @@ groups:
           )
           and
           max_over_time(sum_over_time((count by (job, namespace, election) (
-            quorate_set_size{job=~"quorate(-sets)?"} > 0 or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"}
+            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
           ) > bool 1)[5m:1m])[6h:1m]) >= 5
         for: 10m
         labels: {severity: warning}
@@ -468,25 +534,40 @@ groups:
       - record: quorate:epoch_resets
         expr: |
           sum by (job, namespace, election, kind) (
-              increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-            or
-              max_over_time((
-                quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"} > 0
-                  and ignoring (kind) quorate_start_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800
-              )[30m:5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
-          )
+            sum_over_time((last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s]) - (
+              last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[1h] offset 5s)
+                <= last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
+                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
+                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
+              or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
+                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 1800
+              or 0 * last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
+            ))[30m:5s])
+          ) > 0
+      # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
+      - record: quorate:epoch_reset_time
+        expr: |
+          max by (job, namespace, election) (timestamp(
+            quorate:epoch_resets{job=~"quorate(-sets)?"}
+              unless quorate:epoch_resets{job=~"quorate(-sets)?"} <= quorate:epoch_resets{job=~"quorate(-sets)?"} offset 1ms
+          ))
       - record: quorate:highest_term
         expr: |
           max by (job, namespace, election) (
             quorate_set_highest_term{job=~"quorate(-sets)?"} or ignoring (election) quorate_term{job=~"quorate(-sets)?"}
           ) > 0
-      # This series exists while there is a leader, Prometheus knows an earlier term, and the leader's term is the highest.
+      - record: quorate:term_growth_time
+        expr: timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h] offset 1ms))
+      # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
+      # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
       - record: quorate:grown_term
         expr: |
-          quorate:highest_term{job=~"quorate(-sets)?"}
-            == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
-            > min_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
+          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
+            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[3h]) + 90
+              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[3h])
+          or
+          quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms
+            and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"} unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
       # An epoch reset pages only if no leader with a higher term follows.
       - alert: QuorateEpochReset
         expr: (quorate:epoch_resets{job=~"quorate(-sets)?"} unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
@@ -562,16 +643,22 @@ groups:
             have no candidate, so they all work.
           runbook: docs/troubleshooting.md#quoratepodwithoutcandidate
 
-      # Pods that are deleted or cannot be scheduled are not targets, so Prometheus remembers the injector for a day.
+      # kube-state-metrics decides if it is installed. Otherwise failed scrapes count, but only if a scrape has succeeded before,
+      # because a firewall may keep Prometheus out. Deleted pods are not targets, so the third part remembers them for a day.
       - alert: QuorateInjectorDown
         expr: |
-          group by (namespace) (last_over_time(up{job="quorate-injector"}[1d]))
-            unless on (namespace) up{job="quorate-injector"} == 1
+          group by (namespace) (
+            kube_deployment_status_replicas_available{deployment="quorate-injector"} == 0
+            or up{job="quorate-injector"} == 0 and on (namespace) (max_over_time(up{job="quorate-injector"}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
+            or max_over_time(up{job="quorate-injector"}[1d]) == 1
+          ) unless on (namespace) (
+            up{job="quorate-injector"} == 1 or kube_deployment_status_replicas_available{deployment="quorate-injector"} > 0
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: No replica of the injector responds.
           description: >-
-            The injector in {{ $labels.namespace }} cannot be scraped. While it is down, no pod with the label
+            The injector in {{ $labels.namespace }} is not available. While it is down, no pod with the label
             quorate.dev/inject can be created.
           runbook: docs/troubleshooting.md#quorateinjectordown

@@ -901,7 +901,7 @@ data:
 {{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
 {{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
   {{- $capacity := include "quorate-sidecar.bundledCapacity" . | int -}}
-  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "capacity" $capacity
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "capacity" $capacity "isInjected" true
         "selector" (printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched)
         "alerts" (ternary (append $ofCandidates "VotersNearCapacity") $ofCandidates (gt $capacity 0))
         "absent" `max by (namespace, workload) (label_replace(up{job="quorate"}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0`
@@ -985,7 +985,19 @@ data:
 {{- else if eq .name "ProgramAbsent" -}}
   {{- $expr = replace "service" "election" $expr -}}
   {{- $text = replace "service" "election" $text -}}
+{{- else if and (eq .name "NoLeader") $rule.for -}}
+  {{- /* A release's own set is treated like the job `quorate-sets`, and all other candidates like the job `quorate`. */ -}}
+  {{- if .group.isSet }}{{ $selectors = list }}{{ end -}}
+{{- else if eq .name "NoLeader" -}}
+  {{- if .group.isSet }}{{ $expr = splitList "\nunless " $expr | first }}{{ else if not .group.isInjected }}{{ $selectors = list }}{{ end -}}
+  {{- /* The rule for sets has its wait in the expression. Longest first, so that no number is replaced twice. */ -}}
+  {{- range list 480 360 60 -}}
+    {{- $expr = regexReplaceAll (printf `\b%d(s?)\b` .) $expr (printf "%d${1}" (add . -60 (div $failover 1000))) -}}
+  {{- end -}}
+{{- else if eq (default "" $rule.record) "quorate:lease_churn" -}}
+  {{- $expr = index (splitList "\nor\n" $expr) (empty .group.isSet | ternary 0 1) -}}
 {{- else if and (eq .name "LeaseChurn") .group.isSet -}}
+  {{- if eq (dig "labels" "source" "" $rule) "expiries" }}{{ $selectors = list }}{{ end -}}
   {{- /* The term of a shard has the shard's name as its `election`, which the group's selector would not match. */ -}}
   {{- $expr = replace `label_replace(quorate_term{job=~"quorate(-sets)?"}` "label_replace(quorate_term" $expr -}}
 {{- else if and (eq .name "NoStandby") .group.replicas -}}
@@ -995,12 +1007,22 @@ data:
   {{- /* With a configured severity, one rule reports every reset at once. */ -}}
   {{- $expr = replace ` unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}` "" $expr -}}
   {{- $_ := unset $rule "for" -}}
-  {{- if contains "_term{" $expr }}{{ $selectors = list }}{{ end -}}
+  {{- if or (contains "_term{" $expr) (hasSuffix "_time" (default "" $rule.record)) }}{{ $selectors = list }}{{ end -}}
 {{- else if eq .name "VotersNearCapacity" -}}
   {{- $expr = replace " 200 " (printf " %d " .group.capacity) $expr -}}
   {{- $text = replace " 200 " (printf " %d " .group.capacity) $text -}}
   {{- $_ := set $groupLabels "namespace" .root.Release.Namespace -}}
 {{- else if eq .name "InjectorDown" -}}
+  {{- $all := .root.Values -}}
+  {{- $deployment := printf `namespace="%s",deployment="%s"` .root.Release.Namespace (include "quorate-sidecar.injectorName" .root) -}}
+  {{- $expr = replace `deployment="quorate-injector"` $deployment $expr -}}
+  {{- if and $all.networkPolicy.enabled $all.injector.ingressFrom (not .own.enabled) -}}
+    {{- /* Failed scrapes prove nothing if the network policy may exclude Prometheus. */ -}}
+    {{- $expr = regexReplaceAll `\n  or .*` $expr "" -}}
+  {{- else if or (include "quorate-sidecar.isFor02" .root) (not (or $all.podMonitor.enabled $all.serviceMonitor.enabled)) -}}
+    {{- /* Missing targets prove nothing without a monitor. */ -}}
+    {{- $expr = regexReplaceAll `\n  or max_over_time.*` $expr "" -}}
+  {{- end -}}
   {{- /* Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
   {{- $prefix := include "quorate-sidecar.injectorName" .root | printf "%s-" | trunc 58 -}}
   {{- $selectors = list (printf `namespace="%s",pod=~"%s.+"` .root.Release.Namespace $prefix) -}}
@@ -1013,6 +1035,7 @@ data:
 {{- end -}}
 {{- $_ := set $rule "expr" (join "\nor\n" $selected) -}}
 {{- $labels := omit (default dict $rule.labels) "job" -}}
+{{- if not .group.isInjected }}{{ $labels = omit $labels "election_set" }}{{ end -}}
 {{- if $rule.alert -}}
   {{- $labels = mergeOverwrite $labels $userLabels -}}
   {{- with .own.for }}{{ $_ := set $rule "for" . }}{{ end -}}

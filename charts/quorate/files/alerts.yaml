@@ -454,7 +454,7 @@ groups:
         expr: |
           min_over_time((
             count by (job, namespace, election) (
-              (quorate_set_size{job=~"quorate(-sets)?"} or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"})
+              (quorate_set_size{job=~"quorate(-sets)?"} or quorate_is_leader{job="quorate"})
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
                 unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
@@ -471,7 +471,7 @@ groups:
           )
           and
           max_over_time(sum_over_time((count by (job, namespace, election) (
-            quorate_set_size{job=~"quorate(-sets)?"} > 0 or ignoring (election) quorate_is_leader{job=~"quorate(-sets)?"}
+            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
           ) > bool 1)[5m:1m])[6h:1m]) >= 5
         for: 10m
         labels: {severity: warning}
