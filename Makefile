@@ -38,7 +38,11 @@ OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756
 # A test that runs one has its commit in its name.
 SKIP_OLDER = $(if $(FULL),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
-PROFILE ?= quick
+PROFILE ?= release
+# Scripts for earlier versions may name this profile.
+ifeq ($(PROFILE),quick)
+override PROFILE = release
+endif
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
 # The flags of .cargo/config.toml, without the one for the simulation.
 SHIPPED_FLAGS = $(if $(filter Linux,$(shell uname)),--cfg=getrandom_backend="linux_getrandom")
@@ -192,7 +196,6 @@ TYPED_SCRIPTS = scripts/notices.py bench/scale
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
-wheel: PROFILE = release
 wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
 	@scripts/tools.sh rust maturin
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
@@ -419,7 +422,6 @@ image: ## an image without a container engine, for docker, podman, kind, ctr and
 	@$(SAY_IF_UNOPTIMISED)
 
 .PHONY: dist
-dist: PROFILE = release
 dist: ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
 	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom
 	@$(MAKE) --no-print-directory static wheel PROFILE='$(PROFILE)'
@@ -432,7 +434,7 @@ test-release: ## the demo, `make install`, the files of `make dist`, and the pac
 	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom servers helm images systemd
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
-	$(MAKE) --no-print-directory install PROFILE='$(PROFILE:release=quick)' DESTDIR=target/installed PREFIX=/usr
+	$(MAKE) --no-print-directory install PROFILE='$(PROFILE)' DESTDIR=target/installed PREFIX=/usr
 	cd target/installed/usr && bin/quorate version && test -s share/man/man1/quorate-resign.1 -a -s share/bash-completion/completions/quorate
 	$(MAKE) --no-print-directory dist PROFILE='$(PROFILE)'
 	$(MAKE) --no-print-directory test-dist

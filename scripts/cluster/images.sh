@@ -17,7 +17,7 @@ image() { # archive, name, more
 # The nodes keep volumes in memory, so the copy of the program counts towards the 64Mi of the container that installs it.
 MAX_PROGRAM_MIB=58
 if [ "$(stat --format=%s target/static/quorate)" -gt $((MAX_PROGRAM_MIB << 20)) ]; then
-    printf 'images: the program has over %d MiB, and pods that copy it would be OOMKilled; try PROFILE=quick\n' "$MAX_PROGRAM_MIB" >&2
+    printf 'images: the program has over %d MiB, and pods that copy it would be OOMKilled; try PROFILE=release\n' "$MAX_PROGRAM_MIB" >&2
     exit 1
 fi
 
