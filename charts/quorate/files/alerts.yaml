@@ -236,7 +236,7 @@ groups:
           or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
         labels: {source: pods}
       # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-      # Candidates before 0.4.0 do not report crashes, so their restarts are not excused after a lease has expired.
+      # No restart is excused after a lease has expired: a leader that crashes at once is missing from the unplanned changes.
       - record: quorate:replaced_candidates
         expr: |
           sum by (job, namespace, election) (
@@ -246,7 +246,6 @@ groups:
                 and ignoring (election, kind, reason) quorate_leases_held
           ) unless on (job, namespace, election) (
             increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
-              unless ignoring (reason, rank) quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}
           )
         labels: {source: hosts}
       # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
