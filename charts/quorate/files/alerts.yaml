@@ -453,7 +453,8 @@ groups:
         expr: |
           min_over_time((
             count by (job, namespace, election) (
-              (quorate_set_size{job=~"quorate(-sets)?"} or quorate_is_leader{job="quorate"})
+              (quorate_set_size{job=~"quorate(-sets)?"}
+                or quorate_is_leader{job="quorate"} unless ignoring (election) quorate_set_able{job="quorate"} == 0)
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
                 unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
