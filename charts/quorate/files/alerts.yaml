@@ -1,7 +1,8 @@
 # Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/monitoring.md).
-# The Helm charts fill in their own selectors, thresholds and labels.
+# The Helm charts fill in their own selectors, thresholds and labels. They also drop parts of some expressions at an unindented
+# `or`, `and` or `unless` (templates/_rules.tpl), so keep those lines in the charts' copy.
 #
-# A threshold is the number at the end of an expression. Recording rules belong to the alert that follows them.
+# An adjustable threshold is the number at the end of its expression. Recording rules belong to the alert that follows them.
 # In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
 # job `quorate-sets`, that label always has the name of the set.
 groups:
@@ -273,7 +274,7 @@ groups:
           )
           or
           quorate:unexcused_changes{job="quorate-sets"}
-      # The dashboard draws this line. Keep the number equal to the threshold of the alert.
+      # The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
       - record: quorate:lease_churn_threshold
         expr: 0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
       # A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
