@@ -1,7 +1,8 @@
 # Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/monitoring.md).
-# The Helm charts fill in their own selectors, thresholds and labels.
+# The Helm charts fill in their own selectors, thresholds and labels. They also drop parts of some expressions at an unindented
+# `or`, `and` or `unless` (templates/_rules.tpl), so keep those lines in the charts' copy.
 #
-# A threshold is the number at the end of an expression. Recording rules belong to the alert that follows them.
+# An adjustable threshold is the number at the end of its expression. Recording rules belong to the alert that follows them.
 # In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
 # job `quorate-sets`, that label always has the name of the set.
 groups:
@@ -236,7 +237,7 @@ groups:
           or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
         labels: {source: pods}
       # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-      # Candidates before 0.4.0 do not report crashes, so their restarts are not excused after a lease has expired.
+      # No restart is excused after a lease has expired: a leader that crashes at once is missing from the unplanned changes.
       - record: quorate:replaced_candidates
         expr: |
           sum by (job, namespace, election) (
@@ -246,7 +247,6 @@ groups:
                 and ignoring (election, kind, reason) quorate_leases_held
           ) unless on (job, namespace, election) (
             increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
-              unless ignoring (reason, rank) quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}
           )
         labels: {source: hosts}
       # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
@@ -274,7 +274,7 @@ groups:
           )
           or
           quorate:unexcused_changes{job="quorate-sets"}
-      # The dashboard draws this line. Keep the number equal to the threshold of the alert.
+      # The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
       - record: quorate:lease_churn_threshold
         expr: 0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
       # A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
@@ -454,7 +454,8 @@ groups:
         expr: |
           min_over_time((
             count by (job, namespace, election) (
-              (quorate_set_size{job=~"quorate(-sets)?"} or quorate_is_leader{job="quorate"})
+              (quorate_set_size{job=~"quorate(-sets)?"}
+                or quorate_is_leader{job="quorate"} unless ignoring (election) quorate_set_able{job="quorate"} == 0)
                 unless quorate_set_able{job=~"quorate(-sets)?"} == 0
                 unless quorate_set_size{job=~"quorate(-sets)?"} == 0
                 unless ignoring (reason) quorate_inert{job=~"quorate(-sets)?"} == 1
