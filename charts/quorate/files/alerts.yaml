@@ -166,7 +166,7 @@ groups:
             or
               max_over_time(quorate_recent_failure_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
           ) > time() - 900)
-      # For candidates before 0.4.0, the leases that expired are a lower bound.
+      # The leases that expired also show leaders that crashed at once, and the crashes of candidates before 0.4.0.
       - record: quorate:unplanned_changes
         expr: |
           sum by (job, namespace, election) (
@@ -178,7 +178,10 @@ groups:
               or last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
                 and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s]) < time() - 900
               or 0 * last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-            ))[15m:5s]) unless ignoring (reason, rank) last_over_time(quorate_unplanned_change_timestamp_seconds{job="quorate"}[15m])
+            ))[15m:5s]) unless ignoring (reason) (
+              max_over_time(quorate_set_size{job="quorate"}[15m]) > 1
+                and ignoring (rank) last_over_time(quorate_unplanned_change_timestamp_seconds{job="quorate"}[15m])
+            )
           )
         labels: {source: expiries}
       # A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
@@ -237,7 +240,7 @@ groups:
           or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
         labels: {source: pods}
       # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-      # No restart is excused after a lease has expired: a leader that crashes at once is missing from the unplanned changes.
+      # The expiries of a set are not counted above, so its restarts are not excused after a lease has expired.
       - record: quorate:replaced_candidates
         expr: |
           sum by (job, namespace, election) (
@@ -247,6 +250,7 @@ groups:
                 and ignoring (election, kind, reason) quorate_leases_held
           ) unless on (job, namespace, election) (
             increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
+              unless ignoring (reason) quorate_set_size{job="quorate"} == 1
           )
         labels: {source: hosts}
       # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
