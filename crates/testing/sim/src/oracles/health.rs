@@ -162,7 +162,20 @@ fn first_reached(history: &History, voter: usize, started: Duration) -> Duration
         _ => matches!(fault, Fault::VoterClockStep(..)),
     };
     let hindrances = history.faults.iter().filter(|&&(_, fault)| hits(fault, voter) && !is_harmless(fault));
-    hindrances.fold(started, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
+    let asked = end_of_common_stall(history, started).unwrap_or(started);
+    hindrances.fold(asked, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
+}
+
+/// When the first host runs again, if the hosts of all candidates are stalled `at` this time.
+fn end_of_common_stall(history: &History, at: Duration) -> Option<Duration> {
+    let stall_end = |host| {
+        let mut faults = Health::of_host(history, host).faults();
+        let (span, _) =
+            faults.find(|(span, fault)| matches!(fault, Fault::Stall(_)) && span.contains(&at))?;
+        Some(span.end)
+    };
+    let ends: Option<Vec<_>> = history.waits.iter().map(|wait| stall_end(wait.host)).collect();
+    ends?.into_iter().min()
 }
 
 fn is_stall(fault: Fault) -> bool {

@@ -67,3 +67,19 @@ fn the_name_of_a_crashed_leader_is_led_again_after_its_ttl_and_leaves_no_record_
     let verdict = Verdict::of(&history);
     assert!(verdict.violations.is_empty() && verdict.applied.contains_key(&Oracle::OneHolder), "{verdict:?}");
 }
+
+#[test]
+fn the_wait_of_an_emptied_voter_begins_when_a_stalled_candidate_runs_again() {
+    let history = run(async |world| {
+        leader_and_standbys(world, 0).await;
+        break_links(world, links(None, 1), LinkFault::Reset, NEVER);
+        Fault::Stall(0).inject(world, 2 * TTL);
+        restart_empty(world, 0);
+        sleep(4 * TTL).await;
+        assert_eq!(holders(world), [0]);
+        sleep(3 * SECOND).await;
+        assert_eq!(holders(world), [0, 0]);
+    });
+    let verdict = Verdict::of(&history);
+    assert!(verdict.violations.is_empty(), "{verdict:?}");
+}
