@@ -217,7 +217,7 @@ pub(crate) struct Command {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum CommandKind {
-    Pause,
+    Pause { lasts: Duration },
     Resume,
     Switchover { to_host: usize },
     ChangeVoters,

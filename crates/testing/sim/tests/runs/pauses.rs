@@ -1,6 +1,7 @@
 //! After `pause` has succeeded, no work runs.
 
 use quorate_admin::pause::{self, PauseError, PauseOptions};
+use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::workloads::{config, work};
 
 use super::*;
@@ -390,4 +391,20 @@ fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
         sleep(JOINED).await;
         assert_eq!(holders(world), [0]);
     });
+}
+
+#[test]
+fn after_the_crash_of_a_standby_only_a_pause_of_twice_the_wait_for_it_stops_the_work() {
+    for (lasts, stops) in [(21 * SECOND, false), (24 * SECOND, true)] {
+        let history = run(async |world| {
+            leader_and_standbys(world, 1).await;
+            Fault::Kill(1).inject(world, MS);
+            command(world, |process| operator::pause(process, lasts)).await;
+        });
+        assert_eq!(history.tenures[0].span.end != NEVER, stops);
+        assert_eq!(history.pauses[0].guaranteed.is_some(), stops);
+        let verdict = Verdict::of(&history);
+        assert!(verdict.violations.is_empty(), "{verdict:?}");
+        assert_eq!(verdict.applied.contains_key(&Oracle::Command), stops);
+    }
 }
