@@ -107,7 +107,7 @@ impl Gap<'_> {
     fn limits(&self) -> [(Oracle, Duration); 2] {
         let Self { history, name, span, former, .. } = self;
         let deferral = LOWER_PRIORITY * u32::from(history.priorities.values().any(|&priority| priority > 0));
-        let mut handover = HANDOVER + deferral;
+        let mut handover = HANDOVER + deferral + RESERVED * u32::from(self.follows_unseen_trial());
         let mut failover = FAILOVER + deferral;
         // Both take longer in a set whose members change meanwhile.
         if let Some(former) = former.filter(|_| history.is_set) {
@@ -124,6 +124,20 @@ impl Gap<'_> {
             failover += TTL * u32::from(has_joined);
         }
         [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
+    }
+
+    /// Whether the last lease was a trial whose beginning and end the previous leader may have missed. That leader cannot
+    /// tell the trial from a failed attempt, so it leaves the name to the chosen candidate once more.
+    fn follows_unseen_trial(&self) -> bool {
+        let Self { history, name, former, .. } = *self;
+        let Some(trial) = former else { return false };
+        let before = history.tenures_of(name).take_while(|tenure| tenure.term != trial.term).last();
+        let beginning = trial.span.start..trial.span.start + history.scaled(HANDOVER);
+        before.is_some_and(|before| {
+            before.revision != trial.revision
+                && !Health::of_host(history, before.host).is_healthy(&beginning)
+                && !Health::of_host(history, before.host).is_healthy(&self.span)
+        })
     }
 
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {

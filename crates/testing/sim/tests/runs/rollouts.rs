@@ -120,3 +120,18 @@ fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
         });
     }
 }
+
+#[test]
+fn the_proven_revision_leads_again_after_a_trial_that_an_outage_has_hidden() {
+    assert_led_by(&[0, 1, 0], async |world| {
+        let mut deployment = installed(world, 1, Strategy::Default).await;
+        deployment.roll_out(Behavior::CrashesAfter(3 * SECOND));
+        let outage = async {
+            while holders(world).len() < 2 {
+                sleep(MS).await;
+            }
+            break_links(world, links(None, None), LinkFault::Partition, TTL);
+        };
+        tokio::join!(deployment.run(3 * TTL), outage);
+    });
+}
