@@ -26,6 +26,8 @@ const SUBSCRIBED: Duration = Duration::from_secs(2);
 const UNHEARD: Duration = Duration::from_secs(15);
 /// For so long only the chosen candidate may take the lease.
 const RESERVED: Duration = Duration::from_secs(5);
+/// A term that a standby has seen for so long was not a failed attempt.
+const SETTLED: Duration = Duration::from_secs(5);
 /// The members of a set have agreed on their shares so long after a change of names, and the wait for a higher priority is over.
 const NAMES_AGREED: Duration = Duration::from_secs(10);
 /// How often a member of a set reads who else is there.
@@ -126,18 +128,22 @@ impl Gap<'_> {
         [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
     }
 
-    /// Whether the last lease was a trial whose beginning and end the previous leader may have missed. That leader cannot
-    /// tell the trial from a failed attempt, so it leaves the name to the chosen candidate once more.
+    /// Whether the last lease was a trial that an outage kept the previous leader from watching. That leader cannot tell
+    /// the trial from a failed attempt, so it leaves the name to the chosen candidate once more.
     fn follows_unseen_trial(&self) -> bool {
         let Self { history, name, former, .. } = *self;
-        let Some(trial) = former else { return false };
-        let before = history.tenures_of(name).take_while(|tenure| tenure.term != trial.term).last();
-        let beginning = trial.span.start..trial.span.start + history.scaled(HANDOVER);
-        before.is_some_and(|before| {
-            before.revision != trial.revision
-                && !Health::of_host(history, before.host).is_healthy(&beginning)
-                && !Health::of_host(history, before.host).is_healthy(&self.span)
-        })
+        let Some(trial) = former.filter(|former| former.revision.is_some()) else { return false };
+        let earlier = history.tenures_of(name).take_while(|tenure| tenure.term != trial.term);
+        let Some(before) = earlier.last() else { return false };
+        let was_proven = history
+            .ready_pods
+            .iter()
+            .any(|&(at, revision)| at < trial.span.start && Some(revision) == trial.revision);
+        let watcher = Health::of_host(history, before.host);
+        let mut starts = steps(trial.span.start..self.span.start, history.ttl / 100);
+        !was_proven
+            && before.revision != trial.revision
+            && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(SETTLED))))
     }
 
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {

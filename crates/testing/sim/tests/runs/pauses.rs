@@ -405,6 +405,6 @@ fn after_the_crash_of_a_standby_only_a_pause_of_twice_the_wait_for_it_stops_the_
         assert_eq!(history.pauses[0].guaranteed.is_some(), stops);
         let verdict = Verdict::of(&history);
         assert!(verdict.violations.is_empty(), "{verdict:?}");
-        assert_eq!(verdict.applied.contains_key(&Oracle::Command), stops);
+        assert!(verdict.applied.contains_key(&Oracle::Command));
     }
 }
