@@ -140,7 +140,9 @@ impl Gap<'_> {
             .iter()
             .any(|&(at, revision)| at < trial.span.start && Some(revision) == trial.revision);
         let watcher = Health::of_host(history, before.host);
-        let mut starts = steps(trial.span.start..self.span.start, history.ttl / 100);
+        // The range is empty if the work has failed at once.
+        let mut starts =
+            steps(trial.span.start..self.span.start, history.ttl / 100).chain([trial.span.start]);
         !was_proven
             && before.revision != trial.revision
             && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(SETTLED))))
