@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -36,7 +36,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -77,7 +77,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 spec:
   podSelector:
@@ -121,7 +121,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -141,7 +141,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 spec:
   maxUnavailable: 1
@@ -162,7 +162,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -173,7 +173,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 data:
   quorate.yaml: |
@@ -208,7 +208,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
 data:
   # The flags that this release needs.
@@ -243,7 +243,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 data:
@@ -752,7 +752,7 @@ metadata:
     app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
     app.kubernetes.io/part-of: quorate
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -774,7 +774,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 spec:
@@ -796,7 +796,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: candidate
 spec:
@@ -835,7 +835,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: quorate
-          image: quorate:0.4.0
+          image: quorate:0.5.0
           imagePullPolicy: IfNotPresent
           args:
             - run
@@ -922,7 +922,7 @@ metadata:
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/part-of: quorate
     app.kubernetes.io/component: voter
 spec:

@@ -181,7 +181,7 @@ fn global_registries_and_secrets_serve_all_images_that_name_no_registry() {
     let images: Vec<_> = pods(&all).iter().map(|(_, pod)| pod["containers"][0]["image"].clone()).collect();
     assert_eq!(images.len(), 3);
     assert!(images.contains(&json!("mirror.example.internal/valkey/valkey:8.1")), "{images:?}");
-    assert!(images.contains(&json!("mirror.example.internal/quorate:0.4.0")), "{images:?}");
+    assert!(images.contains(&json!("mirror.example.internal/quorate:0.5.0")), "{images:?}");
     for (name, pod) in pods(&all) {
         assert_eq!(
             pod["imagePullSecrets"],
@@ -194,14 +194,14 @@ fn global_registries_and_secrets_serve_all_images_that_name_no_registry() {
         let all = in_the_box("helm-4", &["--set", &set]);
         object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
     };
-    assert_eq!(image("team/quorate"), "mirror:5000/team/quorate:0.4.0");
+    assert_eq!(image("team/quorate"), "mirror:5000/team/quorate:0.5.0");
     for own in [
         "registry.example.internal/quorate",
         "localhost/quorate",
         "registry:5000/quorate",
         "docker.io/library/quorate",
     ] {
-        assert_eq!(image(own), format!("{own}:0.4.0"));
+        assert_eq!(image(own), format!("{own}:0.5.0"));
     }
 }
 
@@ -219,7 +219,7 @@ fn global_values_of_another_shape_are_left_to_other_charts() {
             let image = |kind: &str| {
                 object(&all, kind, "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
             };
-            assert_eq!(image("Deployment"), "quorate:0.4.0", "{global}");
+            assert_eq!(image("Deployment"), "quorate:0.5.0", "{global}");
             assert_eq!(image("StatefulSet"), "docker.io/valkey/valkey:8.1", "{global}");
             assert!(pods(&all).iter().all(|(_, pod)| pod["imagePullSecrets"].is_null()), "{global}");
         }

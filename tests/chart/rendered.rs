@@ -314,7 +314,7 @@ fn an_upgrade_of_the_chart_alone_leaves_the_voters_be() {
     let chart = copy.path().join("quorate");
     let before = in_the_box("helm-4", &[]);
     let text = std::fs::read_to_string(chart.join("Chart.yaml")).unwrap();
-    std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.4.0", "ersion: 9.9.9")).unwrap();
+    std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.5.0", "ersion: 9.9.9")).unwrap();
     let after = objects(&super::harness::template("helm-4", &chart, &BUNDLED_VOTERS).unwrap());
     let template = |all: &[Value], kind, ending| object(all, kind, ending)["spec"]["template"].clone();
     assert_eq!(template(&before, "StatefulSet", "-voter"), template(&after, "StatefulSet", "-voter"));

@@ -24,7 +24,7 @@ fn write(folder: &Path, name: &str, dependencies: &str, values: &str, template: 
 
 /// A dependency on one of our charts.
 fn dependency(chart: &Path, alias: &str) -> String {
-    format!("{{name: {}, alias: {alias}, version: '>=0.4.0'}}", chart.file_name().unwrap().display())
+    format!("{{name: {}, alias: {alias}, version: '>=0.5.0'}}", chart.file_name().unwrap().display())
 }
 
 /// A parent that has this chart twice, as `orders` and as `billing`.

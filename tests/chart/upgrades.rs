@@ -19,7 +19,7 @@ pub fn parent(folder: &Path, besides: &str) {
     write(
         "Chart.yaml",
         "apiVersion: v2\nname: parent\nversion: 1.0.0\n\
-         dependencies: [{name: quorate, version: \">=0.4.0\", condition: quorate.enabled}]\n",
+         dependencies: [{name: quorate, version: \">=0.5.0\", condition: quorate.enabled}]\n",
     );
     write("values.yaml", "global: {team: orders}\nquorate:\n  bundledVoters: {enabled: true}\n");
     write("templates/besides.yaml", besides);

@@ -85,7 +85,7 @@ fn with_only_the_leader_ready_a_rollout_ends_and_a_crashing_worker_loses_the_lea
 
     // That image has no shell, so the worker fails at each start. The sidecar runs on.
     let crashing = successor(&space, "");
-    space.said(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.4.0"]);
+    space.said(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.5.0"]);
     successor(&space, &crashing);
     eventually("the next leader alone is Ready", TEST_TIMEOUT, || {
         working(&space).is_some_and(|leader| leader != crashing && is_alone_ready(&leader))
