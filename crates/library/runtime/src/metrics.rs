@@ -10,6 +10,7 @@ mod history;
 mod leases;
 mod load;
 mod series;
+mod timed_counter;
 mod work;
 
 use std::collections::BTreeMap;

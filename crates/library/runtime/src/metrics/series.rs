@@ -8,6 +8,7 @@ use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
 use super::history::HistorySeries;
+use super::timed_counter::TimedCounter;
 use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
@@ -43,16 +44,16 @@ pub(super) struct Series {
     renewal_failed: IntCounter,
     renew_duration: Histogram,
     renew_headroom: Histogram,
-    overruns: IntCounter,
+    overruns: TimedCounter,
     failover: Each<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
     work: WorkSeries,
     history: HistorySeries,
     worker_failures: IntCounter,
     worker_stops: Each<WorkEnd, IntCounter>,
-    epoch_resets: Each<ResetKind, IntCounter>,
-    clock_diverged: IntCounter,
-    clock_stood: IntCounter,
+    epoch_resets: Each<ResetKind, TimedCounter>,
+    clock_diverged: TimedCounter,
+    clock_stood: TimedCounter,
     loop_delay: Histogram,
     gates: Each<GateName, GateSeries>,
 }
@@ -69,7 +70,7 @@ struct VoterSeries {
     foreign_key: Gauge,
     sentinels_hidden: Gauge,
     clock_offset: Gauge,
-    amnesia: IntCounter,
+    amnesia: TimedCounter,
     request_duration: Each<OperationKind, Histogram>,
     errors: Each<VoterErrorKind, IntCounter>,
 }
@@ -83,6 +84,8 @@ impl Series {
         let histogram = |family: &HistogramVec| family.get_metric_with_label_values(&[election]);
         let by =
             |family: &IntCounterVec, value: &str| family.get_metric_with_label_values(&[election, value]);
+        let clock_trips =
+            |kind| TimedCounter::new(&families.clock_trips, &families.last_clock_trip, &[election, kind]);
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
         gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
         Ok(Self {
@@ -110,7 +113,7 @@ impl Series {
             renewal_failed: by(&families.renewals, "failed")?,
             renew_duration: histogram(&families.renew_duration)?,
             renew_headroom: histogram(&families.renew_headroom)?,
-            overruns: counter(&families.overruns)?,
+            overruns: TimedCounter::new(&families.overruns, &families.last_overrun, &[election])?,
             failover: each(&[ElectionReason::Released, ElectionReason::Expired], |kind| {
                 families.failover.get_metric_with_label_values(&[election, kind.word()])
             })?,
@@ -124,9 +127,15 @@ impl Series {
             history: HistorySeries::new(families, election)?,
             worker_failures: counter(&families.worker_failures)?,
             worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
-            epoch_resets: each(&RESETS, |kind| by(&families.epoch_resets, reset_word(kind)))?,
-            clock_diverged: by(&families.clock_trips, "diverged")?,
-            clock_stood: by(&families.clock_trips, "stood")?,
+            epoch_resets: each(&RESETS, |kind| {
+                TimedCounter::new(
+                    &families.epoch_resets,
+                    &families.last_epoch_reset,
+                    &[election, reset_word(kind)],
+                )
+            })?,
+            clock_diverged: clock_trips("diverged")?,
+            clock_stood: clock_trips("stood")?,
             loop_delay: histogram(&families.loop_delay)?,
             gates: each(GateName::ALL, |gate| GateSeries::new(families, election, gate))?,
         })
@@ -190,7 +199,7 @@ impl VoterSeries {
             foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
             sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
             clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
-            amnesia: families.voter_amnesia.get_metric_with_label_values(&labels)?,
+            amnesia: TimedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
             request_duration: each(OperationKind::ALL, |operation| {
                 families.voter_request_duration.get_metric_with_label_values(&[
                     election,
@@ -253,7 +262,7 @@ impl MetricsSink for Series {
                 self.voter(voter, |series| series.sentinels_hidden.set(bool_value(are_hidden)));
             }
             MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
-            MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
+            MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, TimedCounter::inc),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
             MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),

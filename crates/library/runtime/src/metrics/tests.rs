@@ -218,3 +218,23 @@ fn a_set_shows_as_many_unplanned_changes_as_its_worst_election() {
     let twice = [ended(1, "failed"), ended(2, "failed")];
     assert_eq!(unplanned_changes(&[&[ended(5, "expired")], &twice, &[ended(5, "expired")]]), [5, 1]);
 }
+
+#[test]
+fn the_first_scrape_shows_when_each_rare_event_last_happened() {
+    for (event, name, label) in [
+        (MetricEvent::Overrun, "overrun", ""),
+        (MetricEvent::Amnesia { voter: 1 }, "voter_amnesia", r#",voter="b""#),
+        (MetricEvent::Ended(EndReason::ClockStood), "clock_trip", r#",kind="stood""#),
+        (MetricEvent::EpochReset(quorate_proto::ResetKind::Forgotten), "epoch_reset", r#",kind="forgotten""#),
+    ] {
+        let now = || Duration::from_micros(clock::now().wall_us).as_secs_f64();
+        let (metrics, elections) = one();
+        let before = now();
+        metrics.metrics_sink().record(event);
+        let text = metrics.render(&elections).unwrap();
+        let mut set = text.lines().filter(|line| line.starts_with("quorate_last_") && !line.ends_with(" 0"));
+        let (series, time) = set.next().unwrap().split_once(' ').unwrap();
+        assert_eq!(series, format!(r#"quorate_last_{name}_timestamp_seconds{{election="orders"{label}}}"#));
+        assert!((before..=now()).contains(&time.parse().unwrap()) && set.next().is_none(), "{text}");
+    }
+}
