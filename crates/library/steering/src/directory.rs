@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
 use quorate_host::clock;
-use quorate_proto::{Cooldown, Moment};
+use quorate_proto::{Cooldown, EndReason, Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
     CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
-    MetricEvent, MetricsSink, Resigner, Verifier, WorkEvent, WorkHandle, WorkState,
+    MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState, end_word,
 };
 use tokio::sync::watch;
 
@@ -43,6 +43,7 @@ pub struct ElectionEntry {
     /// The election's progress, for callers that wait for a handover.
     pub progress: watch::Receiver<ElectionProgress>,
     control: CandidateControl,
+    steering: SteeringHandle,
     roster: watch::Receiver<Roster>,
     away_until: Mutex<Option<Moment>>,
 }
@@ -68,6 +69,11 @@ impl ElectionEntry {
         }
         let leader = self.handle.leader(now)?;
         self.roster.borrow().work_state(&self.handle.candidate_info().election, &leader, now)
+    }
+
+    /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it is gone.
+    pub fn record_lapse(&self, term: Term) {
+        self.steering.set_cause(term, end_word(EndReason::Lapsed), None);
     }
 
     /// The end of the cooldown from [`Directory::resign`], for callers that start campaigns themselves.
@@ -164,6 +170,7 @@ impl Directory {
             switchovers,
             progress: election.control.progress(),
             control: election.control.clone(),
+            steering: election.steering_handle(),
             roster: self.shared.roster.subscribe(),
             away_until: Mutex::default(),
         });

@@ -338,6 +338,11 @@ impl Shared {
             drop(place);
             shared.metrics.released(kind, clock::now().at.observer_elapsed(begun));
             shared.report(&held, &lease, kind);
+            if let Some(Some(candidate)) = turn.as_deref()
+                && lease.stop_reason() == Some(StopReason::Silent)
+            {
+                candidate.entry.record_lapse(held.term);
+            }
             held.release(leadership).await;
             drop(turn);
             // Wait until the release has finished, so that a stopping agent outlasts a short outage of the voters.

@@ -45,7 +45,7 @@ pub(super) type Turn = OwnedMutexGuard<Option<Candidate>>;
 pub(super) struct Candidate {
     /// The running election; `None` only during `drop`.
     election: Option<Election>,
-    entry: Arc<ElectionEntry>,
+    pub(super) entry: Arc<ElectionEntry>,
     campaigns: Arc<Campaigns>,
     /// The task that keeps this candidate alive between a timed-out request and its retry.
     keeper: Option<AbortOnDropHandle<()>>,
