@@ -202,6 +202,7 @@ fn settings() -> ElectionSettings {
         namespace: None,
         owner: None,
         node: None,
+        revision: None,
         voters: quorate_redis::VoterLists::for_names(NAMES),
         ttl: TTL,
         margins: Margins { stop_grace: TTL * 3 / 10, fence_margin: TTL / 20 },

@@ -11,6 +11,7 @@ use quorate_host::task;
 use quorate_proto::{LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
 use quorate_runtime::{self as driver, CandidateInfo, LockLog, Margins, MetricsSink};
+use quorate_steering::churn::revision_in_pod_name;
 use quorate_steering::{Directory, ElectionSet, Mode, Preference};
 use quorate_validation::timing::{ElectionTiming, TTL, VOTER_TIMEOUT, is_valid_ttl};
 use quorate_validation::{PRIORITY, would_never_halt};
@@ -320,9 +321,11 @@ impl ElectionBuilder {
         if let Some(configured) = &self.configured {
             return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, policy));
         }
+        let identity = self.identity.clone().map_or_else(host_name, Ok)?;
         let info = CandidateInfo {
             election: slot_name(&election, self.slot),
-            identity: self.identity.clone().map_or_else(host_name, Ok)?,
+            revision: revision_in_pod_name(&identity),
+            identity,
             cluster: self.cluster.clone(),
             namespace: None,
             owner: None,

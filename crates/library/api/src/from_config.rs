@@ -6,6 +6,7 @@ use quorate_config::{Advertise, Config, PodInfo};
 use quorate_proto::LeasePolicy;
 use quorate_redis::VoterLists;
 use quorate_runtime::{CandidateInfo, ElectionSettings, Margins};
+use quorate_steering::churn::revision_in_pod_name;
 
 /// The port of `http.listen`, if none is configured.
 pub const DEFAULT_PORT: u16 = 9797;
@@ -14,6 +15,7 @@ pub const DEFAULT_PORT: u16 = 9797;
 #[must_use]
 pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
     let timing = config.timing;
+    let pod_name = config.pod.as_ref().map_or(&config.identity, |pod| &pod.name);
     ElectionSettings {
         candidate_info: CandidateInfo {
             election: config.election.clone(),
@@ -22,6 +24,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
             owner: if config.shared_election { None } else { config.pod.as_ref().map(PodInfo::owner) },
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
+            revision: config.revision.clone().or_else(|| revision_in_pod_name(pod_name)),
             address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
             voters: VoterLists::from_settings(&config.voters),
             ttl: timing.core.ttl,

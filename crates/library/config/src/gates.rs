@@ -105,6 +105,11 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
     })
 }
 
+/// The revision of this process's pod. Manifests use the longer variable if the work has its own `POD_REVISION`.
+pub(super) fn revision(environment: &Environment) -> Option<String> {
+    environment.text("POD_REVISION_FOR_QUORATE").or(environment.text("POD_REVISION")).map(str::to_owned)
+}
+
 /// Reads the keys under `gates`: in which Kubernetes objects the leader is published, and the names of those objects.
 pub(super) fn gates(
     validator: &mut Validator<'_>,

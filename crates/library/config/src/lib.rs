@@ -113,6 +113,8 @@ pub struct Config {
     pub gates: GateSettings,
     /// The pod of this process, if the environment names one.
     pub pod: Option<PodInfo>,
+    /// The revision of this process's pod, from `POD_REVISION`.
+    pub revision: Option<String>,
     /// The format and level of the log.
     pub log: Log,
 }
@@ -366,6 +368,7 @@ fn validate(
         metrics: metrics?,
         gates: gates.ok()?,
         pod: gates::pod(environment),
+        revision: gates::revision(environment),
         log: log?,
     })
 }

@@ -25,6 +25,8 @@ pub struct CandidateInfo {
     pub owner: Option<String>,
     /// The node that the candidate runs on, for display.
     pub node: Option<String>,
+    /// The revision of the candidate's pod, by which rollouts are told from evictions. `None` on hosts.
+    pub revision: Option<String>,
     /// The address of the candidate's agent, for display.
     pub address: Option<String>,
     /// The voter lists, shared with the other elections of the same `Node`.
@@ -47,6 +49,7 @@ impl CandidateInfo {
             namespace: None,
             owner: None,
             node: None,
+            revision: None,
             address: None,
             voters: VoterLists::for_names(["a", "b", "c"]),
             ttl,

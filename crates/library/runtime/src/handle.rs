@@ -24,7 +24,7 @@ use tokio::sync::{broadcast, watch};
 pub use self::driver::{DriverHandle, LeaderChange};
 use self::state::SharedState;
 pub(super) use self::steering::OperatorState;
-pub use self::steering::{EndedTerm, EventSink, OtherClusters, SteeringHandle};
+pub use self::steering::{CountedChange, EndedTerm, EventSink, OtherClusters, SteeringHandle};
 pub use self::work::WorkHandle;
 use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, ElectionEventKind, Leader, rfc3339};
@@ -241,9 +241,19 @@ impl ElectionHandle {
     }
 
     /// Calls `read` with the history as last read from the voters, oldest first. The election's state is locked meanwhile.
-    #[cfg(feature = "metrics")]
-    pub(crate) fn with_history<T>(&self, read: impl FnOnce(&[crate::Tenure]) -> T) -> T {
+    pub fn with_history<T>(&self, read: impl FnOnce(&[crate::Tenure]) -> T) -> T {
         read(&self.observations().operator_state.history)
+    }
+
+    /// The remembered changes of leader. None of them is churn while the leader runs in another cluster.
+    #[must_use]
+    pub fn changes(&self) -> Vec<CountedChange> {
+        let state = &self.observations().operator_state;
+        let shown = |change: &CountedChange| CountedChange {
+            is_churn: change.is_churn && !state.is_passive,
+            ..*change
+        };
+        state.changes.iter().map(shown).collect()
     }
 
     /// Whether this candidate can take part in the election. A quorum of voters must have responded at least

@@ -52,8 +52,8 @@ pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecor
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
 pub use handle::{
-    DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusters, SteeringHandle,
-    WorkHandle,
+    CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusters,
+    SteeringHandle, WorkHandle,
 };
 pub use idle_polls::poll_voters;
 pub use metrics_sink::{
@@ -63,6 +63,7 @@ pub use node_resources::NodeResources;
 pub use observed::{ObservedLeader, Rival, VoterState};
 pub use pauses::{CopyPlan, Pauses};
 pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
+pub use predecessor::Succession;
 pub use randomness::SystemRandomness;
 pub use releases::ReleaseListener;
 pub use resigner::Resigner;

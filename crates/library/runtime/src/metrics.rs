@@ -1,9 +1,10 @@
 //! All series of `/metrics`. Elections report events as they happen. Most gauges are read from the elections' handles at each
 //! scrape, so a stuck election cannot report that it leads.
 //!
-//! Labels other than names have closed lists of values. Every series exists from the start with 0, on standbys, too.
+//! Labels other than names have closed lists of values. Every family exists from the start with 0, on standbys, too.
 //! Elections of a set share most series. A test compares docs/reference/metrics.md with the series.
 
+mod churn;
 mod elections;
 mod families;
 mod history;
@@ -92,8 +93,11 @@ impl Metrics {
         if let Some(handle) = elections.first().or(self.voters_seen.as_ref()) {
             self.series.read_voters(&self.families, handle, now);
         }
-        self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
+        // Keep the lock while gathering, because a concurrent scrape removes and recreates the series of churn.
+        let mut series = self.elections.lock().unwrap_or_else(PoisonError::into_inner);
+        series.read(&self.families, elections, now)?;
         let mut families = self.registry.gather();
+        drop(series);
         families.extend(load::families(self.admission.as_slice())?);
         families.sort_by(|one, other| one.name().cmp(other.name()));
         Ok(families)

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, VoterIndex, VoterSet};
+use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, Term, VoterIndex, VoterSet};
 use quorate_redis::VoterLists;
 
 use super::metrics_sink::ElectionReason;
@@ -24,10 +24,25 @@ const MAX_OWN_BALLOTS: usize = 16;
 /// because leaders renew at least twice per TTL.
 const SOON_OF_TTL: u32 = 2;
 
+/// How the lease came free before a leadership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Succession {
+    /// No previous leader was seen, or this candidate's own lease lapsed.
+    Unknown,
+    /// The previous leader released the lease.
+    Released,
+    /// The lease of this term expired.
+    Expired(Term),
+}
+
 /// The leader that this candidate saw last.
 #[derive(Clone, Debug)]
 struct PreviousLeader {
     ballot: Ballot,
+    /// The leader's term; `None` if the leader was this candidate.
+    term: Option<Term>,
+    /// How this leader followed the one before, until that is reported.
+    succession: Option<Succession>,
     ttl: Duration,
     last_seen_alive: Moment,
     /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
@@ -45,6 +60,8 @@ impl PreviousLeader {
     fn new(ballot: Ballot, ttl: Duration, last_seen_alive: Moment, end: End) -> Self {
         Self {
             ballot,
+            term: None,
+            succession: None,
             ttl,
             last_seen_alive,
             was_seen_alive: false,
@@ -57,7 +74,7 @@ impl PreviousLeader {
 }
 
 /// Whether and how the previous leadership has ended.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 enum End {
     /// The leadership is not known to have ended. The voters in `by` show a release, first seen at
     /// `released`.
@@ -152,7 +169,9 @@ impl Predecessor {
         if let Some(ballot) =
             leader.filter(|&ballot| self.seen.as_ref().is_none_or(|seen| seen.ballot != ballot))
         {
-            self.seen = Some(Box::new(PreviousLeader::new(ballot, self.ttl, received, End::open())));
+            let succession = Some(self.succession(received));
+            let leader = PreviousLeader::new(ballot, self.ttl, received, End::open());
+            self.seen = Some(Box::new(PreviousLeader { succession, ..leader }));
             self.notified = None;
         }
         let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
@@ -198,6 +217,27 @@ impl Predecessor {
         }
     }
 
+    /// Records the term of the leader that was seen last. The term may grow while that leader is being elected.
+    pub(super) fn set_term(&mut self, term: Term) {
+        if let Some(seen) = &mut self.seen {
+            seen.term = Some(term);
+        }
+    }
+
+    /// How the leader that was seen last followed the one before. Returns that only once.
+    pub(super) fn take_succession(&mut self) -> Option<Succession> {
+        self.seen.as_mut()?.succession.take()
+    }
+
+    /// How a leadership that begins `now` follows the leader that was seen last.
+    pub(super) fn succession(&self, now: Moment) -> Succession {
+        match (self.outcome(now).0, self.seen.as_ref().and_then(|seen| seen.term)) {
+            (ElectionReason::Released, _) => Succession::Released,
+            (ElectionReason::Expired, Some(term)) => Succession::Expired(term),
+            _ => Succession::Unknown,
+        }
+    }
+
     /// When the leader with `ballot` was last seen alive.
     pub(super) fn last_seen_alive(&self, ballot: Ballot) -> Option<Moment> {
         self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_seen_alive)
@@ -214,9 +254,16 @@ impl Predecessor {
     /// Returns why this candidate could be elected, and how long there was no leader, if known. Forgets the
     /// previous leader.
     pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
-        let notified = self.notified.take();
-        let Some(PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_cleared_up, end, .. }) =
-            self.seen.take().map(|seen| *seen)
+        let outcome = self.outcome(now);
+        self.seen = None;
+        self.notified = None;
+        outcome
+    }
+
+    fn outcome(&self, now: Moment) -> (ElectionReason, Option<Duration>) {
+        let notified = self.notified;
+        let Some(&PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_cleared_up, end, .. }) =
+            self.seen.as_deref()
         else {
             return (ElectionReason::Vacant, None);
         };

@@ -26,6 +26,7 @@ use self::local_candidate::{LocalCandidate, Preference};
 use self::view::VoterView;
 use self::work_steering::{Notes, WorkSteering};
 use crate::balance::{MembersRead, Rebalancer};
+use crate::churn::pods::PodNote;
 use crate::directory::{Directory, Mode};
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{
@@ -37,6 +38,7 @@ use crate::placement::rule::Contenders;
 use crate::placement::{DecisionInputs, EntryId, PendingActions, SteeringEntries};
 use crate::revision::RevisionNote;
 use crate::rollout::{Move, Rollout};
+use crate::roster::Roster;
 use crate::roster::reading::{Announcement, NotesRead};
 use crate::roster::store::RosterStore;
 use crate::switchover::queue::SwitchoverQueue;
@@ -58,6 +60,8 @@ pub(crate) enum Change {
 pub(crate) struct SteeringSettings {
     /// The random ID by which other candidates know this candidacy.
     pub(crate) member: MemberId,
+    /// When the process started, in Unix microseconds.
+    pub(crate) started_us: u64,
     pub(crate) preference: Preference,
     pub(crate) directory: Directory,
     pub(crate) admission: Admission,
@@ -131,14 +135,16 @@ impl Steering {
         switchovers: SwitchoverQueue,
         ended: DropGuard,
     ) -> Self {
-        let SteeringSettings { member, preference, directory, admission } = settings;
+        let SteeringSettings { member, started_us, preference, directory, admission } = settings;
         let info = directory.candidate_info();
         let weight = match directory.mode() {
             Mode::Set { weight } => weight,
             Mode::One => None,
         };
+        let mut local = LocalCandidate::new(member, preference, info, roster_store.notes.timeout());
+        local.candidate.pod = info.revision.as_deref().map(|revision| PodNote::new(revision, started_us));
         Self {
-            local: LocalCandidate::new(member, preference, info, roster_store.notes.timeout()),
+            local,
             rebalancer: weight.map(|weight| Box::new(Rebalancer::new(member, weight, info.ttl, elections))),
             work: directory
                 .work_policy()
@@ -256,6 +262,13 @@ impl Steering {
     /// Whether another candidate is running for the same elections.
     pub(crate) fn has_rival(&self) -> bool {
         self.view.roster.present(clock::now().at).any(|other| other.id != self.local.candidate.id)
+    }
+
+    /// The list of candidates, if the last read has reached a quorum, and any candidate runs in a pod.
+    pub(crate) fn pods(&self, now: Moment) -> Option<Roster> {
+        let VoterView { roster, has_quorum, .. } = &self.view;
+        let has_pods = self.local.candidate.pod.is_some() || roster.present(now).any(|one| one.pod.is_some());
+        (*has_quorum && has_pods).then(|| roster.clone())
     }
 
     /// The narrowest Pub/Sub channel on which a notification reaches all other candidates.

@@ -7,6 +7,7 @@ pub(crate) mod query;
 pub(crate) mod recorder;
 pub(crate) mod retention;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -50,10 +51,11 @@ pub(crate) trait StoredTenure: Sized {
 
 impl StoredTenure for Tenure {
     fn note(&self) -> Note {
-        let shorten: [fn(&mut Self); 3] = [
+        let shorten: [fn(&mut Self); 4] = [
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
             |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
+            |tenure| tenure.revision = None,
         ];
         let text = shorten_to_fit(self, &shorten);
         Note { name: format!("{} {}", self.term, self.election), text, left: MAX_NOTE_TTL }
@@ -62,8 +64,8 @@ impl StoredTenure for Tenure {
     fn read(note: &Note) -> Option<Self> {
         let mut tenure: Self = serde_json::from_str(&note.text).ok()?;
         tenure.ended_before = None;
-        let Self { election, identity, from, cluster, to, ended, by, cut_off, .. } = &mut tenure;
-        let optional = [cluster, to, ended, by, cut_off].into_iter().flatten();
+        let Self { election, identity, from, cluster, to, ended, by, cut_off, revision, .. } = &mut tenure;
+        let optional = [cluster, to, ended, by, cut_off, revision].into_iter().flatten();
         for text in [election, identity, from].into_iter().chain(optional) {
             *text = printable(text);
         }
@@ -110,12 +112,18 @@ pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure>
     for tenure in notes.filter_map(Tenure::read) {
         let key = (tenure.election.clone(), tenure.term);
         let before = known.entry(key).or_insert_with(|| tenure.clone());
-        // Prefer the copy that has the leadership's end, because a voter may have missed that update.
-        if before.to.is_none() {
+        if completeness(&tenure) > completeness(before) {
             *before = tenure;
         }
     }
     known.into_values().collect()
+}
+
+/// Orders the copies of one entry. A voter may have missed an update, and Quorate 0.4.0 drops the fields that it does not know
+/// when it repairs a voter. A stop that seemed to belong to a rollout may turn out not to, but not the reverse.
+fn completeness(tenure: &Tenure) -> impl Ord + use<> {
+    let has_details = tenure.revision.is_some() || tenure.after_release || tenure.expired_term.is_some();
+    (tenure.to.is_some(), tenure.rollout.map(Reverse), has_details)
 }
 
 /// Whether this history entry records the end of its leadership.
@@ -232,6 +240,9 @@ mod tests {
             by: Some("\"".repeat(1000)),
             nobody_led_ms: Some(1_234_567_890.1),
             exit_code: Some(255),
+            revision: Some("\"".repeat(253)),
+            rollout: Some(false),
+            expired_term: Some(Term::MAX),
             cut_off: Some("children".to_owned()),
             ..tenure("", 1, Some("2026-01-02T03:04:11.000Z"))
         };

@@ -12,6 +12,7 @@
 mod balance;
 mod bulk_read;
 mod candidacy;
+pub mod churn;
 mod directory;
 mod history;
 mod node;

@@ -11,6 +11,7 @@ mod renewal_load;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use quorate_host::clock;
 use quorate_redis::{Scope, Voter, VoterLists};
 use quorate_runtime::admission::{Admission, Permit};
 use quorate_runtime::{
@@ -37,6 +38,8 @@ struct NodeState {
     key_prefix: String,
     resources: NodeResources,
     schedulers: Schedulers,
+    /// When the node was created, in Unix microseconds. Stands for the start of the process.
+    started_us: u64,
 }
 
 impl Node {
@@ -48,7 +51,8 @@ impl Node {
         let resources = NodeResources::new(voters.len(), admission);
         let key_prefix = key_prefix.to_owned();
         let schedulers = Schedulers::default();
-        let state = NodeState { voters, lists, key_prefix, resources, schedulers };
+        let started_us = clock::now().wall_us;
+        let state = NodeState { voters, lists, key_prefix, resources, schedulers, started_us };
         Self { shared: Arc::new(state) }
     }
 

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use self::cluster_mark::ClusterMark;
 use self::work::{Listing, WorkNote};
+use crate::churn::pods::PodNote;
 use crate::notes::shorten_to_fit;
 use crate::revision::{RevisionNote, RevisionStatus};
 
@@ -79,6 +80,10 @@ pub struct CandidateStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
     pub(crate) revision: Option<RevisionNote>,
+    /// The revision and start of the candidate's pod. `None` on hosts, and up to Quorate 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    pub(crate) pod: Option<PodNote>,
 }
 
 impl CandidateStatus {
@@ -120,7 +125,8 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, lasts: Duration) -> Note {
-        let shorten: [fn(&mut Self); 8] = [
+        let shorten: [fn(&mut Self); 9] = [
+            |status| status.pod = None,
             |status| status.owner = None,
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),
             |status| status.address = None,

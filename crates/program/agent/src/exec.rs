@@ -53,6 +53,8 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     reduced_safety::log_for_exec(&config, settings);
     if let Some(pod) = &mut config.pod {
         pod.workload.clone_from(&settings.rollout.workload);
+        config.revision =
+            settings.rollout.revision.clone().filter(|name| !name.is_empty()).or(config.revision);
     }
     if settings.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, settings.limit));

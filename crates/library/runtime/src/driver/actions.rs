@@ -37,6 +37,7 @@ impl<W: Work> Driver<W> {
                 self.send(now, id, voter, request);
             }
             Action::Elected { term, until, took } => {
+                self.reporter.handle.record_succession(term, self.predecessor.succession(now.at));
                 let (reason, gap) = self.predecessor.succeeded(now.at);
                 self.leadership.begin(now, Victory { term, until, took, reason, gap }, &self.reporter);
             }

@@ -39,6 +39,7 @@ pub(super) fn find(
         predecessor.observed(leader.map(|(ballot, ..)| ballot), record);
     }
     let (ballot, term, voter) = leader?;
+    predecessor.set_term(term);
     if let Some(renewal) = core.last_renewal(ballot) {
         predecessor.renewed_by(ballot, renewal);
     }
@@ -71,6 +72,11 @@ pub(super) fn report(
     } else {
         let observed =
             sighting.map(|one| describe(one, core, reporter)).filter(|leader| leader.is_live(now.at));
+        if let Some(observed) = &observed
+            && let Some(succession) = predecessor.take_succession()
+        {
+            reporter.handle.record_succession(observed.leader.term, succession);
+        }
         (observed.as_ref().map(|leader| leader.ballot), reporter.handle.observe(now, observed))
     };
     let election = reporter.election();

@@ -16,6 +16,7 @@ use crate::events::{ElectionEventKind, Leader};
 use crate::inbox::Inbox;
 use crate::metrics_sink::{ElectionReason, end_word};
 use crate::observed::{CandidateActivity, ObservedLeader, VoterState};
+use crate::predecessor::Succession;
 use crate::status::InertReason;
 use crate::waiting::Wait;
 
@@ -95,6 +96,11 @@ impl DriverHandle {
     /// publishes the event.
     pub(crate) fn record_gap(&self, term: Term, gap: Duration) {
         self.observations().operator_state.gap = Some((term, gap));
+    }
+
+    /// Records how the lease came free before `term`. Call this method before the term's first event is published.
+    pub(crate) fn record_succession(&self, term: Term, succession: Succession) {
+        self.observations().operator_state.succession = Some((term, succession));
     }
 
     /// Begins a leadership that is valid until `until`.

@@ -10,6 +10,7 @@ use quorate_work_contract::{RunResult, WorkEvent, WorkResults};
 
 use super::ElectionHandle;
 use crate::events::ElectionEvent;
+use crate::predecessor::Succession;
 use crate::status::{Pause, Tenure};
 
 /// Publishes an election's pause, history and handover reasons. Cannot begin, extend or end a leadership.
@@ -30,6 +31,11 @@ pub(crate) struct OperatorState {
     pub(super) other_clusters: OtherClusters,
     /// A term, and how long the election had no leader before that term.
     pub(super) gap: Option<(Term, Duration)>,
+    /// The latest term of any candidate, and how the lease came free before that term.
+    pub(super) succession: Option<(Term, Succession)>,
+    pub(super) changes: Vec<CountedChange>,
+    /// Whether the last known leader runs in another cluster.
+    pub(super) is_passive: bool,
     /// The last leadership that has ended.
     pub(super) ended: Option<EndedTerm>,
     /// The term that is being handed over, the reason, and who requested the handover.
@@ -49,6 +55,15 @@ pub struct EndedTerm {
     pub by: Option<String>,
     /// How the leader's command ended.
     pub run: RunResult,
+}
+
+/// A change of leader, as the metrics show it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CountedChange {
+    /// When the leadership ended, as the time since 1970.
+    pub at: Duration,
+    /// Whether the change counts as churn.
+    pub is_churn: bool,
 }
 
 /// How many candidates are known to run in other clusters.
@@ -86,6 +101,22 @@ impl SteeringHandle {
     /// Sets the history that the election's status reports.
     pub fn set_history(&self, history: Vec<Tenure>) {
         self.observations().operator_state.history = history;
+    }
+
+    /// Sets the changes of leader that the metrics report.
+    pub fn set_changes(&self, changes: Vec<CountedChange>) {
+        self.observations().operator_state.changes = changes;
+    }
+
+    /// Sets whether the leader runs in another cluster, which then reports the churn.
+    pub fn set_passive(&self, is_passive: bool) {
+        self.observations().operator_state.is_passive = is_passive;
+    }
+
+    /// How the lease came free before `term`. Only the latest term is remembered.
+    #[must_use]
+    pub fn succession_of(&self, term: Term) -> Option<Succession> {
+        self.observations().operator_state.succession.filter(|(of, _)| *of == term).map(|(_, how)| how)
     }
 
     /// Records why `term` is handed over, as a value of [`Tenure::ended`], and who requested the handover.

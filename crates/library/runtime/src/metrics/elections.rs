@@ -10,11 +10,14 @@ use prometheus::{Gauge, GaugeVec};
 use quorate_proto::{Moment, Now};
 use quorate_redis::without_slot;
 
+use super::churn;
 use super::families::Families;
 use super::series::{MetricResult, bool_value};
 use crate::{CandidateInfo, ElectionHandle, Phase};
 
 pub(super) struct ElectionSeries {
+    /// The name of the set, or of the single election.
+    name: String,
     size: Gauge,
     led: Gauge,
     highest_term: Gauge,
@@ -50,6 +53,7 @@ impl ElectionSeries {
         let elsewhere =
             |state| families.other_clusters.get_metric_with_label_values(&[info.election.as_str(), state]);
         Ok(Self {
+            name: info.election.clone(),
             size: gauge(&families.set_size)?,
             led: gauge(&families.set_led)?,
             highest_term: gauge(&families.set_highest_term)?,
@@ -70,6 +74,7 @@ impl ElectionSeries {
         now: Now,
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_named;
+        churn::read(families, &self.name, elections, is_named, now)?;
         let mut before = std::mem::take(&mut self.seen);
         let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as leaderless.

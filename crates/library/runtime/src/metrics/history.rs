@@ -1,4 +1,4 @@
-//! The times of the latest unplanned changes of leader, from which the churn alert counts the changes in its window.
+//! The times of the latest unplanned changes of leader: crashes, lost leases and failed work.
 //!
 //! A counter would lose a crash that ends its process before any scrape. The history at the voters outlasts all
 //! processes, and each candidate already has a copy, so a scrape sends no request.

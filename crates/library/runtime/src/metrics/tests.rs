@@ -34,13 +34,18 @@ fn one() -> (Metrics, [ElectionHandle; 1]) {
 fn row(family: &MetricFamily) -> String {
     let mut labels: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for label in family.get_metric().iter().flat_map(Metric::get_label) {
-        let is_closed = !["election", "name", "voter", "version"].contains(&label.name());
+        let is_closed = !["election", "name", "shard", "voter", "version"].contains(&label.name());
         labels.entry(label.name()).or_default().extend(is_closed.then_some(label.value()));
     }
     let label = |(name, values): (&str, BTreeSet<&str>)| {
         let mut values: Vec<&str> = values.into_iter().collect();
         values.sort_by_key(|value| value.parse::<u32>().ok());
-        if values.is_empty() { name.to_owned() } else { format!("{name}: {}", values.join(" ")) }
+        // Further ranks of churn appear with the changes.
+        if values.is_empty() || values == ["1"] {
+            name.to_owned()
+        } else {
+            format!("{name}: {}", values.join(" "))
+        }
     };
     let labels: Vec<String> = labels.into_iter().map(label).collect();
     let kind = format!("{:?}", family.get_field_type()).to_lowercase();
@@ -237,4 +242,33 @@ fn the_first_scrape_shows_when_each_rare_event_last_happened() {
         assert_eq!(series, format!(r#"quorate_last_{name}_timestamp_seconds{{election="orders"{label}}}"#));
         assert!((before..=now()).contains(&time.parse().unwrap()) && set.next().is_none(), "{text}");
     }
+}
+
+/// The series of churn, for a set whose elections had counted changes so many hours ago.
+fn churn_series(max_named: usize, hours_ago: &[&[u64]]) -> Vec<String> {
+    let now = Duration::from_micros(clock::now().wall_us);
+    let change = |&hours: &u64| crate::CountedChange {
+        at: now.saturating_sub(Duration::from_hours(hours)),
+        is_churn: true,
+    };
+    let election = |(number, hours): (usize, &&[u64])| {
+        let handle = handle(&number.to_string());
+        handle.for_steering().set_changes(hours.iter().map(change).collect());
+        handle.for_reading()
+    };
+    let elections: Vec<_> = hours_ago.iter().enumerate().map(election).collect();
+    let text = Metrics::new(handle("all").candidate_info(), max_named).unwrap().render(&elections).unwrap();
+    let series = text
+        .lines()
+        .filter_map(|line| line.strip_prefix(r#"quorate_churn_timestamp_seconds{election="all","#));
+    series.map(|rest| rest.split('}').next().unwrap().replace('"', "")).collect()
+}
+
+#[test]
+fn a_set_shows_a_day_of_churn_for_its_worst_election_and_for_each_named_one() {
+    let changes: [&[u64]; 3] = [&[1], &[25, 2, 1], &[]];
+    assert_eq!(churn_series(2, &changes), ["rank=1,shard=", "rank=2,shard="]);
+    let named = ["rank=1,shard=", "rank=1,shard=0", "rank=1,shard=1", "rank=2,shard=", "rank=2,shard=1"];
+    assert_eq!(churn_series(3, &changes), named);
+    assert_eq!(churn_series(100, &[[1; 12].as_slice(); 100]).len(), 12 + 500);
 }

@@ -1,7 +1,7 @@
 //! Refreshes this candidate's [`ClusterMark`], and counts the candidates of other clusters. Sends no request.
 
 use quorate_proto::Moment;
-use quorate_runtime::OtherClusters;
+use quorate_runtime::{ElectionHandle, OtherClusters};
 
 use crate::directory::Directory;
 use crate::pacing::interval;
@@ -63,9 +63,46 @@ impl ClusterWatch {
                 tracing::warn!(%election, other = other.identity, "{AMBIGUOUS_CLUSTERS}");
             }
         }
-        self.sees_other_cluster = count.able + count.unable > 0;
-        entries.iter().for_each(|entry| entry.handle.set_other_clusters(count));
+        let saw_other_cluster =
+            std::mem::replace(&mut self.sees_other_cluster, count.able + count.unable > 0);
+        for entry in entries.iter() {
+            entry.handle.set_other_clusters(count);
+            if !self.sees_other_cluster {
+                entry.handle.set_passive(false);
+            } else if let Some(is_passive) = is_led_elsewhere(&entry.handle, me, roster, now) {
+                entry.handle.set_passive(is_passive);
+            } else if !saw_other_cluster {
+                // A new candidate may not know the leader yet, and one scrape would raise the alert.
+                entry.handle.set_passive(true);
+            }
+        }
     }
+}
+
+/// Whether the leader runs in another cluster; `None` if no listed candidate leads.
+fn is_led_elsewhere(
+    handle: &ElectionHandle,
+    me: &CandidateStatus,
+    roster: &Roster,
+    now: Moment,
+) -> Option<bool> {
+    if handle.holds(now) {
+        return Some(false);
+    }
+    let leader = handle.leader(now)?;
+    let info = handle.candidate_info();
+    // Prefer the names of the clusters, because pods of a StatefulSet have the same identities in each.
+    if let Some((ours, theirs)) = info.cluster.as_ref().zip(leader.cluster.as_ref()) {
+        return Some(ours != theirs);
+    }
+    let others = roster.present(now).filter(|one| one.id != me.id);
+    let leader = CandidateStatus::for_leader(others, &info.election, &leader)?;
+    Some(
+        me.cluster
+            .as_ref()
+            .zip(leader.cluster.as_ref())
+            .is_some_and(|(ours, theirs)| ours.differs_from(theirs)),
+    )
 }
 
 fn has_spare_voter(entries: &SteeringEntries) -> bool {

@@ -1,6 +1,7 @@
 //! Records the leaderships of all elections of a scheduler, and reads those of other processes.
 
 mod bucket_recorder;
+mod tallies;
 
 use std::collections::BTreeMap;
 use std::iter::from_fn;
@@ -17,8 +18,10 @@ use tokio::sync::{mpsc, oneshot};
 use self::bucket_recorder::BucketRecorder;
 use super::bucket::Bucket;
 use super::query::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
+use crate::churn::pods::PodStarts;
 use crate::notes::store::NoteStore;
 use crate::pacing::LAST_NOTES_TIMEOUT;
+use crate::roster::Roster;
 
 /// How long to wait after a change of leader before writing the history: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
@@ -40,6 +43,8 @@ pub(crate) enum Recorded {
     Event(Bucket, SteeringHandle, Box<ElectionEvent>),
     /// How many processes share a set.
     Members(usize),
+    /// A new list of candidates, of which some run in pods.
+    Pods(Roster),
     /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Earlier`].
     EarlierRival,
     /// A candidacy has ended while other candidates are running, so an election may follow at once.
@@ -108,6 +113,7 @@ async fn keep(
 struct Buckets {
     all: BTreeMap<Bucket, BucketRecorder>,
     last_event: Moment,
+    pods: PodStarts,
     /// Whether the next flush follows a [`Recorded::LeftToRivals`].
     expects_successor: bool,
 }
@@ -137,6 +143,9 @@ impl Buckets {
                 self.write_due(note_store, admission.load()).await;
             }
             else => {}
+        }
+        for bucket in self.all.values_mut() {
+            bucket.count_churn(&self.pods);
         }
     }
 
@@ -190,6 +199,15 @@ impl Buckets {
                 self.all
                     .values_mut()
                     .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
+            }
+            Recorded::Pods(roster) => {
+                let now = clock::now();
+                let wall = Duration::from_micros(now.wall_us);
+                // An agent reads a list for each election, so count again only once a second unless a pod is new.
+                let is_due = wall.as_secs() != self.pods.read_at().as_secs();
+                if self.pods.learn(roster.present(now.at), wall) || is_due {
+                    self.all.values_mut().for_each(|bucket| bucket.tallies.on_pods());
+                }
             }
             Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().meet_earlier_rival(),
             Recorded::LeftToRivals => self.expects_successor = true,

@@ -72,7 +72,9 @@ impl Candidacy {
     ) -> Result<Self, ElectionError> {
         let member = random::u64()?;
         let admission = node.admission().clone();
-        let settings = SteeringSettings { member, preference, directory: directory.clone(), admission };
+        let started_us = node.shared.started_us;
+        let settings =
+            SteeringSettings { member, started_us, preference, directory: directory.clone(), admission };
         let voters = || node.scoped("").collect();
         let port = node.shared.schedulers.add(voters, template.timing.voter_timeout, settings, names);
         let state =

@@ -183,6 +183,9 @@ impl Candidacies {
         if entry.is_in_singles && entry.steering.has_earlier_rival() {
             self.recorder.record(Recorded::EarlierRival);
         }
+        if let Some(roster) = entry.steering.pods(now) {
+            self.recorder.record(Recorded::Pods(roster));
+        }
         if let Some(members) = entry.steering.members() {
             self.recorder.record(Recorded::Members(members));
         }

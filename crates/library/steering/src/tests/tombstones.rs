@@ -74,6 +74,7 @@ impl RecordingVoter {
         let switchovers = SwitchoverQueue::new(note_store.clone(), ended.clone());
         let settings = SteeringSettings {
             member,
+            started_us: 0,
             preference: Preference::default(),
             directory,
             admission: Admission::default(),

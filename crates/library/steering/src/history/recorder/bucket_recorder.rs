@@ -11,6 +11,8 @@ use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
 
 use super::WRITE_DELAY;
+use super::tallies::{Tallies, begun};
+use crate::churn::pods::PodStarts;
 use crate::history::bucket::Bucket;
 use crate::history::query::{READ_DELAY, read_elsewhere};
 use crate::history::retention::{removals, repairs, take_excess};
@@ -60,6 +62,7 @@ pub(super) struct BucketRecorder {
     pub(super) due: Option<Moment>,
     /// The extra delay before a read, which grows with the number of members in the set.
     pub(super) further_delay: Duration,
+    pub(super) tallies: Tallies,
 }
 
 impl BucketRecorder {
@@ -72,6 +75,7 @@ impl BucketRecorder {
         if bucket == Bucket::Singles {
             self.unsearched.insert(election.clone());
         }
+        self.tallies.of(&election);
         self.elections.entry(election).or_default().push(handle);
         self.changed();
     }
@@ -82,6 +86,7 @@ impl BucketRecorder {
         handles.retain(|other| !other.is(handle));
         if handles.is_empty() {
             self.elections.remove(election);
+            self.tallies.remove(election);
             self.unsearched.remove(election);
             // Forget the election's open leaderships: if its task was dropped, no event has ended them.
             self.leads.retain(|(led, _), _| led != election);
@@ -100,15 +105,12 @@ impl BucketRecorder {
         let info = handle.candidate_info();
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
-                let mut tenure = Tenure::default();
-                tenure.election.clone_from(&info.election);
-                tenure.identity.clone_from(&info.identity);
-                tenure.cluster.clone_from(&info.cluster);
-                tenure.term = term;
-                tenure.from = rfc3339(handle.start_of(term).unwrap_or(wall_us));
+                let mut tenure = begun(handle, &info.leading(term), handle.start_of(term).unwrap_or(wall_us));
+                tenure.revision.clone_from(&info.revision);
                 tenure.nobody_led_ms =
                     handle.gap_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
                 self.leads.insert((info.election.clone(), term), tenure.clone());
+                self.tallies.of(&info.election).witness(tenure.clone());
                 self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
@@ -121,11 +123,30 @@ impl BucketRecorder {
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
+                self.tallies.of(&info.election).witness(led.clone());
                 self.queue(led);
+            }
+            (ElectionEventKind::LeaderChanged, _) => {
+                if let Some(leader) = &event.leader {
+                    self.tallies.on_leader(handle, leader);
+                }
             }
             _ => {}
         }
         self.changed();
+    }
+
+    /// Updates the metrics of churn, and queues what this leader has found out about rollouts.
+    pub(super) fn count_churn(&mut self, pods: &PodStarts) {
+        let amendments = self.tallies.count(&self.elections, pods);
+        // An amendment must not push a leadership out of the queue.
+        let room = MAX_NOTES.saturating_sub(self.unwritten.len());
+        for tenure in amendments.into_iter().take(room) {
+            tracing::debug!(election = %tenure.election, term = tenure.term, rollout = tenure.rollout,
+                "history: recording whether a rollout stopped this leader");
+            self.queue(tenure);
+            self.changed();
+        }
     }
 
     /// Schedules the next read or write of the history after an election event. An earlier schedule stays, or
@@ -152,6 +173,7 @@ impl BucketRecorder {
     pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
         let latest = self.latest(bucket);
         let responses = self.exchange(note_store, bucket, grace).await;
+        self.tallies.on_read(note_store.is_quorum(&responses));
         if !note_store.is_quorum(&responses) {
             self.due = Some(clock::now().at.plus(RETRY_INTERVAL));
             return;

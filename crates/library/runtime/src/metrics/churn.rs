@@ -1,0 +1,71 @@
+//! The times of the latest changes of leader, of which the churn alert counts those in its window.
+//!
+//! All candidates export the same times, so a change shows even if its leader was never scraped. A series exists only
+//! while it has a change to show, except for rank 1 of the whole set.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use quorate_proto::Now;
+
+use super::families::Families;
+use super::series::MetricResult;
+use crate::{CountedChange, ElectionHandle};
+
+/// How long a change is exported, and so the longest window that one scrape covers.
+const MAX_AGE: Duration = Duration::from_hours(24);
+/// How many ignored changes are exported: those of two rollouts of ten pods. No alert depends on them.
+const MAX_IGNORED: usize = 20;
+/// How many changes are exported with the label `shard`: five for each election of the largest set that has series by name
+/// at the defaults. The series of the whole set still show any higher count.
+const MAX_OF_SHARDS: usize = 500;
+
+/// Replaces the series of the set or single election `name`. With `is_named`, each election of a set gets its own, too.
+pub(super) fn read(
+    families: &Families,
+    name: &str,
+    elections: &[ElectionHandle],
+    is_named: bool,
+    now: Now,
+) -> MetricResult<()> {
+    let since = Duration::from_micros(now.wall_us).saturating_sub(MAX_AGE);
+    let is_single = matches!(elections, [only] if only.candidate_info().election == name);
+    let mut counted = vec![Duration::ZERO];
+    let mut ignored = vec![Duration::ZERO];
+    let mut of_shards = Vec::new();
+    for handle in elections {
+        let mut changes = handle.changes();
+        changes.retain(|change| change.at > since);
+        changes.sort_unstable_by_key(|change| Reverse(change.at));
+        let (churn, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(|change| change.is_churn);
+        keep_latest(&mut counted, &churn);
+        keep_latest(&mut ignored, &others);
+        if is_named && !is_single {
+            let shard = handle.candidate_info().election.as_str();
+            of_shards.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
+        }
+    }
+    of_shards.sort_by_key(|&(.., at)| Reverse(at));
+    of_shards.truncate(MAX_OF_SHARDS);
+    families.churn.reset();
+    for (shard, rank, at) in counted.into_iter().zip(1..).map(|(at, rank)| ("", rank, at)).chain(of_shards) {
+        families.churn.get_metric_with_label_values(&[name, shard, &rank.to_string()])?.set(at.as_secs_f64());
+    }
+    families.ignored_change.reset();
+    for (at, rank) in ignored.into_iter().zip(1..=MAX_IGNORED) {
+        families
+            .ignored_change
+            .get_metric_with_label_values(&[name, &rank.to_string()])?
+            .set(at.as_secs_f64());
+    }
+    Ok(())
+}
+
+/// Raises each rank to the time of an election's change of that rank. The number of ranks within a window is then the count
+/// of the election that changed most often, and a crash that moves many elections counts once.
+fn keep_latest(ranks: &mut Vec<Duration>, latest_first: &[CountedChange]) {
+    ranks.resize(ranks.len().max(latest_first.len()), Duration::ZERO);
+    for (rank, change) in ranks.iter_mut().zip(latest_first) {
+        *rank = change.at.max(*rank);
+    }
+}

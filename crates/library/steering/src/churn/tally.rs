@@ -1,0 +1,161 @@
+//! One candidate's memory of an election's changes of leader.
+//!
+//! The memory outlasts the entries at the voters. Leaderships that the candidate has seen itself fill the holes of the
+//! history, so that churn also shows if the voters refuse to store a history.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_proto::Term;
+use quorate_runtime::{CountedChange, Tenure};
+
+use super::pods::{DECISION_TIME, PodStarts};
+use super::{Cause, Change, classify, unix_time};
+use crate::history::{StoredTenure, concluded};
+
+/// How many counted changes are remembered, and so the highest threshold of the alert. As many ignored ones are remembered.
+const MAX_CHANGES: usize = 100;
+/// How many leaderships without an entry are kept: enough to find the restart loops of five hosts.
+const MAX_WITNESSED: usize = 20;
+/// How long a leader gets to write its entry, before the entry counts as missing.
+const WRITE_TIME: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+pub(crate) struct Tally {
+    /// The remembered changes, sorted by term.
+    changes: Vec<Change>,
+    /// The leaderships that this candidate has seen, and has not found in the history yet.
+    witnessed: Vec<Tenure>,
+    /// When the history was last read, or could not be read.
+    read_at: Duration,
+    /// The findings about rollouts that were handed out to be stored, so that a lost write is not repeated for ever.
+    offered: Vec<(Term, Option<bool>)>,
+    /// Whether the start of a pod, or the time, may still change a cause.
+    awaits_pods: bool,
+}
+
+impl Tally {
+    /// Notes a leadership that this candidate has held or seen.
+    pub(crate) fn witness(&mut self, tenure: Tenure) {
+        self.witnessed.retain(|known| known.term != tenure.term);
+        if self.witnessed.len() == MAX_WITNESSED {
+            self.witnessed.remove(0);
+        }
+        self.witnessed.reserve_exact(1);
+        self.witnessed.push(tenure);
+    }
+
+    /// Corrects the term of the last leader, which was first seen while it was being elected.
+    pub(crate) fn raise_term(&mut self, identity: &str, term: Term) {
+        if let Some(last) =
+            self.witnessed.last_mut().filter(|last| last.identity == identity && last.to.is_none())
+        {
+            last.term = term;
+        }
+    }
+
+    /// Notes an attempt to read the history.
+    pub(crate) fn on_read(&mut self, has_succeeded: bool, now: Duration) {
+        self.read_at = now;
+        if has_succeeded {
+            // Keep only the evidence of crashes: any other holder without an entry may have been a lock, or a failed attempt.
+            self.witnessed.retain(|tenure| tenure.expired_term.is_some());
+        }
+    }
+
+    pub(crate) fn awaits_pods(&self) -> bool {
+        self.awaits_pods
+    }
+
+    /// Classifies the `stored` history, and remembers its changes.
+    pub(crate) fn count(&mut self, stored: &[Tenure], pods: &PodStarts) {
+        let mut history = self.completed(stored);
+        self.awaits_pods = false;
+        for change in classify(&history) {
+            if matches!(change.cause, Cause::Undecided | Cause::Rollout)
+                && let Ok(index) = history.binary_search_by_key(&change.term, |tenure| tenure.term)
+            {
+                history[index].rollout = history[index].rollout.or(self.is_rollout(change.term));
+                history[index].rollout = pods.is_rollout(&history, index).or(history[index].rollout);
+                self.awaits_pods |=
+                    history[index].rollout.is_none() || pods.read_at() <= change.at + DECISION_TIME;
+            }
+        }
+        let oldest = history.first().map(|tenure| tenure.term);
+        for change in classify(&history) {
+            match self.changes.binary_search_by_key(&change.term, |known| known.term) {
+                // The change's own entry, or the beginning of its loop, has left the history.
+                Ok(_) if Some(change.term) < oldest => {}
+                Ok(index)
+                    if (self.changes[index].cause, change.cause) == (Cause::RestartLoop, Cause::Restart) => {}
+                Ok(index) => self.changes[index] = change,
+                Err(index) => self.changes.insert(index, change),
+            }
+        }
+        for is_churn in [true, false] {
+            let mut of_kind = self.changes.iter().rev().filter(|change| change.cause.is_churn() == is_churn);
+            let forgotten = of_kind.nth(MAX_CHANGES).map(|change| change.term);
+            self.changes
+                .retain(|change| change.cause.is_churn() != is_churn || Some(change.term) > forgotten);
+        }
+    }
+
+    pub(crate) fn changes(&self) -> Vec<CountedChange> {
+        self.changes
+            .iter()
+            .map(|change| CountedChange { at: change.at, is_churn: change.cause.is_churn() })
+            .collect()
+    }
+
+    /// The `stored` entries to write again, with what this candidate has found out about rollouts. Returns each finding once.
+    pub(crate) fn take_amendments(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
+        let offered = std::mem::take(&mut self.offered);
+        let mut amendments = Vec::new();
+        // Leave an entry alone while its leader may still record the end.
+        for tenure in stored.iter().filter(|tenure| tenure.to.is_some() && !tenure.is_expired()) {
+            let rollout = self.is_rollout(tenure.term);
+            if rollout.is_none() || rollout == tenure.rollout {
+                continue;
+            }
+            self.offered.push((tenure.term, rollout));
+            if !offered.contains(&(tenure.term, rollout)) {
+                let mut amended = tenure.clone();
+                amended.rollout = rollout;
+                amendments.push(amended);
+            }
+        }
+        amendments
+    }
+
+    fn is_rollout(&self, term: Term) -> Option<bool> {
+        let index = self.changes.binary_search_by_key(&term, |change| change.term).ok()?;
+        match self.changes[index].cause {
+            Cause::Rollout => Some(true),
+            Cause::Disruption => Some(false),
+            _ => None,
+        }
+    }
+
+    /// The `stored` history with the witnessed leaderships that it lacks, sorted by term.
+    fn completed(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
+        let mut all: BTreeMap<_, _> = stored.iter().map(|tenure| (tenure.term, tenure.clone())).collect();
+        let oldest = all.keys().next().copied();
+        self.witnessed.retain(|seen| match all.get(&seen.term) {
+            Some(entry) => entry.to.is_none() && seen.to.is_some(),
+            // A leadership before the oldest entry has an unknown successor, so its cause must not be decided again.
+            None => Some(seen.term) > oldest || self.changes.iter().all(|change| change.term != seen.term),
+        });
+        self.witnessed.shrink_to_fit();
+        let is_missing =
+            |seen: &&Tenure| unix_time(&seen.from).is_some_and(|from| from + WRITE_TIME <= self.read_at);
+        let missing: Vec<_> = self.witnessed.iter().filter(is_missing).collect();
+        if missing.is_empty() {
+            return all.into_values().collect();
+        }
+        all.extend(missing.into_iter().map(|seen| (seen.term, seen.clone())));
+        all.values_mut().for_each(Tenure::reopen);
+        let mut history = concluded(all.into_values().collect());
+        history.sort_by_key(|tenure| tenure.term);
+        history
+    }
+}

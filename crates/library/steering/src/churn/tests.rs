@@ -1,0 +1,187 @@
+//! Tests of the classification, of the rule for pods, and of the memory. Times are in seconds.
+
+use quorate_runtime::rfc3339;
+
+use super::pods::{PodNote, PodStarts};
+use super::tally::Tally;
+use super::*;
+use crate::CandidateStatus;
+use crate::history::{StoredTenure, concluded, merged};
+use crate::tests::tenure;
+
+const SECOND_US: u64 = 1_000_000;
+
+/// A leadership whose term is the time of its beginning.
+fn open(identity: &str, from: u64) -> Tenure {
+    tenure! { identity: identity.to_owned(), term: from, from: rfc3339(from * SECOND_US) }
+}
+
+fn led(identity: &str, from: u64, to: u64, why: &str) -> Tenure {
+    tenure! { to: Some(rfc3339(to * SECOND_US)), ended: Some(why.to_owned()), ..open(identity, from) }
+}
+
+fn counted(history: Vec<Tenure>) -> Vec<Term> {
+    classify(&concluded(history))
+        .iter()
+        .filter(|change| change.cause.is_churn())
+        .map(|change| change.term)
+        .collect()
+}
+
+fn churn(tally: &Tally) -> usize {
+    tally.changes().iter().filter(|change| change.is_churn).count()
+}
+
+/// Pods as they start, or begin to lead. The first letter of a name is the revision, and `!` marks a pod that cannot lead.
+type Pods<'a> = &'a [(&'a str, u64)];
+
+fn starts(pods: Pods<'_>, now: u64) -> PodStarts {
+    let status = |&(name, at): &(&str, u64)| CandidateStatus {
+        identity: name.to_owned(),
+        pod: Some(PodNote::new(&name[..1], at * SECOND_US)),
+        unable: name.ends_with('!').then(String::new),
+        ..CandidateStatus::default()
+    };
+    let mut starts = PodStarts::default();
+    starts.learn([].iter(), Duration::ZERO);
+    starts.learn(pods.iter().map(status).collect::<Vec<_>>().iter(), Duration::from_secs(now));
+    starts
+}
+
+/// Each leader shuts down when the next one begins.
+fn shutdowns(leaders: Pods<'_>) -> Vec<Tenure> {
+    let entry = |(index, &(name, from)): (usize, &(&str, u64))| {
+        let plain = leaders
+            .get(index + 1)
+            .map_or_else(|| open(name, from), |next| led(name, from, next.1, "shutdown"));
+        tenure! { revision: Some(name[..1].to_owned()), ..plain }
+    };
+    leaders.iter().enumerate().map(entry).collect()
+}
+
+#[test]
+fn faults_and_switchovers_count_and_planned_changes_do_not() {
+    for why in ["failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood", "switchover"] {
+        assert_eq!(counted(vec![led("a", 1, 2, why)]), [1], "{why}");
+    }
+    for why in ["trial", "pause", "balance", "failback", "completed", "of a later version"] {
+        assert!(counted((1..9).map(|at| led("a", at, at + 1, why)).collect()).is_empty(), "{why}");
+    }
+}
+
+#[test]
+fn the_successor_shows_whether_a_leader_without_a_recorded_end_crashed() {
+    let before = |next| counted(vec![open("a", 1), next]);
+    let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open("b", 30) };
+    assert_eq!(before(open("b", 30)), [1]);
+    assert_eq!(before(after(10_100.0)), [1]);
+    assert_eq!(before(tenure! { expired_term: Some(1), ..after(3.0) }), [1]);
+    assert_eq!(before(tenure! { expired_term: Some(15), ..after(10_100.0) }), [1, 15]);
+    assert!(before(after(3.0)).is_empty());
+    assert!(before(tenure! { after_release: true, ..after(2000.0) }).is_empty());
+}
+
+#[test]
+fn on_hosts_the_fourth_stop_of_an_identity_in_15_minutes_is_a_loop() {
+    let stops = |count: u64, hosts: u64, apart: u64| {
+        let stop = |n: u64| led(&(n % hosts).to_string(), n * apart, (n + 1) * apart, "shutdown");
+        counted((0..count).map(stop).collect()).len()
+    };
+    assert_eq!([stops(3, 1, 1), stops(30, 10, 1), stops(9, 1, 301)], [0; 3]);
+    assert_eq!([stops(4, 1, 300), stops(7, 2, 1), stops(9, 1, 300)], [4, 4, 9]);
+}
+
+#[test]
+fn the_pods_that_start_tell_rollouts_from_evictions() {
+    let once: Pods<'_> = &[("a1", 1), ("a2", 1000)];
+    let twice: Pods<'_> = &[("a1", 1), ("a2", 1000), ("b1", 1010)];
+    let cases: [(&str, Pods<'_>, Pods<'_>, usize); 14] = [
+        ("an eviction", once, &[("a3", 1005)], 1),
+        ("a deletion without a replacement", once, &[("a2", 0)], 1),
+        ("a rolling update", twice, &[("b1", 995), ("b2", 1005)], 0),
+        ("a StatefulSet", once, &[("a2", 0), ("b1", 1100)], 0),
+        ("Recreate", twice, &[("b1", 1011)], 0),
+        ("an eviction before a rollout", once, &[("a3", 1070), ("b1", 1080)], 1),
+        ("an eviction in a stalled rollout", once, &[("b1", 990), ("a3", 1005)], 1),
+        ("the same, with a slow drain", once, &[("b1", 980), ("a3", 990)], 1),
+        ("the same, with a broken pod", once, &[("b1!", 990)], 1),
+        ("the same, with a crash loop", once, &[("b1", 300), ("b1", 990), ("b1", 1010)], 1),
+        ("a rollback", twice, &[("b1", 995), ("a3", 1080)], 0),
+        ("an immediate rollback", twice, &[("b1", 995), ("a3", 1020)], 1),
+        ("a rollout of unlisted pods", twice, &[], 0),
+        ("an eviction of unlisted pods", once, &[], 1),
+    ];
+    for (name, leaders, pods, expected) in cases {
+        let mut tally = Tally::default();
+        tally.count(&shutdowns(leaders), &starts(pods, 2000));
+        assert_eq!(churn(&tally), expected, "{name}");
+    }
+}
+
+#[test]
+fn a_rollback_during_a_trial_is_a_rollout() {
+    let mut history = shutdowns(&[("a1", 1), ("b1", 100), ("a1", 110)]);
+    history[0].ended = Some("trial".to_owned());
+    assert_eq!(starts(&[("a1", 0), ("b1", 99)], 999).is_rollout(&history, 1), Some(true));
+}
+
+#[test]
+fn each_finding_is_stored_once_and_the_last_one_wins_at_any_voter() {
+    let history = shutdowns(&[("a1", 1), ("a2", 100)]);
+    let mut tally = Tally::default();
+    let mut amend = |pods: Pods<'_>| {
+        tally.count(&history, &starts(pods, 110));
+        tally.take_amendments(&history)
+    };
+    assert!(amend(&[("a2", 0)]).is_empty());
+    let rollout = amend(&[("b1", 90)]).remove(0);
+    assert!(amend(&[("b1", 90)]).is_empty());
+    let eviction = amend(&[("b1", 90), ("a3", 105)]).remove(0);
+    assert_eq!((rollout.rollout, eviction.rollout), (Some(true), Some(false)));
+    let repaired_by_0_4_0 = led("a1", 1, 100, "shutdown");
+    for pair in [repaired_by_0_4_0, history[0].clone(), rollout, eviction].windows(2) {
+        for order in [[0, 1], [1, 0]] {
+            assert_eq!(merged(&order.map(|index| vec![pair[index].note()])), pair[1..]);
+        }
+    }
+}
+
+#[test]
+fn a_hundred_changes_outlast_their_entries_and_any_number_of_ignored_ones() {
+    let entry = |at| led("a", at, at + 1, if at < 120 { "shutdown" } else { "balance" });
+    let mut tally = Tally::default();
+    for stored in (0..250).map(entry).collect::<Vec<_>>().windows(10).chain([&[][..]]) {
+        tally.count(stored, &PodStarts::default());
+    }
+    assert_eq!((churn(&tally), tally.changes().len()), (100, 200));
+    assert_eq!(tally.changes()[0].at.as_secs(), 21);
+}
+
+#[test]
+fn a_standby_counts_a_run_of_leaders_that_crash_before_they_write() {
+    let after = |term| tenure! { expired_term: Some(term), ..open("b", term + 10) };
+    let mut tally = Tally::default();
+    for term in [10, 20, 30] {
+        tally.witness(after(term));
+    }
+    tally.on_read(true, Duration::from_secs(45));
+    tally.count(&[open("a", 10)], &PodStarts::default());
+    assert_eq!(churn(&tally), 3);
+    tally.count(&concluded(vec![open("a", 10), after(40)]), &PodStarts::default());
+    assert_eq!(churn(&tally), 4);
+}
+
+#[test]
+fn only_generated_pod_names_have_a_revision() {
+    for name in
+        ["", "--", "host-1", "web-0", "agent-x2x7k", "my-agent-x2x7k", "ip-10-0-12-7", "a-7c9d5b6f48-x2xä"]
+    {
+        assert_eq!(revision_in_pod_name(name), None, "{name}");
+    }
+    // Kubernetes writes each decimal digit of a 32-bit hash as one of these characters.
+    let encode = |digit: u8| char::from(b"456789bcdf"[usize::from(digit - b'0')]);
+    for seed in 1..1000_u32 {
+        let hash: String = seed.wrapping_mul(2_654_435_761).to_string().bytes().map(encode).collect();
+        assert_eq!(revision_in_pod_name(&format!("shop-{seed}-{hash}-x2x7k")), Some(hash));
+    }
+}

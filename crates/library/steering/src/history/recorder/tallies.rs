@@ -1,0 +1,96 @@
+//! Feeds the churn tallies of a bucket's elections, and publishes their results for the metrics.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_runtime::{Leader, SteeringHandle, Succession, Tenure, rfc3339};
+
+use crate::churn::pods::PodStarts;
+use crate::churn::revision_in_pod_name;
+use crate::churn::tally::Tally;
+
+#[derive(Default)]
+pub(super) struct Tallies {
+    by_election: BTreeMap<String, Tally>,
+    /// The history has been read since the last count.
+    has_new_history: bool,
+    /// The candidates have been read since the last count.
+    has_new_pods: bool,
+}
+
+impl Tallies {
+    pub(super) fn of(&mut self, election: &str) -> &mut Tally {
+        self.by_election.entry(election.to_owned()).or_default()
+    }
+
+    pub(super) fn remove(&mut self, election: &str) {
+        self.by_election.remove(election);
+    }
+
+    /// Notes that another candidate leads.
+    pub(super) fn on_leader(&mut self, handle: &SteeringHandle, leader: &Leader) {
+        let mut tenure = begun(handle, leader, clock::now().wall_us);
+        let tally = self.of(&tenure.election);
+        if handle.succession_of(leader.term).is_none() {
+            return tally.raise_term(&tenure.identity, leader.term);
+        }
+        // Without its entry, a handover in a set may be balancing, so the lenient rule of hosts applies.
+        tenure.revision = revision_in_pod_name(&tenure.identity).filter(|_| leader.member().is_none());
+        tally.witness(tenure);
+    }
+
+    pub(super) fn on_read(&mut self, has_succeeded: bool) {
+        let now = Duration::from_micros(clock::now().wall_us);
+        self.by_election.values_mut().for_each(|tally| tally.on_read(has_succeeded, now));
+        self.has_new_history = true;
+    }
+
+    pub(super) fn on_pods(&mut self) {
+        self.has_new_pods = true;
+    }
+
+    /// Counts again where the result may have changed. Returns the entries to amend in the elections that this process leads.
+    pub(super) fn count(
+        &mut self,
+        elections: &BTreeMap<String, Vec<SteeringHandle>>,
+        pods: &PodStarts,
+    ) -> Vec<Tenure> {
+        let has_new_history = std::mem::take(&mut self.has_new_history);
+        let mut amendments = Vec::new();
+        if !std::mem::take(&mut self.has_new_pods) && !has_new_history {
+            return amendments;
+        }
+        let now = clock::now().at;
+        for (election, tally) in
+            self.by_election.iter_mut().filter(|(_, tally)| has_new_history || tally.awaits_pods())
+        {
+            let Some(handles @ [first, ..]) = elections.get(election).map(Vec::as_slice) else { continue };
+            let stored = first.with_history(<[Tenure]>::to_vec);
+            tally.count(&stored, pods);
+            for handle in handles {
+                handle.set_changes(tally.changes());
+            }
+            if handles.iter().any(|handle| handle.holds(now)) {
+                amendments.extend(tally.take_amendments(&stored));
+            }
+        }
+        amendments
+    }
+}
+
+/// The entry of a leadership that has just begun, as far as any candidate knows it.
+pub(super) fn begun(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> Tenure {
+    let mut tenure = Tenure::default();
+    tenure.election.clone_from(&handle.candidate_info().election);
+    tenure.identity = leader.identity.clone().unwrap_or_default();
+    tenure.cluster.clone_from(&leader.cluster);
+    tenure.term = leader.term;
+    tenure.from = rfc3339(from_us);
+    match handle.succession_of(leader.term) {
+        Some(Succession::Released) => tenure.after_release = true,
+        Some(Succession::Expired(term)) => tenure.expired_term = Some(term),
+        Some(Succession::Unknown) | None => {}
+    }
+    tenure
+}
