@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use clap::Args;
 use jiff::Timestamp;
-use quorate_admin::history::History;
+use quorate_admin::history::{Entry, History, entries};
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
 use quorate_runtime::{JobEnd, Tenure};
+use quorate_steering::churn::Cause;
 use quorate_steering::gap_text;
 
 use super::flags::{ConfigFlags, election_name, of_asking};
@@ -43,12 +44,12 @@ Examples:
 Voters keep up to 100 leaderships of each election, and ten of each election of a set; locks have none. A name includes all \
 slots of `exec --limit`. The oldest comes first. Times are from the leaders' clocks. `expired` means that the leader crashed \
 or was cut off, and its lease ran out. If no other candidate ran then, the leadership may have ended long before the next one \
-began: TO says `or earlier`.
+began: TO says `or earlier`. CHURN shows the changes of leader that the alert QuorateLeaseChurn counts.
 
 Exits with 0, and with 69 if fewer than a quorum of voters respond, or they store another list of voters.";
 
-const HEADINGS: [&str; 8] =
-    ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE"];
+const HEADINGS: [&str; 9] =
+    ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE", "CHURN"];
 
 pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
     block_on(print_history(&warned(loaded), arguments))?
@@ -60,7 +61,7 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
         Err(error) => return Ok(output::fail(&error, Exit::NoQuorum)),
     };
     output::print(&match arguments.output {
-        OutputFormat::Json => serde_json::to_string_pretty(&history.tenures)? + "\n",
+        OutputFormat::Json => serde_json::to_string_pretty(&entries(&history.tenures))? + "\n",
         OutputFormat::Text if history.tenures.is_empty() => {
             if !arguments.all {
                 output::print_error("this is for one election; --all shows the others");
@@ -73,10 +74,11 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
 }
 
 fn table(history: &[Tenure], leading: &[Term], paint: Paint) -> String {
-    paint.table(HEADINGS, history.iter().map(|tenure| (Mark::None, row(tenure, leading))))
+    paint.table(HEADINGS, entries(history).iter().map(|entry| (Mark::None, row(entry, leading))))
 }
 
-fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
+fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
+    let tenure = entry.tenure;
     let Tenure { election, identity, term, from, to, ended_before, ended, by, nobody_led_ms, .. } = tenure;
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let leads = || leading.contains(term).then(|| "now".to_owned());
@@ -94,7 +96,23 @@ fn row(tenure: &Tenure, leading: &[Term]) -> [String; 8] {
         or_dash(to.as_deref().and_then(|to| lasted(from, to))),
         or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", result(tenure)))),
         or_dash(nobody_led_ms.map(gap_text)),
+        churn(entry),
     ]
+}
+
+/// How many changes of an entry count as churn, with the reasons that the other columns do not show.
+fn churn(entry: &Entry<'_>) -> String {
+    let reason = entry.cause.and_then(|cause| match cause {
+        Cause::Disruption => Some("no rollout"),
+        Cause::RestartLoop => Some("restart loop"),
+        Cause::Rollout => Some("rollout"),
+        Cause::Undecided => Some("undecided"),
+        Cause::Fault | Cause::Switchover | Cause::Restart | Cause::Planned => None,
+    });
+    let crash = entry.follows_unlisted_crash.then_some("an unlisted leader crashed before");
+    let reasons: Vec<_> = reason.into_iter().chain(crash).collect();
+    let count = if entry.churn == 0 { "-".to_owned() } else { entry.churn.to_string() };
+    if reasons.is_empty() { count } else { format!("{count} ({})", reasons.join(", ")) }
 }
 
 /// The command's exit code and how it was cut off, in parentheses; empty if there is nothing to add to the
@@ -133,8 +151,12 @@ mod tests {
         )
         .unwrap();
         let text = table(std::slice::from_ref(&tenure), &[], Paint::Plain);
-        assert!(text.contains("2026-01-02T04:04:06.500Z  1h2s     pause by ann@ops  3.1 ms\n"), "{text}");
+        assert!(
+            text.contains("2026-01-02T04:04:06.500Z  1h2s     pause by ann@ops  3.1 ms             -\n"),
+            "{text}"
+        );
         assert_eq!(lasted("2026-01-02T03:04:05.900Z", "2026-01-02T03:04:06.100Z").as_deref(), Some("200ms"));
+        let row = |tenure: &Tenure, leading: &[Term]| row(&entries(std::slice::from_ref(tenure))[0], leading);
         let mut open = tenure;
         (open.to, open.ended) = (None, None);
         assert_eq!(row(&open, &[])[4..7], ["-", "-", "-"]);

@@ -1,5 +1,6 @@
 //! What operators do with a running election, on real servers: `pause`, `resume`, `switchover`, priorities, `history`.
 
+mod churn;
 mod crowding;
 mod history;
 mod other_voters;

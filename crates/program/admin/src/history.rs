@@ -1,10 +1,14 @@
 //! Reads the history of leaderships: who led, from when to when, and why each leadership ended.
 
+use std::collections::BTreeMap;
+
 use futures_util::stream::{self, StreamExt};
 use quorate_config::Config;
 use quorate_proto::Term;
 use quorate_runtime::Tenure;
+use quorate_steering::churn::{Cause, classify};
 use quorate_steering::read_settled_history;
+use serde::Serialize;
 
 use crate::client::{AdminClient, QuorumError, leader};
 use crate::status::Report;
@@ -15,6 +19,45 @@ pub struct History {
     /// The leaderships, oldest first.
     pub tenures: Vec<Tenure>,
     client: AdminClient,
+}
+
+/// A leadership, and what it adds to the count of churn.
+#[derive(Serialize)]
+pub struct Entry<'a> {
+    /// The leadership.
+    #[serde(flatten)]
+    pub tenure: &'a Tenure,
+    /// How many changes count: the end of this leadership, and the crash of a predecessor that has no entry.
+    pub churn: u8,
+    /// Why the leadership ended, if it has.
+    #[serde(skip)]
+    pub cause: Option<Cause>,
+    /// Whether the previous leader crashed, and has no entry.
+    #[serde(skip)]
+    pub follows_unlisted_crash: bool,
+}
+
+/// Classifies the leaderships of any number of elections, and keeps their order.
+#[must_use]
+pub fn entries(tenures: &[Tenure]) -> Vec<Entry<'_>> {
+    let mut sorted = tenures.to_vec();
+    sorted.sort_by(|one, other| (&one.election, one.term).cmp(&(&other.election, other.term)));
+    let mut found = BTreeMap::new();
+    for history in sorted.chunk_by(|one, other| one.election == other.election) {
+        let mut changes = classify(history).into_iter().peekable();
+        for tenure in history {
+            let follows_crash = changes.next_if(|change| change.term < tenure.term).is_some();
+            let cause = changes.next_if(|change| change.term == tenure.term).map(|change| change.cause);
+            found.insert((&tenure.election, tenure.term), (cause, follows_crash));
+        }
+    }
+    let entries = tenures.iter().map(|tenure| {
+        let (cause, follows_unlisted_crash) =
+            found.remove(&(&tenure.election, tenure.term)).unwrap_or_default();
+        let churn = u8::from(cause.is_some_and(Cause::is_churn)) + u8::from(follows_unlisted_crash);
+        Entry { tenure, churn, cause, follows_unlisted_crash }
+    });
+    entries.collect()
 }
 
 impl History {

@@ -1,0 +1,133 @@
+//! Which changes of leader the metrics and `quorate history` count as churn.
+
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::lease_client::Client;
+use serde_json::json;
+
+use super::{LONG_TTL, TTL, candidate, quorate};
+
+fn times(agent: &Agent, name: &str) -> usize {
+    let is_set =
+        |line: &&str| line.starts_with(&format!("quorate_{name}_timestamp_seconds")) && !line.ends_with(" 0");
+    agent.send_request("/metrics").1.lines().filter(is_set).count()
+}
+
+#[track_caller]
+fn exports(agent: &Agent, counted: usize, ignored: usize) {
+    eventually(&format!("{} counts {counted} and ignores {ignored}", agent.identity), || {
+        (times(agent, "churn"), times(agent, "ignored_change")) == (counted, ignored)
+    });
+}
+
+#[track_caller]
+fn shows(voters: &Voters, column: &[&str]) {
+    eventually(&format!("the history shows {column:?}"), || {
+        let table = quorate("history", voters, &[]).out;
+        table.lines().skip(1).filter_map(|row| row.rsplit("  ").next()).eq(column.iter().copied())
+    });
+}
+
+fn leading(agent: Agent) -> Agent {
+    eventually("it leads", || agent.leads());
+    agent
+}
+
+fn standby_of(leader: &Agent, launch: Launch) -> Agent {
+    let standby = launch.start();
+    eventually("it sees the leader", || standby.sees(&leader.identity));
+    standby
+}
+
+/// A candidate that may use the keys of its election, but not those of the history.
+fn without_history(identity: &str, voters: &Voters) -> Launch {
+    for server in &voters.servers {
+        let user = "ACL SETUSER narrow on >secret +@all &* ~quorate:{* ~quorate:memory ~quorate:memory:[^n]*";
+        server.command(&user.split(' ').collect::<Vec<_>>()).unwrap();
+    }
+    let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://narrow:secret@")));
+    Launch::new(identity, urls.collect::<Vec<_>>(), TTL)
+}
+
+#[test]
+fn a_rollout_is_ignored_and_the_eviction_after_it_counts() {
+    let voters = Voters::experienced(3, LONG_TTL);
+    let pod =
+        |name, revision| Launch::new(name, voters.urls(), LONG_TTL).environment("POD_REVISION", revision);
+    let old = leading(pod("a", "1").start());
+    let new = standby_of(&old, pod("b", "2"));
+    old.end();
+    exports(&new, 0, 1);
+    shows(&voters, &["- (rollout)", "-"]);
+    new.end();
+    let replacement = pod("c", "2").start();
+    exports(&replacement, 1, 1);
+    shows(&voters, &["- (rollout)", "1 (no rollout)", "-"]);
+    let history = quorate("history", &voters, &["--output=json"]).json();
+    assert_eq!([&history[0]["churn"], &history[1]["churn"]], [0, 1]);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() {
+    let voters = Voters::experienced(3, LONG_TTL);
+    let restart = |agent: Agent, _| {
+        agent.end();
+        leading(candidate("a", &voters, LONG_TTL))
+    };
+    let agent = (0..3).fold(leading(candidate("a", &voters, LONG_TTL)), restart);
+    exports(&agent, 0, 3);
+    let agent = (3..12).fold(agent, restart);
+    exports(&agent, 12, 0);
+    for server in &voters.servers {
+        let erase = "return redis.call('DEL', unpack(redis.call('KEYS', '*history*')))";
+        server.command(&["EVAL", erase, "0"]).unwrap();
+    }
+    assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
+    exports(&agent, 12, 1);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn crashes_count_without_a_history_and_the_successor_records_a_leader_that_wrote_nothing() {
+    let voters = Voters::experienced(3, TTL);
+    let first = leading(without_history("a", &voters).start());
+    let second = standby_of(&first, without_history("b", &voters));
+    first.crash();
+    exports(&second, 1, 0);
+    let third = standby_of(&second, Launch::new("c", voters.urls(), TTL));
+    second.crash();
+    exports(&third, 1, 0);
+    shows(&voters, &["1 (an unlisted leader crashed before)"]);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_passive_cluster_reports_no_churn() {
+    let voters = Voters::experienced(3, TTL);
+    let pod = |name, cluster| Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", cluster);
+    leading(pod("web-7c9d5b6f48-bbbbb", "east").start()).end();
+    let active = leading(pod("web-7c9d5b6f48-ccccc", "east").start());
+    exports(&active, 1, 0);
+    shows(&voters, &["1 (no rollout)", "-"]);
+    let passive = standby_of(&active, pod("web-7c9d5b6f48-ddddd", "west"));
+    eventually("it has read the history", || {
+        times(&passive, "churn") + times(&passive, "ignored_change") > 0
+    });
+    assert_eq!(times(&passive, "churn"), 0);
+    active.crash();
+    exports(&passive, 2, 0);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_program_that_dies_behind_its_agent_counts() {
+    let voters = Voters::experienced(3, TTL);
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("socket");
+    let _agent = Launch::agent("a", voters.urls(), TTL).flag("--socket", socket.to_str().unwrap()).start();
+    let client = Client::Socket(socket);
+    let campaign = json!({"name": "orders", "campaign": true, "waitMs": 50_000});
+    client.take(&campaign).delete();
+    let _never_renewed = client.take(&campaign);
+    shows(&voters, &["-", "1"]);
+}
