@@ -33,8 +33,8 @@ DESTDIR ?=
 TESTS ?=
 # Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
 FULL ?=
-LAST_RELEASE = 00119d87
-OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756
+LAST_RELEASE = a3c748b4
+OLDER_RELEASES = 1723ee8 8712a15 a473ba2 fff6d756 00119d87
 # A test that runs one has its commit in its name.
 SKIP_OLDER = $(if $(FULL),,$(foreach commit,$(OLDER_RELEASES),$(if $(findstring $(commit),$(TESTS)),,--skip $(commit))))
 # The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
@@ -236,7 +236,7 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
 	cargo build --locked
-	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,a473ba2|./a473ba2|./fff6d756)'
+	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,a473ba2|./a473ba2|./fff6d756|./00119d87)'
 
 .PHONY: test-gates
 test-gates: ## the injector, a controller of kube-rs, and what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
@@ -323,7 +323,7 @@ cluster-up: PROFILE = dev
 cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
 	@scripts/tools.sh root rust static notices servers cluster registry
 	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
-	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),8712a15 fff6d756)
+	scripts/cluster/images.sh $(LAST_RELEASE) $(if $(FULL),8712a15 fff6d756 00119d87)
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster

@@ -21,7 +21,7 @@ import (
 // The Makefile knows the tests that run it by this commit in their names.
 const earlierAgent = "a473ba2"
 
-const lastRelease = "00119d87"
+const lastRelease = "a3c748b4"
 
 type takeFunc func(*quorate.Client, context.Context, string, ...quorate.Option) (*quorate.Lease, error)
 
@@ -85,7 +85,7 @@ func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r 
 		ctx, name := begin(t)
 		test(t, ctx, newRelayed(t, ctx, voters, name), name)
 	})
-	for _, commit := range []string{lastRelease, "fff6d756", earlierAgent} {
+	for _, commit := range []string{lastRelease, "00119d87", "fff6d756", earlierAgent} {
 		t.Run(commit, func(t *testing.T) {
 			ctx, name := begin(t)
 			test(t, ctx, newRelayed(t, ctx, voters.Released(t, commit), name), name)

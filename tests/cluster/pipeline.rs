@@ -5,9 +5,8 @@ use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, words};
-use super::rollouts::released_chart;
+use super::rollouts::{LAST_RELEASE, released_chart};
 
-const RELEASED: &str = "00119d87";
 /// The label `version` decides what the work does.
 const WORKER: &str = r#"
 apiVersion: apps/v1
@@ -79,18 +78,20 @@ impl Pipeline<'_> {
 
 #[test]
 fn the_check_passes_only_good_releases_and_the_recovery_restores_a_deleted_revision() {
-    let Some(released) = released_chart(RELEASED) else { return };
+    let Some(released) = released_chart(LAST_RELEASE) else { return };
     let space = Space::new("pipeline");
     let pipeline =
         Pipeline { space: &space, terminal: Terminal::new(&space).at_page("reference/rollouts.md") };
     let terminal = &pipeline.terminal;
     let helm = "helm upgrade --install leader --set replicas=0,bundledVoters.enabled=true --wait";
     terminal.run(&format!(
-        "{helm} {}/charts/quorate --set-string image.tag={RELEASED}",
+        "{helm} {}/charts/quorate --set-string image.tag={LAST_RELEASE}",
         released.path().display()
     ));
-    pipeline
-        .release(&format!("$(scripts/released.sh {RELEASED}) inject --image quorate:{RELEASED}"), "first");
+    pipeline.release(
+        &format!("$(scripts/released.sh {LAST_RELEASE}) inject --image quorate:{LAST_RELEASE}"),
+        "first",
+    );
     pipeline.assert_passes("first");
     terminal.run(&format!("{helm} charts/quorate"));
     pipeline.release("quorate inject", "good");

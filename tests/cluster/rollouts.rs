@@ -14,6 +14,8 @@ use super::kubernetes::{
 use super::release::{HELMS, Release};
 use super::watch::Watch;
 
+pub const LAST_RELEASE: &str = "a3c748b4";
+
 fn installed(space: &Space) -> Release<'_> {
     Release::install(space, HELMS[1], &[])
 }
@@ -94,6 +96,11 @@ pub fn released_chart(commit: &str) -> Option<TempDir> {
 
 #[test]
 fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
+    upgrade_and_roll_back(LAST_RELEASE, |_chart| ());
+}
+
+#[test]
+fn an_upgrade_from_the_chart_of_00119d87_and_its_rollback_only_hand_over() {
     upgrade_and_roll_back("00119d87", |_chart| ());
 }
 

@@ -7,9 +7,8 @@ use quorate_testkit::process::outcome;
 use super::acts::Acts;
 use super::documented::Terminal;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
-use super::rollouts::released_chart;
+use super::rollouts::{LAST_RELEASE, released_chart};
 
-const RELEASE: &str = "00119d87";
 /// The nodes share one machine with everything else.
 const VALUES: &str = "--set replicas=0,timing.voterTimeout=2s,bundledVoters.readinessProbe.timeoutSeconds=10";
 const VOTERS: &str = "app.kubernetes.io/component=voter";
@@ -49,7 +48,16 @@ fn change_password(terminal: &Terminal, acts: &Acts<'_>, command: &str) {
 
 #[test]
 fn a_rendered_chart_survives_syncs_that_make_new_passwords() {
-    let Some(released) = released_chart(RELEASE) else { return };
+    sync_from(LAST_RELEASE);
+}
+
+#[test]
+fn a_rendered_chart_of_00119d87_survives_syncs_that_make_new_passwords() {
+    sync_from("00119d87");
+}
+
+fn sync_from(commit: &str) {
+    let Some(released) = released_chart(commit) else { return };
     let space = Space::new("synced");
     let terminal = Terminal::new(&space);
     let sync = |root: &str| {
@@ -69,7 +77,16 @@ fn a_rendered_chart_survives_syncs_that_make_new_passwords() {
 
 #[test]
 fn a_rotation_restarts_no_voter() {
-    let Some(released) = released_chart(RELEASE) else { return };
+    rotate_after_upgrade_from(LAST_RELEASE);
+}
+
+#[test]
+fn a_rotation_after_an_upgrade_from_00119d87_restarts_no_voter() {
+    rotate_after_upgrade_from("00119d87");
+}
+
+fn rotate_after_upgrade_from(commit: &str) {
+    let Some(released) = released_chart(commit) else { return };
     let space = Space::new("rotated");
     let terminal = Terminal::new(&space);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
@@ -87,7 +104,7 @@ fn a_rotation_restarts_no_voter() {
 
 #[test]
 fn a_reinstallation_that_follows_the_refusal_meets_no_old_voter() {
-    let Some(released) = released_chart(RELEASE) else { return };
+    let Some(released) = released_chart(LAST_RELEASE) else { return };
     let space = Space::new("reinstalled");
     let terminal = Terminal::new(&space);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));

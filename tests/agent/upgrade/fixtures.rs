@@ -11,17 +11,18 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Voters, boot, field, logged_us};
 use serde::{Deserialize, Serialize};
 
-use super::harness::Program::{Format1, Format2, Present, Version01, Version02};
+use super::harness::Program::{Format1, Format2, Present, Version01, Version02, Version03};
 use super::harness::{MEMORY, Program, RECORD, Rollout, TTL};
 use super::stored::{FAR_AHEAD, is_converted, led_by};
 
 /// The name of each fixture, and the programs that have led one after the other.
-const WRITERS: [(&str, &[Program]); 5] = [
+const WRITERS: [(&str, &[Program]); 6] = [
     ("1723ee8", &[Format1]),
     ("8712a15-format-1", &[Format1, Format2]),
     ("8712a15", &[Format2]),
     ("a473ba2", &[Version01]),
     ("fff6d756", &[Version02]),
+    ("00119d87", &[Version03]),
 ];
 /// The fields of `INFO` by which records know their server. In a fixture, `$NAME` stands for the value.
 const SERVER_IDS: [&str; 2] = ["run_id", "master_replid"];

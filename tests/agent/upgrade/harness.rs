@@ -30,12 +30,14 @@ pub enum Program {
     Version01,
     /// Commit fff6d756.
     Version02,
+    /// Commit 00119d87.
+    Version03,
     /// The last release.
     Last,
     Present,
 }
 
-/// Makes one test with the last release, one with 0.2.0, and one with each older release that is named.
+/// Makes one test with each release since 0.2.0, and one with each older release that is named.
 macro_rules! with_releases {
     ($body:ident $(, $name:ident: $older:ident)*) => {
         mod $body {
@@ -45,6 +47,12 @@ macro_rules! with_releases {
             #[ignore = "needs a released program"]
             fn last_release() {
                 super::$body(Program::Last);
+            }
+
+            #[test]
+            #[ignore = "needs a released program"]
+            fn of_00119d87() {
+                super::$body(Program::Version03);
             }
 
             #[test]
@@ -65,7 +73,7 @@ macro_rules! with_releases {
 pub(super) use with_releases;
 
 /// In the order of [`Program`].
-const COMMITS: [&str; 5] = ["1723ee8", "8712a15", "a473ba2", "fff6d756", "00119d87"];
+const COMMITS: [&str; 6] = ["1723ee8", "8712a15", "a473ba2", "fff6d756", "00119d87", "a3c748b4"];
 
 /// Built once for each machine. `None` if the repository's history is missing, as in an unpacked archive.
 pub fn released(commit: &str) -> Option<PathBuf> {

@@ -102,7 +102,7 @@ with_releases!(its_manifests_stay_as_they_are_so_that_no_pod_is_replaced);
 
 #[test]
 #[ignore = "needs a released program"]
-fn an_injection_at_zero_has_the_pods_of_version_0_3_and_both_versions_remove_it() {
+fn an_injection_at_zero_has_the_pods_of_00119d87_and_both_versions_remove_it() {
     let Some(old) = released("00119d87") else { return };
     let new = quorate_testkit::program();
     let run = |program: &Path, flags: &[&str], object: &Value| -> Value {

@@ -3,7 +3,7 @@
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
-use crate::upgrade::harness::Program::{Format1, Format2, Last, Present, Version02};
+use crate::upgrade::harness::Program::{Format1, Format2, Last, Present, Version02, Version03};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, RECORD, Rollout, TTL};
 
 /// A term of the year 2100: no clock leads to a larger one.
@@ -110,6 +110,18 @@ fn what_fff6d756_released_opens() {
 #[ignore = "needs a released program"]
 fn what_fff6d756_held_when_it_was_killed_opens() {
     opens_after_a_crash(&[Version02]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_00119d87_released_opens() {
+    opens_after_a_clean_end(&[Version03]);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn what_00119d87_held_when_it_was_killed_opens() {
+    opens_after_a_crash(&[Version03]);
 }
 
 #[test]
