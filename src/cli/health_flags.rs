@@ -56,6 +56,7 @@ impl HealthFlags {
             timeout: self.timeout,
             failures: self.failures,
             start_period: self.start_period,
+            has_early_checks: true,
         })
     }
 }

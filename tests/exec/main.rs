@@ -13,6 +13,7 @@ mod freezer;
 mod guarded;
 mod harness;
 mod health;
+mod health_readiness;
 mod host;
 mod jobs;
 mod leftovers;

@@ -40,7 +40,7 @@ const MAX_UNREADY_DOUBLINGS: u32 = 4;
 pub struct WorkPolicy {
     /// The revision of this candidate; `None`: there are no trials.
     pub revision: Option<Revision>,
-    /// Whether the work has a probe or hook that says when it is ready. Other work is ready as soon as it runs.
+    /// Whether the work has a probe, hook or health check that says when it is ready. Other work is ready as soon as it runs.
     pub has_readiness: bool,
     /// How long work on trial may take to get ready, while a proven candidate can take over.
     pub trial_timeout: TrialTimeout,

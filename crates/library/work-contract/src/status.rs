@@ -14,6 +14,8 @@ use crate::{Claim, CutOff, FailureCause, JobEnd, RunResult, WorkState};
 pub enum WorkEvent {
     /// The candidate runs a command while it leads. Reported before the election begins.
     CommandExpected,
+    /// Sets how long the command's health check allows it to take for a start.
+    StartAllowance(Duration),
     /// The command has run successfully on this or another candidate, or the candidate has no way to check.
     Tried,
     /// Sets whether the work is still being prepared, and so cannot begin yet.
@@ -58,6 +60,7 @@ pub struct WorkStatus {
 #[derive(Clone, Copy, Debug, Default)]
 struct Command {
     is_tried: bool,
+    start_allowance: Duration,
     /// The work of the latest term, or `None` before the first term.
     latest: Option<TermWork>,
     retry_at: Option<Moment>,
@@ -112,6 +115,7 @@ impl WorkStatus {
             (WorkEvent::Stuck(is_so), _) => self.is_stuck = is_so,
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
+            (WorkEvent::StartAllowance(time), Some(command)) => command.start_allowance = time,
             (WorkEvent::Tried, Some(command)) => command.is_tried = true,
             (WorkEvent::State(term, WorkState::Failed), Some(command)) => {
                 return command.fail(term, FailureCause::Other, now);
@@ -203,6 +207,12 @@ impl WorkStatus {
             return Some((WorkState::Stopping, Duration::ZERO));
         }
         Some((state, now.observer_elapsed(since)))
+    }
+
+    /// How long the command's health check allows it to take for a start. Zero without a health check.
+    #[must_use]
+    pub fn start_allowance(&self) -> Duration {
+        self.command.map_or(Duration::ZERO, |command| command.start_allowance)
     }
 
     /// When the work of this term was first ready.

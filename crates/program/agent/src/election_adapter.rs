@@ -85,6 +85,7 @@ impl Election for LocalElection {
                 handle.report(WorkEvent::Cooldown(cause));
                 resigner.resign(Cooldown::For(pause));
             }
+            Report::StartAllowance(time) => handle.report(WorkEvent::StartAllowance(time)),
             Report::Work(term, state) => handle.report(WorkEvent::State(term, state)),
             Report::Unhealthy(term, cause) => handle.report(WorkEvent::Failed(term, cause)),
             Report::RanOut(term) => resigner.ran_out(term),

@@ -79,7 +79,7 @@ families! {
     voter_foreign_key: GaugeVec = gauge("voter_foreign_key", "1 while the voter's lease key belongs to a client that is not Quorate and has no TTL, else 0", &["voter"]);
     voter_sentinels_hidden: GaugeVec = gauge("voter_sentinels_hidden", "1 while the voter's other Sentinels cannot be asked, so that one Sentinel decides which server is the primary; else 0", &["voter"]);
     work_state: GaugeVec = gauge("work_state", "The number of this candidate's elections whose work is in this state here; all 0 without a command", &["state"]);
-    work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this candidate has led with work in its present state, if that is not ready; else 0", &[]);
+    work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this candidate has led with work in its present state, if that is not ready; else 0, as during a start that the health check allows", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "When the latest, second latest and so on leadership of a single election ended because its work failed, by the history at the voters; else 0", &["rank"]);
     unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "When the latest, second latest and so on leadership ended by a crash, a lost lease, or failed or unready work, by the history at the voters; else 0", &["rank"]);

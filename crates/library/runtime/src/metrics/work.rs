@@ -35,9 +35,12 @@ impl WorkSeries {
         for (state, series) in &self.states {
             series.set(count(states.iter().filter(|one| *one == state).count()));
         }
-        let lasting = elections.iter().filter_map(|handle| handle.work_state_for(now));
-        let not_ready =
-            lasting.filter(|(state, _)| *state != WorkState::Ready).map(|(_, lasted)| lasted).max();
-        self.not_ready.set(not_ready.unwrap_or_default().as_secs_f64());
+        let not_ready = elections.iter().filter_map(|handle| match handle.work_state_for(now)? {
+            (WorkState::Ready, _) => None,
+            // An alert pages for this series, and a start that the health check allows is no fault.
+            (WorkState::Starting, lasted) if lasted < handle.work().start_allowance() => None,
+            (_, lasted) => Some(lasted),
+        });
+        self.not_ready.set(not_ready.max().unwrap_or_default().as_secs_f64());
     }
 }

@@ -159,12 +159,16 @@ impl ExecSettings {
             state_dir: self.state_dir.clone(),
             in_cluster: config.pod.as_ref().map(|pod| InCluster { api_address: pod.api_address }),
         });
-        let allowance = lifecycle.start_allowance() + TRIAL_MARGIN;
+        // With `--promote` the health check runs on standbys, too, so it does not time the start of a term's work.
+        let health = self.health.as_ref().filter(|_| self.roles.is_none());
+        // No timeout cuts short a start that the health check allows.
+        let min_timeout = health.map_or(Duration::ZERO, Check::start_allowance);
+        let allowance = (lifecycle.start_allowance() + TRIAL_MARGIN).max(min_timeout);
         WorkPolicy {
             revision,
-            has_readiness: lifecycle.has_readiness(),
+            has_readiness: lifecycle.has_readiness() || health.is_some(),
             trial_timeout: match rollout.trial_timeout {
-                Some(time) => TrialTimeout::Explicit(time),
+                Some(time) => TrialTimeout::Explicit(time.max(min_timeout)),
                 None if lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),
                 None => TrialTimeout::Guessed(allowance),
             },

@@ -4,6 +4,7 @@
 //! front ends decide when an action runs and what is logged. [`lifecycle`] and `schedule` follow the kubelet.
 //! [`health`] and [`worker_health`] follow the `--health-*` flags.
 
+mod early_checks;
 mod expansion;
 mod grpc;
 mod handler;

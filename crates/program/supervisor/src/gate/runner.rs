@@ -10,6 +10,7 @@
 
 mod cleanup;
 mod command_exit;
+mod health_wait;
 mod kill_deadline;
 mod lease;
 mod leftovers;
@@ -45,6 +46,7 @@ use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, threa
 use crate::guardian::DeadlineSender;
 use crate::processes::ProcessExit;
 use command_exit::CommandExit;
+use health_wait::HealthEvidence;
 use policy::Policy;
 use promotable::PromotableProcess;
 use report::ElectionLink;
@@ -242,6 +244,9 @@ impl Runner {
             let any_left = self.spawner.children.reap();
             let now = clock::now().at;
             leading.work.record_exit(now);
+            if leading.work.end.is_some_and(|ended| ended.code == 0) {
+                self.link.record_healthy(HealthEvidence::SuccessfulExit);
+            }
             if !any_left {
                 return Some(leading);
             }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use serde::{Deserialize, Serialize};
 
+use super::early_checks::EarlyChecks;
 use super::handler::{Handlers, Rules, Verdict};
 pub use super::health_target::{BadPort, BadRequest, BadTarget, HealthPort, HealthRequest, HealthTarget};
 use super::http;
@@ -38,6 +39,8 @@ pub struct Check {
     pub failures: u32,
     /// Failures within this time after the start of the work do not count, unless a check has succeeded before.
     pub start_period: Duration,
+    /// Whether new work is also checked between the intervals, so that it gets ready sooner.
+    pub has_early_checks: bool,
 }
 
 impl fmt::Display for Probe {
@@ -66,18 +69,36 @@ impl Check {
         }
     }
 
-    /// Returns the reason once too many checks in a row have failed.
-    pub(in crate::gate) async fn until_unhealthy(&self, handlers: &Handlers) -> String {
+    /// The longest time from the start of the work until the check has passed, or has failed too often.
+    #[must_use]
+    pub fn start_allowance(&self) -> Duration {
+        let counted_checks = self.interval.saturating_add(self.timeout).saturating_mul(self.failures);
+        self.start_period.saturating_add(counted_checks)
+    }
+
+    /// Returns the reason once too many checks in a row have failed. Calls `on_pass` for each check that passes.
+    pub(in crate::gate) async fn until_unhealthy(&self, handlers: &Handlers, on_pass: impl Fn()) -> String {
         let election = &handlers.election;
         let mut is_starting = true;
         let mut prober = self.prober(handlers);
         let begun = clock::now().at;
+        let mut early_checks = self.has_early_checks.then(|| EarlyChecks::new(self, handlers));
         loop {
-            tokio::time::sleep(self.interval).await;
+            let next_check = tokio::time::sleep(self.interval);
+            // The timeout cancels a running early check, so that it neither delays nor overlaps the regular one.
+            if let Some(early) = &mut early_checks
+                && tokio::time::timeout(self.interval, early.until_passed()).await.is_ok()
+            {
+                early_checks = None;
+                on_pass();
+            }
+            next_check.await;
             let failed_before = prober.failed();
             let Verdict::Failed(why) = prober.attempt().await else {
                 tracing::debug!(election, failed_before, "health check passed");
                 is_starting = false;
+                early_checks = None;
+                on_pass();
                 continue;
             };
             is_starting = is_starting && clock::now().at.observer_elapsed(begun) < self.start_period;

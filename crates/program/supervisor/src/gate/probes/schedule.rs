@@ -20,7 +20,7 @@ use super::prober::{ProbePlan, Prober};
 use super::unknown;
 
 /// The time between two attempts while the work is starting: the shortest period that Kubernetes allows.
-const STARTUP_PERIOD: Duration = Duration::from_secs(1);
+pub(super) const STARTUP_PERIOD: Duration = Duration::from_secs(1);
 /// While the work starts, the period of an `exec` probe is this multiple of its run time, but at most the
 /// configured period. That limits the CPU time which the probe takes from the work.
 const COMMAND_SHARE_OF_TIME: u32 = 5;

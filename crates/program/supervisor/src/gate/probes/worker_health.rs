@@ -76,7 +76,7 @@ impl WorkerHealth {
         let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // No start period is needed: failures count only after a first success, so the worker may take any time to start.
-        let check = Check { start_period: Duration::ZERO, ..check };
+        let check = Check { start_period: Duration::ZERO, has_early_checks: false, ..check };
         let election = elections.name();
         let helpers = Helpers { starter, task, environment: Vec::new() };
         let handlers = Handlers { election: election.to_owned(), host, helpers };
@@ -85,7 +85,7 @@ impl WorkerHealth {
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
             let begun = clock::now().at;
-            let why = check.until_unhealthy(&handlers).await;
+            let why = check.until_unhealthy(&handlers, || ()).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);

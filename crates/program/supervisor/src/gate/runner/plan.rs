@@ -134,6 +134,8 @@ impl CommandPlan {
         }
         if let Some(check) = &mut plan.health {
             check.fill_in(ELECTION, election);
+            // The commands of a set start together, and further processes could delay the renewals.
+            check.has_early_checks = check.shell_line().is_none();
         }
         plan.lifecycle.fill_in(ELECTION, election);
         plan

@@ -176,7 +176,11 @@ impl PromotableProcess {
             policy.suspend_unhealthy(why);
         }
         // Restart the health check without a start period, because the command has already had one.
-        let check = self.plan.health.clone().map(|check| Check { start_period: Duration::ZERO, ..check });
+        let check = self.plan.health.clone().map(|check| Check {
+            start_period: Duration::ZERO,
+            has_early_checks: false,
+            ..check
+        });
         self.unhealthy = spawner.unhealthy(check, None);
     }
 

@@ -11,7 +11,9 @@ use quorate_proto::Term;
 use quorate_work_contract::{CutOff, FailureCause, JobEnd, RunResult, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
+use super::health_wait::{HealthEvidence, HealthWait};
 use super::policy::Backoffs;
+use crate::gate::health::Check;
 use crate::gate::{Election, Leadership};
 
 /// An event of the command that concerns its election.
@@ -29,6 +31,8 @@ pub enum Report {
         /// The current backoffs, so that the delays keep growing if a new child process runs this election's command.
         backoffs: Backoffs,
     },
+    /// How long the health check allows the work to take for a start.
+    StartAllowance(Duration),
     /// The state of this term's work has changed.
     Work(Term, WorkState),
     /// This term's work has failed a probe, a hook or a health check.
@@ -59,11 +63,12 @@ pub enum Report {
 pub(super) struct ElectionLink {
     pub(super) election: Box<dyn Election>,
     leadership: RefCell<Arc<dyn Leadership>>,
+    health_wait: RefCell<HealthWait>,
 }
 
 impl ElectionLink {
     pub(super) fn new(election: Box<dyn Election>) -> Self {
-        Self { leadership: RefCell::new(election.leadership()), election }
+        Self { leadership: RefCell::new(election.leadership()), election, health_wait: RefCell::default() }
     }
 
     /// Switches to the leadership that has just begun. With `--limit`, each term may belong to another slot.
@@ -81,7 +86,23 @@ impl ElectionLink {
         self.leadership.borrow().election().to_owned()
     }
 
+    /// Sends a report. While the work waits for its health check, its readiness is held back.
     pub(super) fn report(&self, report: Report) {
+        let report = self.health_wait.borrow_mut().filter(report);
         self.election.report(report);
+    }
+
+    /// Holds back the readiness of a new run of the command until [`Self::record_healthy`].
+    pub(super) fn await_health(&self, check: &Check, term: Option<Term>) {
+        self.health_wait.borrow_mut().begin(check, term);
+        self.report(Report::StartAllowance(check.start_allowance()));
+    }
+
+    /// Lets the current run of the command be ready.
+    pub(super) fn record_healthy(&self, evidence: HealthEvidence) {
+        let withheld = self.health_wait.borrow_mut().end(evidence);
+        if let Some(report) = withheld {
+            self.election.report(report);
+        }
     }
 }

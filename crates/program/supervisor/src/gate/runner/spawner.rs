@@ -10,6 +10,7 @@ use std::rc::Rc;
 use futures_util::future::LocalBoxFuture;
 use quorate_proto::Term;
 
+use super::health_wait::HealthEvidence;
 use super::priority::WorkPriority;
 use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
 use crate::gate::LeaseName;
@@ -35,6 +36,9 @@ impl Spawner {
     /// Starts the command. `term` is `None` for a command that runs on every candidate.
     pub(super) fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
         let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
+        if let Some(check) = &self.plan.health {
+            self.link.await_health(check, term);
+        }
         match self.plan.isolation {
             Isolation::Group => self.children.starter().start(self.prepare(work_command(task), term)),
             Isolation::Namespace => {
@@ -90,7 +94,9 @@ impl Spawner {
     ) -> LocalBoxFuture<'static, String> {
         let Some(check) = check else { return Box::pin(pending()) };
         let handlers = self.handlers(term);
-        Box::pin(async move { check.until_unhealthy(&handlers).await })
+        let link = Rc::clone(&self.link);
+        let on_pass = move || link.record_healthy(HealthEvidence::PassedCheck);
+        Box::pin(async move { check.until_unhealthy(&handlers, on_pass).await })
     }
 
     /// Runs `postStart` and the probes, and reports the state of the work. Completes when the hook or a probe

@@ -1,0 +1,55 @@
+//! Keeps work with a health check in the state `starting` until the check first passes.
+//!
+//! Probes, hooks and promotions report their results regardless of the health check. [`HealthWait`] holds those back.
+
+use quorate_proto::Term;
+use quorate_work_contract::WorkState;
+
+use super::Report;
+use crate::gate::health::Check;
+
+/// Whether the current run of the command waits for its health check.
+#[derive(Default)]
+pub(super) struct HealthWait {
+    is_waiting: bool,
+    /// Whether a check has passed in this run.
+    has_passed: bool,
+    /// The term of this run; `None` for a command that runs on every candidate.
+    term: Option<Term>,
+    /// The report to send when the wait ends.
+    withheld: Option<Report>,
+}
+
+impl HealthWait {
+    /// Begins a run of the command.
+    pub(super) fn begin(&mut self, check: &Check, term: Option<Term>) {
+        let is_restart = term.is_some() && term == self.term;
+        // A restart waits only if a check can be expected to pass soon. Otherwise work with short runs would hardly
+        // ever be ready.
+        let is_waiting = !is_restart || self.has_passed && check.has_early_checks;
+        *self = Self { is_waiting, has_passed: false, term, withheld: None };
+    }
+
+    /// The report to send now in place of `report`.
+    pub(super) fn filter(&mut self, report: Report) -> Report {
+        let Report::Work(term, state) = report else { return report };
+        let is_withheld = self.is_waiting && matches!(state, WorkState::Ready | WorkState::Unready);
+        self.withheld = is_withheld.then_some(report);
+        if is_withheld { Report::Work(term, WorkState::Starting) } else { report }
+    }
+
+    /// Ends the wait, and returns the report that was held back.
+    pub(super) fn end(&mut self, evidence: HealthEvidence) -> Option<Report> {
+        self.is_waiting = false;
+        self.has_passed |= evidence == HealthEvidence::PassedCheck;
+        self.withheld.take()
+    }
+}
+
+/// What shows a run of the command to be healthy.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum HealthEvidence {
+    PassedCheck,
+    /// The command has exited with 0. A run may be too short for any check, and must still prove its revision.
+    SuccessfulExit,
+}
