@@ -66,6 +66,18 @@ fn the_last_line_runs_in_a_shell_and_gives_each_workload_only_its_own_advice() {
 }
 
 #[test]
+fn the_last_line_keeps_its_values_in_bash() {
+    for election in ["shard-{0..3}", "$(POD_NAMESPACE)/a", "it's"] {
+        let line = advised(&run(&deployment("a", 1), &["--election", election])).unwrap();
+        let words = Command::new("bash").args(["-c", &format!("printf '<%s>' {line}")]).output().unwrap();
+        assert!(
+            String::from_utf8_lossy(&words.stdout).contains(&format!("<--election><{election}>")),
+            "{line}"
+        );
+    }
+}
+
+#[test]
 fn the_last_line_has_no_secret() {
     for flag in [
         "--command=work -p hunter2",

@@ -70,7 +70,7 @@ fn given_arguments() -> Option<(Vec<Flag>, Option<String>)> {
                 Some(name) => {
                     flags.push((name.into(), argument.get_action().takes_values().then(|| value.into())));
                 }
-                None => file = Some(shell_words::quote(value).into_owned()),
+                None => file = Some(quoted(value)),
             }
         }
     }
@@ -92,8 +92,18 @@ fn shown((name, value): &Flag) -> String {
     match value {
         None => format!("--{name}"),
         Some(value) if may_have_secret(name, value) => format!("--{name} {WITHHELD}"),
-        Some(value) if value.starts_with('-') => format!("--{name}={}", shell_words::quote(value)),
-        Some(value) => format!("--{name} {}", shell_words::quote(value)),
+        Some(value) if value.starts_with('-') => format!("--{name}={}", quoted(value)),
+        Some(value) => format!("--{name} {}", quoted(value)),
+    }
+}
+
+/// Quotes a word for a shell. `shell_words::quote` leaves `{` and `!` bare, which bash expands.
+fn quoted(word: &str) -> String {
+    let is_plain = |one: char| one.is_ascii_alphanumeric() || "-_./:,@+".contains(one);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 
