@@ -145,3 +145,21 @@ fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
     assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
     assert!(reported(&output).contains("needs an image that knows it"), "{}", reported(&output));
 }
+
+#[test]
+fn workloads_on_the_host_network_are_warned_of_a_shared_port() {
+    let mut both = json!([deployment("a", 2), deployment("b", 2)]);
+    let warnings =
+        |input: &Value, flags: &[&str]| reported(&run(input, flags)).matches("its own --port").count();
+    assert_eq!((warnings(&both, &[]), warnings(&both, &["--port=9800"])), (0, 0));
+    for index in 0..2 {
+        both[index]["spec"]["template"]["spec"]["hostNetwork"] = true.into();
+    }
+    for mode in ["--mode=exec", "--mode=sidecar", "--agent"] {
+        assert_eq!(warnings(&both, &[mode]), 2, "{mode}");
+    }
+    assert!(
+        reported(&run(&both, &["--port=9800"])).contains("deployment/a also has hostNetwork and port 9800")
+    );
+    assert_eq!(warnings(&both, &["--port=9800", "--only=b"]), 0);
+}

@@ -74,6 +74,13 @@ pub(crate) fn add(
         ));
     }
     warn_of_network(pod, settings, report);
+    if pod["hostNetwork"] == true && settings.port.is_none() {
+        report.warn(format!(
+            "with hostNetwork, Quorate takes port {} of the node, and a second pod with that port cannot run there: give \
+             each such workload its own --port",
+            parts.port
+        ));
+    }
     rollout::warn_of_canaries(workload, settings, report);
     if settings.traffic == Traffic::Leader {
         leader_label::note(&parts, &workload.template(&before)["metadata"]["labels"], &mut record, report)?;

@@ -28,6 +28,8 @@ pub(crate) struct Injection<'a> {
     /// For each `--election` that is not declared shared: the number of its workloads, and whether any
     /// workload joins it in this run.
     elections: BTreeMap<String, (usize, bool)>,
+    /// For each `--port`, the latest workload with `hostNetwork` that has got it.
+    host_ports: BTreeMap<u16, String>,
 }
 
 impl<'a> Injection<'a> {
@@ -39,6 +41,7 @@ impl<'a> Injection<'a> {
             used_containers: BTreeSet::new(),
             given_command: None,
             elections: BTreeMap::new(),
+            host_ports: BTreeMap::new(),
         }
     }
 
@@ -94,6 +97,11 @@ impl<'a> Injection<'a> {
         let tool = Tool::Filter { is_live: live::is_live(&before) };
         standbys.advise(&settings, tool, Some(&self.neighbours.workloads), report);
         keep_usable_advice(workload, original, &known, report);
+        if let Some(port) = settings.port
+            && workload.template(object)["spec"]["hostNetwork"] == true
+        {
+            self.claim_host_port(workload, port, report);
+        }
 
         let is_command_new = earlier.as_ref().is_none_or(|earlier| earlier.command != settings.command);
         if record.former_container.contains_key("command") && record.image.is_none() && is_command_new {
@@ -102,6 +110,16 @@ impl<'a> Injection<'a> {
         report.containers = record.clients.into_iter().chain([record.container]).collect();
         self.count(&settings, former.as_ref(), &report.containers);
         Ok(())
+    }
+
+    /// Warns if an earlier workload with `hostNetwork` has the same `--port`.
+    fn claim_host_port(&mut self, workload: &Workload, port: u16, report: &mut Report) {
+        if let Some(other) = self.host_ports.insert(port, workload.to_string()) {
+            report.warn(format!(
+                "{other} also has hostNetwork and port {port}, so their pods cannot share a node: inject each with --only \
+                 and its own --port"
+            ));
+        }
     }
 
     fn check_command(&mut self, workload: &Workload, image: Option<&Value>) -> Result<(), String> {
