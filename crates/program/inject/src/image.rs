@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::own_wrapper;
+
 /// The signals 1 to 31 of Linux on x86 and ARM.
 const SIGNALS: [&str; 31] = [
     "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2", "PIPE",
@@ -46,9 +48,10 @@ impl ImageConfig {
     }
 
     /// Whether [`Self::command`] returns `words`, with or without `args`, which may have changed since the
-    /// injection.
+    /// injection, and with or without the image's own `quorate exec --`.
     pub(crate) fn has_command(&self, words: &[Value]) -> bool {
-        self.command(true) == words || self.command(false) == words
+        let commands = [self.command(true), self.command(false)];
+        commands.iter().any(|command| command == words || own_wrapper::removed(command) == words)
     }
 }
 

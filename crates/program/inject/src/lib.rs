@@ -19,6 +19,7 @@ mod manifests;
 mod neighbours;
 mod other_containers;
 mod other_kinds;
+mod own_wrapper;
 mod pod;
 mod pod_group;
 mod record;

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::candidate::{self, NAME};
 use crate::fields::{self, items};
+use crate::own_wrapper::is_exec;
 use crate::record::{ANNOTATION, Record};
 use crate::standbys::{Standbys, Tool};
 use crate::workload::{Kind, Workload};
@@ -24,8 +25,7 @@ pub fn has_candidate(pod: &Value) -> bool {
     let runs_candidate = |container: &Value| {
         let line = items(&container["command"]).iter().chain(items(&container["args"]));
         let words: Vec<&str> = line.filter_map(Value::as_str).flat_map(|word| word.split(' ')).collect();
-        let wraps = |pair: &[&str]| pair[0].rsplit('/').next() == Some("quorate") && pair[1] == "exec";
-        fields::name(container) == NAME || words.windows(2).any(wraps)
+        fields::name(container) == NAME || words.windows(2).any(is_exec)
     };
     let is_sidecar =
         |container: &Value| fields::name(container) == NAME && container["restartPolicy"] == "Always";

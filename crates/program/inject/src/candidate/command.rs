@@ -6,7 +6,7 @@ use super::parts::Parts;
 use crate::fields::{self, items};
 use crate::image::ReadImage;
 use crate::record::Record;
-use crate::{Mode, Report, Settings};
+use crate::{Mode, Report, Settings, own_wrapper};
 
 /// The paths of s6-overlay and systemd, which exit at once unless they are process 1.
 const INITS: [&str; 5] =
@@ -29,10 +29,22 @@ pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -
         }
         [] => {
             record.former_container.insert("command".into(), Value::Null);
-            if settings.command.is_empty() {
-                return of_image(work, settings, record, report);
+            let command = if settings.command.is_empty() {
+                of_image(work, settings, record, report)?
+            } else {
+                settings.command.iter().map(|word| word.as_str().into()).collect()
+            };
+            let unwrapped = own_wrapper::removed(&command);
+            if unwrapped.is_empty() && items(&work["args"]).is_empty() {
+                return Err(format!(
+                    "neither the container {name} nor its image {} names a command: give --command 'PROGRAM ARGUMENT…'",
+                    work["image"].as_str().unwrap_or_default()
+                ));
             }
-            Ok(settings.command.iter().map(|word| word.as_str().into()).collect())
+            if unwrapped != command {
+                report.change("the candidate replaces the `quorate exec --` in the command");
+            }
+            Ok(unwrapped)
         }
         own => {
             if !settings.command.is_empty() {
@@ -57,11 +69,6 @@ fn of_image(
     })?;
     let has_args = !items(&work["args"]).is_empty();
     let command = config.command(has_args);
-    if command.is_empty() && !has_args {
-        return Err(format!(
-            "neither the container {name} nor its image {image} names a command: give --command 'PROGRAM ARGUMENT…'"
-        ));
-    }
     report.change(format!("container {name} gets the command of its image {image}"));
     if let Some(init) = command.first().and_then(Value::as_str).filter(|program| INITS.contains(program)) {
         report.warn(format!(

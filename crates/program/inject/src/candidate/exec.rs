@@ -9,7 +9,7 @@ use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
 use crate::settings::Voters;
-use crate::{Report, health, other_containers, termination};
+use crate::{Report, health, other_containers, own_wrapper, termination};
 
 /// The default of `--min-ready`.
 const MIN_READY_SECONDS: u64 = 5;
@@ -24,6 +24,7 @@ pub(super) fn wrap(
 ) -> Result<Value, String> {
     let Parts { work, settings, .. } = parts;
     let command = command::of_work(parts, record, report)?;
+    own_wrapper::check(&command, items(&work["args"]), report)?;
     report.change(format!(
         "container {} runs its command only while it leads (quorate exec)",
         fields::name(work)

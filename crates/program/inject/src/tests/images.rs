@@ -126,3 +126,56 @@ fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_i
         assert_eq!(wrapped(&injected(&object, &settings).0), command);
     }
 }
+
+#[test]
+fn an_image_that_starts_quorate_exec_is_wrapped_once() {
+    const EXEC: &[&str] = &["quorate", "exec", "--"];
+    for (entrypoint, args, command) in [
+        (EXEC, Value::Null, json!(["serve"])),
+        (EXEC, json!(["other"]), json!([])),
+        (
+            &["tini", "--", "/bin/quorate", "exec", "--", "/entry"],
+            Value::Null,
+            json!(["tini", "--", "/entry", "serve"]),
+        ),
+    ] {
+        let original = deployment(&json!({"command": null, "args": args}));
+        let settings = having("work:1", Ok(image(entrypoint, &["serve"], None)));
+        let (object, _) = injected(&original, &settings);
+        assert_eq!(wrapped(&object), command);
+        assert_eq!(injected(&object, &settings).0, object);
+        assert_eq!(removed(&object), original);
+    }
+    let original = deployment(&json!({"command": null, "args": null}));
+    let given = Settings { command: ["quorate", "exec", "--", "serve"].map(Into::into).into(), ..settings() };
+    assert_eq!(wrapped(&injected(&original, &given).0), json!(["serve"]));
+    assert!(refusal(&original, &having("work:1", Ok(image(EXEC, &[], None)))).contains("names a command"));
+}
+
+#[test]
+fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
+    let original = deployment(&json!({"command": null, "args": null}));
+    let settings = having("work:1", Ok(image(&["quorate", "exec", "--"], &["serve"], None)));
+    let (once, _) = injected(&original, &settings);
+    let twice = once.to_string().replace(r#""--","serve""#, r#""--","quorate","exec","--","serve""#);
+    let twice: Value = twice.parse().unwrap();
+    assert_ne!(twice, once);
+    assert_eq!((injected(&twice, &settings).0, removed(&twice)), (once, original));
+}
+
+#[test]
+fn another_quorate_exec_is_refused_or_warned_of_unless_it_names_its_election() {
+    let original = deployment(&json!({"command": null, "args": null}));
+    let starting = |words: &[&str]| having("work:1", Ok(image(words, &[], None)));
+    assert!(
+        refusal(&original, &starting(&["quorate", "exec", "--ttl=5s", "--", "serve"])).contains("--options")
+    );
+    for (words, warns) in [
+        (&["sh", "-c", "exec quorate exec -- serve"][..], true),
+        (&["env", "QUORATE_ELECTION=a", "quorate", "exec", "--", "serve"], true),
+        (&["sh", "-c", "quorate exec --once --election migrate -- migrate; serve"], false),
+    ] {
+        let (object, report) = injected(&original, &starting(words));
+        assert_eq!((wrapped(&object), report.contains("never leads")), (json!(words), warns));
+    }
+}
