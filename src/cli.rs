@@ -179,11 +179,12 @@ fn reason(mut error: clap::Error) -> String {
     error.to_string().split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").to_owned()
 }
 
-/// Masks passwords in the error, because the refused argument may be a URL with a password, or a probe with a
-/// header.
+/// Masks passwords in the error, because the refused argument may be a URL with a password, a command line, or a
+/// probe with a header.
 fn mask(error: &mut clap::Error) {
+    let may_be_secret = |flag: &str| ["<JSON>", "<LINE>", "<URL>"].iter().any(|kind| flag.ends_with(kind));
     if error.kind() == ErrorKind::ValueValidation
-        && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if flag.ends_with("<JSON>"))
+        && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if may_be_secret(flag))
     {
         error.insert(ContextKind::InvalidValue, ContextValue::String("…".to_owned()));
     }

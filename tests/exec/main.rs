@@ -31,6 +31,7 @@ mod reduced_safety;
 mod restarts;
 mod results;
 mod roles;
+mod secrets;
 mod set_options;
 mod several;
 mod sidecar_probes;

@@ -63,7 +63,7 @@ fn lists_that_do_not_fit_together_are_refused() {
         ("x=redis://x,x=redis://y,z=redis://z", ["two are x", "once"]),
         ("x>y=redis://x", ["(name of voter 1)", "1 to 63 letters"]),
         (&format!("redis://:{PASSWORD}@x,redis://y,redis://z"), ["needs a name", "have had so far"]),
-        (&format!("x=redis://x?password=a,{PASSWORD}"), ["has a comma after a password", "%2C"]),
+        (&format!("x=redis://x?password=a,{PASSWORD}"), ["may be part of a password", "%2C"]),
     ] {
         let printed = Setting::valid_and("").variable("QUORATE_FORMER_VOTERS", former).print();
         printed.refused_with(&["quorate: QUORATE_FORMER_VOTERS ", fragments[0], fragments[1]]);

@@ -92,9 +92,10 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
         let origin = Origin::Environment { name };
         let is_list = VOTER_LISTS.contains(&key.path);
         match raw.to_str() {
-            Some(text) if is_list && may_cut_a_password(text) => {
-                let rule = "has a comma after a password in a URL's query, and no URL after that";
-                problems.push(Problem::new(key.path, rule, "write a comma in a password as %2C").at(&origin));
+            Some(text) if is_list && may_cut_a_password(&on_one_line(text)) => {
+                let rule = "has a comma that may be part of a password, because no URL follows it";
+                let remedy = "write a comma in a password as %2C, and each voter as name=redis://host:port";
+                problems.push(Problem::new(key.path, rule, remedy).at(&origin));
             }
             Some(text) if is_list => {
                 values.set_voters(key.path, entries(&on_one_line(text)).iter().map(String::as_str), &origin);
@@ -145,8 +146,15 @@ fn entries(list: &str) -> Vec<String> {
 /// reveal part of the password.
 fn may_cut_a_password(list: &str) -> bool {
     let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
-    let mut later = entries(list).into_iter().skip_while(|entry| !has_password(entry)).skip(1);
-    later.any(|entry| !entry.trim().is_empty() && !entry.contains("://"))
+    // The URL of a socket may lack the two slashes.
+    let is_url = |entry: &str| entry.contains("://") || entry.to_ascii_lowercase().contains("unix:/");
+    let entries = entries(list);
+    let mut pieces =
+        entries.iter().enumerate().skip(1).filter(|(_, entry)| !entry.trim().is_empty() && !is_url(entry));
+    pieces.any(|(index, _)| {
+        let (before, rest) = entries.split_at(index);
+        before.iter().any(|entry| has_password(entry)) || rest.iter().any(|entry| entry.contains('@'))
+    })
 }
 
 /// The warning for a variable of this name, if it is unknown and begins with `QUORATE_`.
@@ -206,6 +214,25 @@ mod tests {
         assert_eq!(entries(&voters.join(",")), voters);
         assert!(!may_cut_a_password(&[voters[0], voters[1]].join(",")));
         assert!(may_cut_a_password("a=redis+sentinel://s1,s2/main?sentinel_password=p,q"));
+    }
+
+    #[test]
+    fn sockets_and_whole_passwords_are_not_taken_for_pieces() {
+        assert!(!may_cut_a_password("a=redis://:p@a,b=unix:/run/redis@b.sock,c=redis://:p%2Cq@c"));
+    }
+
+    proptest::proptest! {
+        #![proptest_config(proptest::test_runner::Config {
+            rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..proptest::test_runner::Config::default()
+        })]
+
+        #[test]
+        fn a_comma_in_a_password_is_noticed(password in "[a1=@?#/,]{0,6},[a1=@?#:,]{0,6}", separator in "[,\n]") {
+            let list = ["a=redis://a", &format!("b=redis://user:{password}@b"), "c=redis://c"].join(&separator);
+            proptest::prop_assert!(may_cut_a_password(&on_one_line(&list)));
+        }
     }
 
     #[test]

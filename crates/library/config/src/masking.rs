@@ -57,8 +57,10 @@ pub(super) fn is_connection_string(text: &str) -> bool {
 /// Whether the text before the first `/`, `?` or `#` is a host, with a port or without.
 fn shows_an_address(rest: &str) -> bool {
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let is_host =
-        |host: &str| host.starts_with('[') || host.split_once(':').is_none_or(|(_, port)| is_digits(port));
+    let is_host = |host: &str| {
+        host.starts_with('[')
+            || host.split_once(':').is_none_or(|(name, port)| !name.is_empty() && is_digits(port))
+    };
     authority.split(',').all(is_host)
 }
 
@@ -92,6 +94,7 @@ mod tests {
             let masked = masked_url(url);
             assert!(!masked.contains("hunter2") && !masked.contains("ter2"), "{masked}");
         }
+        assert_eq!(masked_url("redis://:1234"), "redis://***");
         assert_eq!(masked_url("redis://u:p@host:1/2"), "redis://***@host:1/2");
         assert_eq!(masked_url("redis://host:6379/1"), "redis://host:6379/1");
         assert_eq!(masked_url("redis://[::1]:6379"), "redis://[::1]:6379");

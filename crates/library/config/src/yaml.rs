@@ -175,6 +175,15 @@ impl<'a> Document<'a> {
             let (event, span) = self.next()?;
             let node_origin = self.origin(&span);
             let node = self.node(event, &node_origin, depth + 1)?;
+            // Within `{…}`, a comma ends a URL without quotes, and the rest of its password becomes a key.
+            if matches!(node, Node::Nothing)
+                && fields.last().is_some_and(|field| field.name == "url")
+                && !VOTER_KEYS.iter().any(|key| *key == name || is_below(key, &name))
+            {
+                let rule = "has an unknown key without a value after a URL";
+                let remedy = "put quotes around a URL with a comma, or remove the key";
+                return Err(Problem::new("the file", rule, remedy).at(&name_origin));
+            }
             if let Some(first) = fields.iter().find(|field| field.name == name) {
                 let remedy = format!("keep one of the two; the other stands at {}", first.name_origin);
                 return Err(Problem::new(name, "is given twice", remedy).at(&name_origin));

@@ -12,6 +12,7 @@ use nix::unistd::{AccessFlags, eaccess};
 
 pub use self::interpreter::{check_line, is_dynamic};
 use crate::guardian::code;
+use crate::masking::first_word;
 
 /// Why a command cannot be run.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -48,7 +49,8 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
     } else {
         env::split_paths(&interpreter::search_path()).map(|place| place.join(name)).collect()
     };
-    let mut found = Err(NotRunnable::not_found(format!("{}: no such command", name.display())));
+    let shown = first_word(&name.to_string_lossy());
+    let mut found = Err(NotRunnable::not_found(format!("{shown}: no such command")));
     for place in places {
         match is_executable(&place) {
             Ok(true) => match interpreter::check(&place) {
@@ -59,7 +61,10 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
                 found = Err(NotRunnable::not_executable(format!("{}: is not executable", place.display())));
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => found = Err(NotRunnable::not_executable(format!("{}: {error}", place.display()))),
+            Err(error) => {
+                let place = first_word(&place.to_string_lossy());
+                found = Err(NotRunnable::not_executable(format!("{place}: {error}")));
+            }
         }
     }
     found

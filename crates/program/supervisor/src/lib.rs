@@ -17,6 +17,7 @@ pub mod executable;
 pub mod gate;
 pub mod guardian;
 pub mod isolation;
+mod masking;
 pub mod processes;
 pub mod protections;
 pub mod set;

@@ -19,6 +19,7 @@ use super::pid_offset;
 use super::role::{Task, init_command, work_command};
 use super::supervise::Supervisor;
 use super::{code, inherit_writer, pid_of, set_process_name};
+use crate::masking::first_word;
 use crate::processes;
 
 /// How the launcher's message begins if the command cannot be run.
@@ -84,7 +85,7 @@ fn exec_command(parent: Pid, task: &Task) -> io::Result<u8> {
     processes::restore_priority(task.nice);
     let Some((program, arguments)) = task.command.split_first() else { return Ok(code::NOT_FOUND) };
     let error = Command::new(program).args(arguments).exec();
-    write_error(&format!("{CANNOT_RUN} {}: {error}\n", program.display()));
+    write_error(&format!("{CANNOT_RUN} {}: {error}\n", first_word(&program.to_string_lossy())));
     Ok(if error.kind() == io::ErrorKind::NotFound { code::NOT_FOUND } else { code::NOT_EXECUTABLE })
 }
 

@@ -43,13 +43,13 @@ pub struct Check {
     pub has_early_checks: bool,
 }
 
+/// Shows only the kind and the address, because a command line, a path, a query or a header may contain a secret.
 impl fmt::Display for Probe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
+            Self::Http(target) => write!(f, "http://{}", target.authority),
             Self::Tcp(HealthPort(target)) => write!(f, "tcp://{}", target.authority),
-            Self::Command(line) => write!(f, "`{line}`"),
-            // Print only the port, because the query and the headers may contain secrets.
+            Self::Command(_) => f.write_str("--health-cmd"),
             Self::Request(HealthRequest(action)) => match action {
                 Action::HttpGet(request) => write!(f, "httpGet on port {}", request.port),
                 Action::Grpc(call) => write!(f, "grpc on port {}", call.port),

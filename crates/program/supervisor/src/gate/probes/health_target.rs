@@ -96,7 +96,7 @@ impl From<ManifestError> for BadRequest {
     /// Converts the error, but drops its advice about probe types, such as `exec`, that `--health-probe` does not accept.
     fn from(error: ManifestError) -> Self {
         match error {
-            ManifestError::Json(error) => Self::Form(error.to_string()),
+            ManifestError::Json(message) => Self::Form(message),
             ManifestError::Actions(_) => Self::Form("must have either httpGet or grpc".to_owned()),
             other => Self::Manifest(other),
         }

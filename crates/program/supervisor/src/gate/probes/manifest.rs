@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::expansion::expand;
 use super::health_target::HealthTarget;
 use super::unknown;
+use crate::masking::first_word;
 
 /// A startup, liveness or readiness probe.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -149,7 +150,7 @@ struct HookFields {
 pub enum ManifestError {
     /// The text is not JSON, or a field is missing or has the wrong type.
     #[error(r#"{0}. Write the fields of a pod's manifest as JSON, with a number for the port, such as {{"exec":{{"command":["sleep","3"]}}}} or {{"httpGet":{{"port":8080}}}}"#)]
-    Json(#[from] serde_json::Error),
+    Json(String),
     /// The probe or hook has no action, or more than one.
     #[error("must have exactly one of {0}")]
     Actions(&'static str),
@@ -159,6 +160,17 @@ pub enum ManifestError {
     /// A header cannot be sent.
     #[error("the header {0:?} has a character that HTTP does not allow in its name or value")]
     Header(String),
+}
+
+impl From<serde_json::Error> for ManifestError {
+    /// Drops the text that the parser quotes, which may be a command line or a header in place of a list.
+    fn from(error: serde_json::Error) -> Self {
+        let message = error.to_string();
+        Self::Json(match message.split_once(" \"").zip(message.rsplit_once('"')) {
+            Some(((before, _), (_, after))) => format!("{before}{after}"),
+            None => message,
+        })
+    }
 }
 
 impl Action {
@@ -242,7 +254,7 @@ fn only(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, Man
         Action::HttpGet(request) => {
             for Header { name, value } in request.http_headers.iter().flatten() {
                 if HeaderName::from_str(name).is_err() || HeaderValue::from_str(value).is_err() {
-                    return Err(ManifestError::Header(name.clone()));
+                    return Err(ManifestError::Header(first_word(name)));
                 }
             }
         }
