@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, count, eventually, lines, logged_us, throughout};
+use quorate_testkit::candidate::{Agent, boot, count, eventually, lines, logged_us, since, throughout};
 use quorate_testkit::process::said;
 
 use crate::STEADY;
@@ -150,7 +150,8 @@ fn worker_below_a_shell(stage: &Stage, shelter: [&str; 2], on_term: &str) -> Age
     fs::write(stage.path("task"), task).unwrap();
     let worker = format!("trap 'echo >>asked; {on_term}' TERM; sh task & until wait; do :; done");
     fs::write(stage.path("worker"), worker).unwrap();
-    let agent = stage.exec("one", &shelter, "sh worker; exit");
+    // Under another name the worker does not count as a shell.
+    let agent = stage.exec("one", &shelter, "bash -c 'exec -a pool sh worker'; exit");
     stage.settled("begun");
     agent.signal(Signal::SIGTERM);
     stage.settled("asked");
@@ -181,5 +182,34 @@ fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
             assert_eq!(stage.text("result"), "signalled\n", "{log}");
             assert_eq!(count(&log, "asking all remaining processes to stop"), last_call, "{log}");
         }
+    }
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn worker_below_traps_is_signalled_halfway_and_their_cleanup_is_not() {
+    for shelter in shelters() {
+        let stage = Stage::new(STEADY);
+        let scripts = [
+            // The cleanup begins at once, and is still running halfway through the drain.
+            ("outer", "trap './cleanup; wait; exit' TERM; ./inner & wait"),
+            ("cleanup", "until test -e asked; do sleep 0.05; done; sleep 0.3; echo >cleaned"),
+            ("inner", "trap : TERM; ./worker; exit"),
+            ("worker", "trap 'echo >>asked; exit' TERM; echo >begun; while :; do sleep 0.05; done"),
+        ];
+        for (name, line) in scripts {
+            fs::write(stage.path(&format!("{name}.txt")), format!("#!/bin/sh\n{line}\n")).unwrap();
+        }
+        let line = "for file in *.txt; do install $file ${file%.txt}; done; ./outer; exit";
+        let agent =
+            stage.launch("one", &shelter, line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "12s").start();
+        stage.settled("begun");
+        let stopped = boot();
+        agent.signal(Signal::SIGTERM);
+        stage.settled("asked");
+        assert!(since(stopped) >= Duration::from_secs(5), "a script may be protecting its task");
+        let (_, log) = agent.ended();
+        assert_eq!(count(&log, "asking all remaining processes to stop"), 0, "{log}");
+        assert_eq!([stage.text("asked"), stage.text("cleaned")], ["\n", "\n"]);
     }
 }

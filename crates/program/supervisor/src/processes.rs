@@ -18,10 +18,10 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 use rustix::process::{Resource, Rlimit, getpriority_process, getrlimit, setpriority_process, setrlimit};
 
+pub(crate) use self::tree::{Descendant, are_all_related, find_descendants, renice_descendants, signal_each};
 pub use self::tree::{
     Signalled, can_kill_descendants, descendants, own_in_proc, parent_in_proc, signal_descendants,
 };
-pub(crate) use self::tree::{are_all_related, renice_descendants, signal_some_descendants};
 
 /// The name that `ps` shows for the supervising parent process (the guardian).
 pub(crate) const GUARDIAN_NAME: &std::ffi::CStr = c"quorate-guard";

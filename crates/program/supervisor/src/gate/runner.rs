@@ -24,6 +24,7 @@ mod restart;
 mod rights;
 mod roles;
 mod spawner;
+mod stop_order;
 mod term;
 mod work;
 

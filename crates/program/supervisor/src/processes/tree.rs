@@ -9,9 +9,10 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use rustix::process::{getpriority_process, setpriority_process};
 
-/// The names of init programs, shells and wrappers that only wait for their child, and so use no CPU time.
-const IDLE_PARENTS: [&str; 10] =
-    ["tini", "dumb-init", "docker-init", "catatonit", "sh", "ash", "bash", "dash", "sudo", "timeout"];
+/// The names of shells, which put a trap off until their foreground command has ended.
+const SHELLS: [&str; 7] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh"];
+/// The names of init programs and wrappers that only wait for their child, and so use no CPU time.
+const IDLE_PARENTS: [&str; 6] = ["tini", "dumb-init", "docker-init", "catatonit", "sudo", "timeout"];
 
 /// The processes to which a signal was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,18 +31,11 @@ pub struct Signalled {
 ///
 /// If `/proc` cannot be read.
 pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signalled> {
-    signal_some_descendants(signal, |_, _| true)
+    Ok(signal_each(&find_descendants()?, signal.into()))
 }
 
-/// Like [`signal_descendants`], but only for the descendants that `is_meant` selects by PID and generation.
-/// Children are generation 1.
-pub(crate) fn signal_some_descendants(
-    signal: impl Into<Option<Signal>>,
-    mut is_meant: impl FnMut(Pid, usize) -> bool,
-) -> io::Result<Signalled> {
-    let signal = signal.into();
-    let mut found = find_descendants()?;
-    found.retain(|descendant| is_meant(descendant.pid, descendant.generation));
+/// Sends a signal to these descendants.
+pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> Signalled {
     let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
     for descendant in found {
         // Other errors mean that the process has exited, which `reap` reports.
@@ -50,7 +44,7 @@ pub(crate) fn signal_some_descendants(
             signalled.unkillable.extend((!descendant.dies_with_namespace).then_some(descendant.pid));
         }
     }
-    Ok(signalled)
+    signalled
 }
 
 /// Whether every descendant can be found, and may be killed.
@@ -104,22 +98,44 @@ pub(crate) fn are_all_related(processes: &[i32]) -> bool {
         .map_or(own, |row| row.pid);
     processes.iter().all(|&pid| {
         let has_ended = || lineage(pid).next().is_none();
-        ancestors.iter().any(|row| row.pid == pid && IDLE_PARENTS.contains(&row.name.as_str()))
+        ancestors.iter().any(|row| row.pid == pid && row.is_idle_parent())
             || lineage(pid).any(|row| row.pid == root)
             || has_ended()
     })
 }
 
-struct Descendant {
-    pid: Pid,
-    generation: usize,
+/// A process that descends from this one.
+#[derive(Clone, Copy)]
+pub(crate) struct Descendant {
+    pub(crate) pid: Pid,
+    /// The depth below this process, whose children have 1.
+    pub(crate) generation: usize,
+    pid_in_proc: i32,
+    parent_in_proc: i32,
     has_exited: bool,
     /// Whether the process is in a nested PID namespace and is not PID 1 there, so that it dies with that PID
     /// 1.
     dies_with_namespace: bool,
 }
 
-fn find_descendants() -> io::Result<Vec<Descendant>> {
+impl Descendant {
+    pub(crate) fn is_child_of(&self, parent: &Self) -> bool {
+        self.parent_in_proc == parent.pid_in_proc
+    }
+
+    /// Whether the process is a shell, by the first word of its command line. The process's name may be that of
+    /// a script, and its executable may be `busybox`.
+    pub(crate) fn is_shell(&self) -> bool {
+        let line = std::fs::read(format!("/proc/{}/cmdline", self.pid_in_proc)).unwrap_or_default();
+        let line = String::from_utf8_lossy(&line);
+        let name = line.split('\0').next().and_then(|program| program.rsplit('/').next());
+        // The name of a login shell begins with a dash.
+        name.is_some_and(|name| SHELLS.contains(&name.trim_start_matches('-')))
+    }
+}
+
+/// Lists the descendants of this process, parents before their children.
+pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
     let own = Row::of("self")?.ok_or(io::ErrorKind::NotFound)?;
     let depth = own.numbers.len();
     let found = match below(own.pid) {
@@ -131,6 +147,8 @@ fn find_descendants() -> io::Result<Vec<Descendant>> {
         let row = Row::of(&pid.to_string()).ok()??;
         Some(Descendant {
             generation,
+            pid_in_proc: row.pid,
+            parent_in_proc: row.parent,
             pid: Pid::from_raw(*row.numbers.get(depth - 1)?),
             has_exited: row.has_exited,
             dies_with_namespace: row.numbers.get(depth).is_some_and(|&number| number != 1),
@@ -197,6 +215,10 @@ struct Row {
 impl Row {
     fn of(name: &str) -> io::Result<Option<Self>> {
         Ok(Self::parse(&std::fs::read_to_string(format!("/proc/{name}/status"))?))
+    }
+
+    fn is_idle_parent(&self) -> bool {
+        SHELLS.iter().chain(&IDLE_PARENTS).any(|name| *name == self.name)
     }
 
     fn parse(status: &str) -> Option<Self> {

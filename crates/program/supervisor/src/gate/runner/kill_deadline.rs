@@ -14,45 +14,69 @@ const AFTER_HOOK: Duration = Duration::from_secs(2);
 /// The latest time at which the work is killed. The lease's hard deadline, which moves with each renewal,
 /// applies if it is earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Limit(Moment);
+pub(super) struct Limit {
+    pub(super) kill_at: Moment,
+    /// Until when parents may let their children finish, if the lease is renewed.
+    drains_until: Moment,
+}
 
 impl Limit {
     /// A kill deadline `timeout` from now, for work that stops while renewals may continue.
     pub(super) fn after(now: Moment, timeout: Duration) -> Self {
-        Self(now.plus(timeout))
+        Self::at(now.plus(timeout))
+    }
+
+    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, because `timing.stopGrace`
+    /// grows with the TTL, and may exceed the whole drain.
+    pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
+        let kill_at = now.plus(timeout);
+        Self { kill_at, drains_until: kill_at.minus(timeout / 10) }
+    }
+
+    pub(super) fn at(kill_at: Moment) -> Self {
+        Self { kill_at, drains_until: Moment::default() }
     }
 
     /// A kill deadline fixed at the lease's current hard deadline. Once the soft deadline has passed, later
     /// renewals do not give the work more time to stop.
     pub(super) fn hard(claim: &Claim) -> Self {
-        Self(claim.hard)
+        Self::at(claim.hard)
     }
 
     /// When to kill the work after its leadership has ended for `reason`.
     pub(super) fn of(reason: EndReason, claim: &Claim, now: Moment, drain_timeout: Duration) -> Self {
         match reason {
-            EndReason::Resigned => Self::after(now, drain_timeout),
+            EndReason::Resigned => Self::drain(now, drain_timeout),
             // The work may take until the hard deadline to stop, because no new leader starts before the lease expires.
             EndReason::Lost | EndReason::Lapsed => Self::hard(claim),
             // Kill at once, because the clock that would measure the remaining time cannot be trusted.
-            _ => Self(now),
+            _ => Self::at(now),
         }
     }
 
     /// The earlier of the two kill deadlines.
     pub(super) fn and(self, other: Self) -> Self {
-        Self(self.0.earliest(other.0))
+        Self {
+            kill_at: self.kill_at.earliest(other.kill_at),
+            drains_until: self.drains_until.earliest(other.drains_until),
+        }
     }
 
     pub(super) fn instant(self, claim: &Claim) -> Moment {
-        self.0.earliest(claim.hard)
+        self.kill_at.earliest(claim.hard)
+    }
+
+    /// When all remaining processes get the stop signal. Leaves them `stop_grace` if renewals fail.
+    pub(super) fn last_call(self, claim: Option<&Claim>, stop_grace: Duration) -> Moment {
+        let planned = self.kill_at.minus(stop_grace).latest(self.drains_until);
+        claim.map_or(planned, |claim| planned.earliest(claim.hard.minus(stop_grace)))
     }
 
     /// When a running `preStop` hook is aborted and the stop signal is sent. Leaves the work `timing.stopGrace`
     /// to stop, even if renewals fail.
     pub(super) fn for_hook(self, claim: &Claim, task: &Task) -> Moment {
         let reserve = AFTER_HOOK.min(task.drain_timeout / 2);
-        self.0.minus(reserve).earliest(claim.hard.minus(task.stop_grace))
+        self.kill_at.minus(reserve).earliest(claim.hard.minus(task.stop_grace))
     }
 }
 
@@ -77,6 +101,17 @@ mod tests {
         assert_eq!(limit.instant(&renewed), at(12_400));
         let much_later = renewed.extended(at(30_000), at(41_000), MARGINS);
         assert_eq!(limit.instant(&much_later), at(31_000));
+    }
+
+    #[test]
+    fn last_call_is_in_the_last_tenth_of_a_drain_unless_the_lease_ends() {
+        let stop_grace = Duration::from_secs(36);
+        let claim = Claim::new(7, at(0), 0, at(120_000), Margins { stop_grace, ..MARGINS });
+        let drain = |from| Limit::drain(at(from), Duration::from_secs(30));
+        assert_eq!(drain(0).last_call(Some(&claim), stop_grace), at(27_000));
+        assert_eq!(drain(0).last_call(None, Duration::from_secs(1)), at(29_000));
+        assert_eq!(drain(80_000).last_call(Some(&claim), stop_grace), at(83_500));
+        assert_eq!(Limit::after(at(5_000), stop_grace).last_call(Some(&claim), stop_grace), at(5_000));
     }
 
     #[test]

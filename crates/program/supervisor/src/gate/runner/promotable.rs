@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 
 use super::cleanup::{Cleanup, NO_TERM};
 use super::command_exit::CommandExit;
+use super::kill_deadline::Limit;
 use super::lease::Lease;
 use super::policy::Policy;
 use super::roles::{PromotedTerm, Roles};
@@ -40,7 +41,7 @@ pub(super) struct PromotableProcess {
     next_start: Moment,
     /// When the command's processes are killed. Set once the command has exited, or was asked to stop for a
     /// shutdown.
-    limit: Option<Moment>,
+    limit: Option<Limit>,
     /// The end of the drain timeout. Set when the shutdown begins.
     last: Option<Moment>,
     acting: Option<PromotedTerm>,
@@ -219,7 +220,8 @@ impl PromotableProcess {
         let is_demoting = self.acting.as_ref().is_some_and(PromotedTerm::is_demoting);
         if self.limit.is_none() && work.end.is_some() && !is_demoting {
             let left = work.left_to_stop(drain_timeout);
-            self.limit = Some(now.at.plus(left.unwrap_or(stop_grace)));
+            self.limit =
+                Some(left.map_or(Limit::after(now.at, stop_grace), |left| Limit::drain(now.at, left)));
             if left.is_none() && !work.was_killed() {
                 work.cut_off_children("server_ended");
             }
@@ -230,15 +232,15 @@ impl PromotableProcess {
             tracing::info!(election = %self.link.name(), "stopping the command");
             work.request_stop(stop_signal);
             // Allow at least `timing.stopGrace`, because a demotion may have used up most of the drain timeout.
-            self.limit = Some(last.latest(now.at.plus(stop_grace)));
+            self.limit = Some(Limit::drain(now.at, last.observer_elapsed(now.at).max(stop_grace)));
         }
         if self.limit.is_some() || work.end.is_some() {
             // Cancel the health check, because a hanging check would count as a remaining process.
             self.unhealthy = Box::pin(std::future::pending());
         }
-        let limits = [self.limit, self.acting.as_ref().and_then(PromotedTerm::limit)];
-        let kill_at = limits.into_iter().flatten().reduce(Moment::earliest);
-        if kill_at.is_some_and(|limit| !now.at.is_before(limit)) {
+        let limits = [self.limit, self.acting.as_ref().and_then(PromotedTerm::limit).map(Limit::at)];
+        let limit = limits.into_iter().flatten().reduce(Limit::and);
+        if limit.is_some_and(|limit| !now.at.is_before(limit.kill_at)) {
             let reason =
                 self.acting.as_ref().map_or(KillReason::StopTimeout, |acting| acting.kill_reason(now.at));
             policy.kill_or_exit(
@@ -247,9 +249,9 @@ impl PromotableProcess {
                 now.at,
                 self.acting.as_ref().map_or(EXIT_TIMEOUT, |acting| acting.lease.exit_timeout()),
             );
-        } else if !is_demoting && let Some(kill_at) = kill_at {
-            let hard = self.acting.as_ref().map_or(kill_at, |acting| acting.lease.claim.hard);
-            work.signal_leftovers(&self.plan, kill_at.earliest(hard), now.at);
+        } else if !is_demoting && let Some(limit) = limit {
+            let claim = self.acting.as_ref().map(|acting| &acting.lease.claim);
+            work.signal_leftovers(&self.plan, limit, claim, now.at);
         }
         if self.acting.is_some() {
             spawner.follow_quota();
@@ -345,7 +347,8 @@ impl PromotableProcess {
         let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.limit);
         let search =
             self.work.as_ref().and_then(|work| work.next_search).filter(|search| now.is_before(*search));
-        let next = [start, self.limit, acting, cleanup, search].into_iter().flatten();
+        let next =
+            [start, self.limit.map(|limit| limit.kill_at), acting, cleanup, search].into_iter().flatten();
         // After a kill wake up only for the next round of SIGKILL, because the deadlines have already passed.
         sweep.unwrap_or_else(|| next.fold(now.plus(IDLE), Moment::earliest))
     }

@@ -125,7 +125,7 @@ impl Leading {
                 if claim.is_past_hard(now.at) { KillReason::HardDeadline } else { KillReason::StopTimeout };
             policy.kill_or_exit(&mut self.work, reason, now.at, self.lease.exit_timeout());
         } else if let Some(limit) = self.limit {
-            self.work.signal_leftovers(&self.plan, limit.instant(claim), now.at);
+            self.work.signal_leftovers(&self.plan, limit, Some(claim), now.at);
         }
         let is_kept =
             self.plan.on_exit == OnExit::Hold || now.at.is_before(self.work.begun.plus(policy.min_hold()));
@@ -145,7 +145,7 @@ impl Leading {
             self.link.report(Report::Work(self.lease.term, state));
             // A forwarded signal that has stopped the command is meant for its leftover processes, too.
             if let Some(left) = self.work.left_to_stop(self.plan.task.drain_timeout) {
-                return self.limit_by(Limit::after(now, left));
+                return self.limit_by(Limit::drain(now, left));
             }
             self.children_due = Some(now.plus(leftovers::timeout(&self.plan, ended.code)));
         }
@@ -216,7 +216,7 @@ impl Leading {
         policy.hand_over(pause, true);
         let drain_timeout = self.plan.task.drain_timeout;
         let time = failure.grace_period.map_or(drain_timeout, |time| time.min(drain_timeout));
-        self.stop(EndReason::Resigned, Limit::after(now, time), spawner);
+        self.stop(EndReason::Resigned, Limit::drain(now, time), spawner);
     }
 
     /// Stops a command that has exceeded `--hold-at-most`, and reports it as failed. For work that is already

@@ -1,18 +1,19 @@
 //! Signals, stops and kills the processes of one run of a command.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_work_contract::CutOff;
+use quorate_work_contract::{Claim, CutOff};
 use tokio::sync::oneshot;
 
 use super::CommandPlan;
+use super::kill_deadline::Limit;
 use super::leftovers::TIMED_OUT;
 use super::rights::SignalRights;
+use super::stop_order::{ALL_GENERATIONS, StopOrder};
 use crate::gate::SETTLE_TIME;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
@@ -65,8 +66,7 @@ pub(super) struct ProcessTree {
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
-    /// The leftover processes that have received the stop signal.
-    signalled: BTreeSet<Pid>,
+    stop_order: StopOrder,
     has_signalled_all: bool,
     /// When to search again for orphaned processes that have not received the stop signal yet.
     pub(super) next_search: Option<Moment>,
@@ -94,7 +94,7 @@ impl ProcessTree {
             are_children_cut_off: false,
             children_stop_reason: None,
             ended_at: now,
-            signalled: BTreeSet::new(),
+            stop_order: StopOrder::default(),
             has_signalled_all: false,
             next_search: None,
             killed: None,
@@ -210,37 +210,38 @@ impl ProcessTree {
         if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
-    /// Sends the stop signal once to each process that the command left behind. A process whose parent is alive
-    /// is signalled only `timing.stopGrace` before `kill_at`, because a worker may let its running tasks finish.
-    pub(super) fn signal_leftovers(&mut self, plan: &CommandPlan, kill_at: Moment, now: Moment) {
+    /// Once the command has exited, sends the stop signal to the processes that are due by the [`StopOrder`].
+    /// `claim` is `None` on a standby.
+    pub(super) fn signal_leftovers(
+        &mut self,
+        plan: &CommandPlan,
+        limit: Limit,
+        claim: Option<&Claim>,
+        now: Moment,
+    ) {
         if self.end.is_none() || self.has_signalled_all || self.was_killed() {
             return;
         }
-        let last_call = kill_at.minus(plan.task.stop_grace);
+        let last_call = limit.last_call(claim, plan.task.stop_grace);
         // The last search signals all remaining processes. It begins one interval early, because searching
         // `/proc` takes time.
         self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(last_call);
         let stop_signal = self.died_of_forwarded().unwrap_or(plan.task.stop_signal);
-        let mut new = Vec::new();
-        let asked = processes::signal_some_descendants(stop_signal, |pid, generation| {
-            let is_due = self.has_signalled_all || generation <= plan.isolation.generation_of_command();
-            let is_new = is_due && self.signalled.insert(pid);
-            new.extend(is_new.then_some(pid));
-            is_new
-        });
+        let last_generation =
+            if self.has_signalled_all { ALL_GENERATIONS } else { plan.isolation.generation_of_command() };
         // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
-        self.rights.log_refused(asked.unwrap_or_default().refused);
-        for &pid in &new {
-            // Resume the process, because a suspended process cannot handle the stop signal.
-            let _ = kill(pid, Signal::SIGCONT);
-        }
+        let found = processes::find_descendants().unwrap_or_default();
+        let due = self.stop_order.take_due(&found, last_generation, limit.kill_at, now);
+        self.rights.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
+        // A suspended process cannot handle the stop signal.
+        processes::signal_each(&due, Some(Signal::SIGCONT));
         if self.has_signalled_all && self.next_search.is_some() {
             tracing::info!(
                 election = self.election,
                 term = self.term,
-                "asking all remaining processes to stop: they are killed after timing.stopGrace"
+                "asking all remaining processes to stop: they are killed within timing.stopGrace"
             );
-        } else if !new.is_empty() {
+        } else if !due.is_empty() {
             tracing::debug!(
                 election = self.election,
                 term = self.term,
