@@ -130,3 +130,26 @@ fn a_throttled_exec_that_wakes_late_kills_at_once() {
     let (_, log) = agent.end();
     assert_eq!(count(&log, "killed the work without its stop grace"), 1, "{log}");
 }
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn one_scan_lowers_the_priority_of_all_commands_of_a_set() {
+    for is_limited_later in [false, true] {
+        let Some(group) = CpuGroup::new("set") else { return };
+        let stage = Stage::new(STEADY);
+        let names = ["orders", "a", "b"];
+        if !is_limited_later {
+            group.limit(100);
+        }
+        let line = "while :; do nice >>$QUORATE_ELECTION; sleep 0.1; done";
+        let agent = group.exec(&stage, &["--election=a", "--election=b"], line);
+        eventually("all commands run", || names.iter().all(|name| !stage.text(name).is_empty()));
+        group.limit(100);
+        for name in names {
+            assert!(is_limited_later || stage.text(name).starts_with(&lowered()));
+            eventually("the priority is lowered", || stage.text(name).trim().ends_with(&lowered()));
+        }
+        let (_, log) = agent.end();
+        assert_eq!(count(&log, "lowering the priority"), 1, "{log}");
+    }
+}

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::child::ElectionCommand;
 pub use self::follow::{FollowError, follow_parent};
-use crate::gate::runner::{CommandPlan, ExecOutcome};
+use crate::gate::runner::{CommandPlan, ExecOutcome, QuotaScan};
 use crate::gate::{Election, Forwards, Gate, may_stop_command, stops_standby};
 
 /// How to run the command of each election.
@@ -66,6 +66,7 @@ impl CommandSet {
             shutdown,
             guardians: watch::Sender::default(),
             signalled: Mutex::default(),
+            quota_scan: Mutex::default(),
             outcome: OnceLock::new(),
         });
         let (added, receiver) = mpsc::unbounded_channel();
@@ -94,6 +95,7 @@ struct Commands {
     guardians: watch::Sender<BTreeMap<Pid, String>>,
     /// When a signal that may stop a command was last forwarded, and to which child processes.
     signalled: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
+    quota_scan: Mutex<QuotaScan>,
     /// The outcome of `exec`, set by the first command that makes `exec` exit.
     outcome: OnceLock<ExecOutcome>,
 }
@@ -117,6 +119,10 @@ impl Commands {
                 }
             }
         }
+    }
+
+    fn has_exclusive_quota(&self) -> bool {
+        self.quota_scan.lock().unwrap_or_else(PoisonError::into_inner).is_exclusive()
     }
 
     /// Forwards a signal to every command. If none runs, the signal may end this process.

@@ -61,6 +61,7 @@ pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
 pub use plan::{Acquire, CommandPlan, ELECTION, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
+pub(crate) use priority::{QuotaScan, QuotaSource};
 pub use report::Report;
 pub use roles::Roles;
 
@@ -108,9 +109,20 @@ pub fn start(
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
+    start_with(plan, election, shutdown, deadline_sender, QuotaSource::Scan(QuotaScan::default()))
+}
+
+/// Like [`start`], for a process that may leave the scan of the CPU quota to its parent.
+pub(crate) fn start_with(
+    plan: CommandPlan,
+    election: Box<dyn Election>,
+    shutdown: CancellationToken,
+    deadline_sender: DeadlineSender,
+    quota: QuotaSource,
+) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
     let (decided, outcome) = oneshot::channel();
-    let begin = move || Runner::new(plan, election, shutdown, deadline_sender, receiver, decided);
+    let begin = move || Runner::new(plan, election, shutdown, deadline_sender, quota, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
     Ok((threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None), outcome))
 }
@@ -145,13 +157,14 @@ impl Runner {
         election: Box<dyn Election>,
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
+        quota: QuotaSource,
         gate_commands: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
         let plan = Rc::new(plan);
         let link = Rc::new(ElectionLink::new(election));
         Ok(Self {
-            spawner: Spawner::new(Rc::clone(&plan), Rc::clone(&link))?,
+            spawner: Spawner::new(Rc::clone(&plan), Rc::clone(&link), quota)?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
             alarm: Alarm::new()?,
             forwards: Forwards::new()?,

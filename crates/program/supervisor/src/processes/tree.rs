@@ -2,6 +2,7 @@
 //!
 //! If `/proc` belongs to another PID namespace, its PIDs are translated (`NSpid`).
 
+use std::collections::BTreeSet;
 use std::io;
 
 use nix::errno::Errno;
@@ -83,10 +84,8 @@ pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
 /// Whether each of these processes descends from the outermost `quorate` supervisor, or is an ancestor of this
 /// process that only waits, such as a shell. False if `/proc` belongs to another PID namespace.
 pub(crate) fn are_all_related(processes: &[i32]) -> bool {
-    let lineage = |pid: i32| {
-        let row = |pid: i32| Row::of(&pid.to_string()).ok().flatten();
-        std::iter::successors(row(pid), move |child| row(child.parent))
-    };
+    let row = |pid: i32| Row::of(&pid.to_string()).ok().flatten();
+    let lineage = |pid: i32| std::iter::successors(row(pid), move |child| row(child.parent));
     let own = Pid::this().as_raw();
     if own_in_proc().ok() != Some(own) {
         return false;
@@ -96,11 +95,18 @@ pub(crate) fn are_all_related(processes: &[i32]) -> bool {
         .iter()
         .rfind(|row| row.name.as_bytes() == super::GUARDIAN_NAME.to_bytes())
         .map_or(own, |row| row.pid);
+    // Parents usually precede their children, so most processes cost one read.
+    let mut family = BTreeSet::from([root]);
     processes.iter().all(|&pid| {
-        let has_ended = || lineage(pid).next().is_none();
-        ancestors.iter().any(|row| row.pid == pid && row.is_idle_parent())
-            || lineage(pid).any(|row| row.pid == root)
-            || has_ended()
+        if ancestors.iter().any(|row| row.pid == pid && row.is_idle_parent()) {
+            return true;
+        }
+        let Some(process) = row(pid) else { return true };
+        let is_related = pid == root
+            || family.contains(&process.parent)
+            || lineage(process.parent).any(|ancestor| family.contains(&ancestor.pid));
+        family.extend(is_related.then_some(pid));
+        is_related
     })
 }
 

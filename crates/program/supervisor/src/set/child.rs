@@ -201,6 +201,7 @@ impl ElectionCommand {
             lease_name: self.leadership.lease_name(),
             fence_margin: self.commands.plan.fence_margin,
             open_files_limit: self.commands.open_files_limit,
+            has_exclusive_quota: self.commands.has_exclusive_quota(),
         };
         link.send(&ToChild::Begin(Box::new(assignment)));
         let command = (self.commands.plan.child)(election);
@@ -241,7 +242,8 @@ impl ElectionCommand {
         let Some((term, until)) = &mut child.lease else { return };
         if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == *term) {
             *until = claim.until;
-            child.link.send(&ToChild::Until(claim.until));
+            let has_exclusive_quota = self.commands.has_exclusive_quota();
+            child.link.send(&ToChild::Renewed { until: claim.until, has_exclusive_quota });
         }
     }
 

@@ -8,6 +8,7 @@
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, LocalBoxFuture, OptionFuture};
@@ -19,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use super::relayed::RelayedLeadership;
-use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, Report};
+use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, QuotaSource, Report};
 use crate::gate::{Election, Gate, Leadership};
 use crate::guardian::{DeadlineSender, StopListener, Stops};
 use crate::processes;
@@ -91,6 +92,8 @@ struct Follower {
     leadership: Arc<RelayedLeadership>,
     shutdown: CancellationToken,
     has_roles: bool,
+    /// Shared with the runner, which sets the priority of the command.
+    has_exclusive_quota: Arc<AtomicBool>,
     /// The handle that starts and stops the work. Dropping it ends the thread that runs the command.
     gate: Option<Box<dyn Gate>>,
     /// The term for which the work is running, or is being stopped.
@@ -105,7 +108,7 @@ struct Follower {
 
 impl Follower {
     fn start(
-        Assignment { mut plan, lease_name, fence_margin, open_files_limit }: Assignment,
+        Assignment { mut plan, lease_name, fence_margin, open_files_limit, has_exclusive_quota }: Assignment,
         link: Link<ToChild, FromChild>,
         deadline_sender: DeadlineSender,
     ) -> io::Result<Self> {
@@ -118,9 +121,22 @@ impl Follower {
         plan.task.nice = processes::raise_priority();
         let _raised = processes::replace_open_files_limit(open_files_limit);
         let has_roles = plan.roles.is_some();
-        let (gate, outcome) = runner::start(plan, election, shutdown.clone(), deadline_sender)?;
+        let has_exclusive_quota = Arc::new(AtomicBool::new(has_exclusive_quota));
+        let quota = QuotaSource::Parent(Arc::clone(&has_exclusive_quota));
+        let (gate, outcome) = runner::start_with(plan, election, shutdown.clone(), deadline_sender, quota)?;
         let gate = Some(gate);
-        Ok(Self { link, leadership, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
+        Ok(Self {
+            link,
+            leadership,
+            shutdown,
+            has_roles,
+            has_exclusive_quota,
+            gate,
+            term: None,
+            closed: None,
+            reports,
+            outcome,
+        })
     }
 
     /// Relays messages between the parent and the runner. Returns the outcome once all processes of the
@@ -191,7 +207,10 @@ impl Follower {
                 self.term = Some(term);
                 self.gate.iter_mut().for_each(|gate| gate.open(term));
             }
-            Some(&ToChild::Until(until)) => self.renew(until),
+            Some(&ToChild::Renewed { until, has_exclusive_quota }) => {
+                self.has_exclusive_quota.store(has_exclusive_quota, Ordering::Relaxed);
+                self.renew(until);
+            }
             Some(&ToChild::Stop(reason)) => self.stop(reason),
             Some(ToChild::End) => self.shutdown.cancel(),
             // `Begin` is sent only once, and `follow_parent` has already read it.

@@ -28,8 +28,13 @@ pub(super) enum ToChild {
     Begin(Box<Assignment>),
     /// The command may act in this term, until this instant.
     Lead(Term, #[serde(with = "moment")] Moment),
-    /// The lease has been renewed until this instant.
-    Until(#[serde(with = "moment")] Moment),
+    /// The lease has been renewed.
+    Renewed {
+        #[serde(with = "moment")]
+        until: Moment,
+        /// The present value of [`Assignment::has_exclusive_quota`].
+        has_exclusive_quota: bool,
+    },
     /// The command must stop acting for the term.
     Stop(#[serde(with = "end_reason")] EndReason),
     /// The election or the parent ends: the child has to stop its command, and exit.
@@ -46,6 +51,8 @@ pub(super) struct Assignment {
     /// The soft limit of open files to restore for the command. Otherwise the command would inherit the parent's
     /// raised limit.
     pub(super) open_files_limit: Option<u64>,
+    /// Whether `exec` and its commands have a CPU quota to themselves, so that the command gets a low priority.
+    pub(super) has_exclusive_quota: bool,
 }
 
 /// A message from the child.

@@ -4,7 +4,13 @@
 //! In a container, `exec` may not raise its own priority. Nice values count only within a control group, so the work loses
 //! nothing while it shares its group with `exec` alone. In any other case the work keeps its priority.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use quorate_host::clock;
 use quorate_host::cpu::Quota;
+use quorate_proto::Moment;
 
 use crate::guardian::Isolation;
 use crate::processes;
@@ -12,14 +18,54 @@ use crate::processes;
 /// The work's nice value under a CPU quota, which gives a ninth of the usual weight. With a lower weight,
 /// Linux 7.3 was seen to starve the cgroup's other threads for 40 s.
 const LOW_PRIORITY_NICE: i32 = 10;
+/// The shortest time between two scans. In a set, the start and each renewal of every command ask for one.
+const SCAN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Finds out whether `exec` and its work have a CPU quota to themselves. A scan reads a file for every process
+/// in the control group, so only one process of each `exec` scans, and stops once the result is yes.
+#[derive(Default)]
+pub(crate) struct QuotaScan {
+    is_exclusive: bool,
+    next_scan: Moment,
+}
+
+/// How a runner learns that the CPU quota is exclusive.
+pub(crate) enum QuotaSource {
+    Scan(QuotaScan),
+    /// The result of the scan in the parent process of a set.
+    Parent(Arc<AtomicBool>),
+}
 
 /// The priority of one run of the command.
-#[derive(Default)]
 pub(super) struct WorkPriority {
+    source: QuotaSource,
     is_lowered: bool,
 }
 
+impl QuotaScan {
+    pub(crate) fn is_exclusive(&mut self) -> bool {
+        let now = clock::now().at;
+        if self.is_exclusive || now.is_before(self.next_scan) {
+            return self.is_exclusive;
+        }
+        let members = Quota::of_this_process().and_then(|quota| quota.members());
+        self.is_exclusive = members.is_some_and(|members| processes::are_all_related(&members));
+        self.next_scan = clock::now().at.plus(SCAN_INTERVAL);
+        if self.is_exclusive {
+            tracing::info!(
+                nice = LOW_PRIORITY_NICE,
+                "lowering the priority of the work: it shares a CPU limit with exec"
+            );
+        }
+        self.is_exclusive
+    }
+}
+
 impl WorkPriority {
+    pub(super) fn new(source: QuotaSource) -> Self {
+        Self { source, is_lowered: false }
+    }
+
     /// The nice value of a command that starts now. `given` is the value that `exec` was started with.
     pub(super) fn for_start(&mut self, given: i32) -> i32 {
         self.is_lowered = false;
@@ -38,14 +84,10 @@ impl WorkPriority {
         // Sample now, so that later throttling warnings cover the last seconds and not the container's whole
         // life.
         quota.sample_throttling();
-        if self.is_lowered || !quota.members().is_some_and(|members| processes::are_all_related(&members)) {
-            return false;
-        }
-        tracing::info!(
-            nice = LOW_PRIORITY_NICE,
-            "lowering the priority of the work: it shares a CPU limit with exec"
-        );
-        self.is_lowered = true;
-        true
+        let is_exclusive = match &mut self.source {
+            QuotaSource::Scan(scan) => scan.is_exclusive(),
+            QuotaSource::Parent(is_exclusive) => is_exclusive.load(Ordering::Relaxed),
+        };
+        is_exclusive && !std::mem::replace(&mut self.is_lowered, true)
     }
 }

@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use quorate_proto::Term;
 
 use super::health_wait::HealthEvidence;
-use super::priority::WorkPriority;
+use super::priority::{QuotaSource, WorkPriority};
 use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
 use crate::gate::LeaseName;
 use crate::gate::children::{Child, Children};
@@ -29,8 +29,8 @@ pub(super) struct Spawner {
 }
 
 impl Spawner {
-    pub(super) fn new(plan: Rc<CommandPlan>, link: Rc<ElectionLink>) -> io::Result<Self> {
-        Ok(Self { plan, link, children: Children::new()?, priority: WorkPriority::default() })
+    pub(super) fn new(plan: Rc<CommandPlan>, link: Rc<ElectionLink>, quota: QuotaSource) -> io::Result<Self> {
+        Ok(Self { plan, link, children: Children::new()?, priority: WorkPriority::new(quota) })
     }
 
     /// Starts the command. `term` is `None` for a command that runs on every candidate.
