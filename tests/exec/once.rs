@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually, has_lease};
 use quorate_testkit::manual::blocks;
 use quorate_testkit::process::{Process, quorate, said};
 use serde_json::{Value, json};
@@ -203,4 +203,23 @@ fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
         let (code, log) = job.ended();
         assert_eq!((code, stage.text("runs").as_str()), (Some(0), "ran\n"), "{log}");
     }
+}
+
+#[test]
+#[ignore = "tier 2: needs root"]
+fn crashed_job_runs_again_on_another_host() {
+    if crate::harness::shelters().len() < 2 {
+        return;
+    }
+    let stage = Stage::new(STEADY);
+    let options = ["--once", "--hold-at-least=1h"];
+    let first = stage.exec("first", &options, LONG_JOB);
+    eventually("the history has the run", || !stage.history().is_empty());
+    send(elector(&first), Signal::SIGKILL);
+    eventually("the lease has expired", || !stage.voters.servers.iter().any(has_lease));
+    fs::write(stage.path("boot_id"), "11111111-2222-4333-8444-555555555555\n").unwrap();
+    let other_host = r#"mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@""#;
+    let again = stage.launch("again", &options, LONG_JOB);
+    let again = again.under("unshare", &["--mount", "sh", "-c", other_host, &stage.file("boot_id")]).start();
+    again.logged("command started");
 }

@@ -6,12 +6,14 @@
 //! After an outage, the other host may already have run the job and released the lease. So `--once` suspends its
 //! campaign until the history at a majority of voters shows no recent run: none since `--hold-at-least` before this
 //! process began.
+//!
+//! A lease that had expired before this process began starts no such check: the operator is running a crashed job again.
 
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use quorate_host::{clock, task};
-use quorate_proto::{Moment, Now, Timing, whole_ms};
+use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
 use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, rfc3339};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
@@ -32,6 +34,9 @@ pub(super) struct OtherRuns {
     begun: Now,
     hold: Duration,
     state: State,
+    has_seen_live_lease: bool,
+    /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
+    expired_at_start: Option<Term>,
     reading: Option<JoinHandle<History>>,
     next_read: Moment,
 }
@@ -64,6 +69,8 @@ impl OtherRuns {
             begun,
             hold,
             state: State::Campaigning,
+            has_seen_live_lease: false,
+            expired_at_start: None,
             reading: None,
             next_read: begun.at,
         }
@@ -87,13 +94,21 @@ impl OtherRuns {
             return;
         }
         let waited = now.observer_elapsed(self.begun.at);
+        // The election runs on another thread. Read its leader first, so that the rivals are at least as recent.
+        let leader = handle.leader(now);
         let has_quorum = handle.has_quorum();
         let mut rivals = handle.rivals();
         rivals.retain(|rival| !is_earlier_attempt(&handle, rival.holder.identity.as_deref()));
         let mut live = rivals.iter().filter(|rival| !rival.has_expired);
+        self.has_seen_live_lease |= live.clone().next().is_some();
+        if has_quorum && !self.has_seen_live_lease {
+            self.expired_at_start =
+                rivals.iter().map(|rival| rival.holder.term).chain(self.expired_at_start).max();
+        }
+        let leader = leader.filter(|leader| Some(leader.term) > self.expired_at_start);
         // A lease seen at only a minority of voters counts after a delay, because hosts that start together see
         // each other's failed attempts.
-        let may_be_led = handle.leader(now).is_some_and(|leader| self.needs_proof(&leader))
+        let may_be_led = leader.is_some_and(|leader| self.needs_proof(&leader))
             || waited >= MIN_OUTAGE
                 && live.clone().any(|rival| rival.may_have_led && self.needs_proof(&rival.holder));
         if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {

@@ -106,6 +106,19 @@ fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
 }
 
 #[test]
+fn crashed_job_can_be_run_again_on_another_host_once_its_lease_has_expired() {
+    for (delay, expected) in [(TTL / 2, Some(Obstacle::Holder)), (TTL + SECOND, None)] {
+        run_on_old_voters(async |world| {
+            start(world, 0, Job { lasts: TTL, ..JOB });
+            sleep(3 * SECOND).await;
+            Fault::Kill(0).inject(world, MS);
+            sleep(delay).await;
+            assert_eq!(obstacle(world, 1, JOB).await, expected);
+        });
+    }
+}
+
+#[test]
 fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
     run_on_old_voters(async |world| {
         cut_link(world);
