@@ -6,6 +6,7 @@
 mod agent;
 mod change_voters;
 mod check;
+mod command_kind;
 mod completion;
 #[cfg(feature = "demo")]
 mod demo;
@@ -40,7 +41,7 @@ use anyhow::Context;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
-use quorate_agent::exec::ChildArguments;
+use quorate_agent::exec::{ChildArguments, CommandKind};
 use quorate_agent::{Exit, Supervision};
 use quorate_host::style;
 use tokio::runtime;
@@ -139,11 +140,13 @@ pub fn main() -> Exit {
         ProcessRole::Elector(guarded, line) => (Supervision::Guarded(guarded), line),
         ProcessRole::Launcher(stage) => return Exit::Command(stage.play()),
     };
-    let variables = Variables::read(&line, &Environment::for_this_process());
+    let environment = Environment::for_this_process();
+    let kind = command_kind::of(&line, &environment);
+    let variables = Variables::read(&line, kind, &environment);
     let ended = match ChildArguments::parse(&line) {
         Some(child) => child.execute(supervision),
         None => match variables.parse(&line) {
-            Ok(arguments) => execute(arguments.command, &variables, supervision),
+            Ok(arguments) => execute(arguments.command, kind, &variables, supervision),
             Err(Refusal::Variable(message)) => return output::fail(&message, Exit::Configuration),
             // Laying out the help takes time, so do that only when help or a usage error is printed.
             Err(Refusal::Usage) => {
@@ -227,14 +230,17 @@ fn takes_value(subcommand: Option<&&str>, flag: &str) -> bool {
         .any(|argument| name.is_some() && argument.get_long() == name && argument.get_action().takes_values())
 }
 
-fn execute(command: Command, variables: &Variables, supervision: Supervision) -> anyhow::Result<Exit> {
+fn execute(
+    command: Command,
+    kind: CommandKind,
+    variables: &Variables,
+    supervision: Supervision,
+) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => campaigning(&arguments.config, supervision, |loaded| {
             run::execute(loaded, &arguments, variables, supervision)
         }),
-        Command::Exec(arguments) => campaigning(&arguments.config, supervision, |loaded| {
-            exec::execute(loaded, &arguments, variables, supervision)
-        }),
+        Command::Exec(mut arguments) => exec::execute(&mut arguments, kind, variables, supervision),
         Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Ignored, |loaded| {
             agent::execute(loaded, &arguments, supervision)
         }),

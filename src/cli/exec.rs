@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, ValueEnum};
 use nix::sys::signal::Signal;
-use quorate_agent::exec::{self, ExecSettings};
-use quorate_config::{Config, Environment, Loaded, LogLevel, keys, once};
+use quorate_agent::exec::{self, CommandKind, ExecSettings};
+use quorate_config::{Config, Environment, LogLevel, keys, once};
 use quorate_redis::MAX_SLOTS;
 use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
@@ -21,7 +21,7 @@ use quorate_supervisor::isolation::PidNamespace;
 use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
 use super::variables::{self, Variables};
-use super::{Exit, Supervision, output};
+use super::{Exit, Supervision, campaigning, output};
 
 /// Run a command while leading, never longer, and nowhere else at the same time
 #[derive(Debug, Args)]
@@ -167,8 +167,10 @@ Examples:
 --once sets these defaults, and each flag overrides its own: --conflict-exit-code 0 --on-exit exit \
 --hold-at-least 30s --pid-namespace never --listen 127.0.0.1:0 --log-level warn. Without --acquire-timeout it does not wait \
 for another host, but up to 20s for unreachable voters. A host that starts after both the job and \
-the hold have ended runs the job again (docs/hosts/cron.md). With --once or --acquire-timeout, only the variables under \
-\"Configuration\" count, and not those of a service, such as QUORATE_ON_EXIT.
+the hold have ended runs the job again (docs/hosts/cron.md).
+
+A job ignores the variables of a service, such as QUORATE_ON_EXIT: only those under \"Configuration\" count. A job has --once or \
+--acquire-timeout, or else --on-exit exit and an --election that differs from a set QUORATE_ELECTION.
 
 The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
@@ -185,30 +187,36 @@ exits with 75 if it was not elected in time or leadership was lost, and with 69 
 that time.";
 
 pub(super) fn execute(
-    mut loaded: Loaded,
-    arguments: &ExecArguments,
+    arguments: &mut ExecArguments,
+    kind: CommandKind,
     variables: &Variables,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
-    if arguments.once {
-        arguments.configure_once(&mut loaded.config);
-    }
-    let settings = arguments.settings();
-    if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
-        output::print_error(&variables.rename(&error.message));
-        return Ok(error.exit);
-    }
-    exec::run(loaded, &settings, supervision)
+    arguments.config.0.is_job = kind == CommandKind::Job;
+    campaigning(&arguments.config, supervision, |mut loaded| {
+        if arguments.once {
+            arguments.configure_once(&mut loaded.config);
+        }
+        let settings = arguments.settings(kind);
+        if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
+            output::print_error(&variables.rename(&error.message));
+            return Ok(error.exit);
+        }
+        exec::run(loaded, &settings, supervision)
+    })
 }
 
 impl ExecArguments {
+    fn keys_from_flags(&self) -> Vec<&'static str> {
+        self.config.0.values.iter().map(|(key, _)| key.path).collect()
+    }
+
     /// Applies the defaults of `--once`. They override the file's values, which are meant for the host's
     /// services, but not flags or variables.
     fn configure_once(&self, config: &mut Config) {
         let environment = Environment::for_this_process();
         let is_given = |path: &str| {
-            self.config.0.values.iter().any(|(key, _)| key.path == path)
-                || environment.raw(&keys::environment_name(path)).is_some()
+            self.keys_from_flags().contains(&path) || environment.raw(&keys::environment_name(path)).is_some()
         };
         if !is_given("http.listen") {
             config.http.listen = (Ipv4Addr::LOCALHOST, 0).into();
@@ -222,12 +230,14 @@ impl ExecArguments {
         }
     }
 
-    fn settings(&self) -> ExecSettings {
+    fn settings(&self, kind: CommandKind) -> ExecSettings {
         let default_on_exit = if self.once { WhenExited::Exit } else { WhenExited::Release };
         let default_hold = if self.once { once::default_hold(self.hold_at_most) } else { Duration::ZERO };
         let default_namespace = if self.once { Namespace::Never } else { Namespace::Auto };
         ExecSettings {
             command: self.command.clone(),
+            kind,
+            keys_from_flags: self.keys_from_flags(),
             is_once: self.once,
             stop_signal: self.stop_signal,
             on_exit: match self.on_exit.unwrap_or(default_on_exit) {

@@ -8,9 +8,11 @@ use std::os::unix::ffi::OsStrExt;
 
 use clap::error::ErrorKind;
 use clap::{Arg, Parser};
+use quorate_agent::exec::CommandKind;
 use quorate_config::Environment;
 use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
+use super::command_kind::flag_values;
 use super::{Arguments, reason};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.
@@ -29,15 +31,12 @@ pub(super) enum Refusal {
 
 impl Variables {
     /// Reads the variables that apply to the command of `line`, and that no flag overrides.
-    pub(super) fn read(line: &[OsString], environment: &Environment) -> Self {
-        let is_given = |flag: &str| {
-            let mut words = line.iter().take_while(|word| *word != "--");
-            words.any(|word| word.to_string_lossy().split('=').next() == Some(flag))
-        };
+    pub(super) fn read(line: &[OsString], kind: CommandKind, environment: &Environment) -> Self {
+        let is_given = |flag: &str| !flag_values(line, flag).is_empty();
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
             // A job ignores the variables: it may start in a service's container, whose `QUORATE_LIMIT` or
             // `QUORATE_ON_EXIT` would run the job more than once.
-            Some("exec") => !is_given("--once") && !is_given("--acquire-timeout"),
+            Some("exec") => kind == CommandKind::Service,
             Some("run") => flag.starts_with("--health-"),
             _ => false,
         };

@@ -7,6 +7,7 @@
 mod api_errors;
 mod authority;
 mod compared;
+mod jobs;
 mod named;
 mod sets;
 mod stand_in;

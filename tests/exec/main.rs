@@ -20,6 +20,7 @@ mod leftovers;
 mod lifecycle;
 mod limits;
 mod logs;
+mod nested_jobs;
 mod once;
 mod one_line;
 mod other_users;

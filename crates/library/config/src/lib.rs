@@ -13,6 +13,7 @@ mod elections;
 mod environment;
 mod fields;
 mod gates;
+mod job;
 pub mod keys;
 mod log;
 pub mod masking;
@@ -177,6 +178,8 @@ pub struct Flags {
     /// The values of all `--former-voter` flags, which replace the configured former voters. An empty value
     /// stands for an empty list.
     pub former_voters: Vec<String>,
+    /// Whether the command line is that of a job, which may have inherited the configuration of a service.
+    pub is_job: bool,
 }
 
 /// A configuration, and what to log about its sources.
@@ -215,6 +218,9 @@ pub fn load_with(
     let mut problems = Problems::default();
     let file = read_file(flags, environment, &mut values, &mut problems)?;
     let mut warnings = environment::read(environment, &mut values, &mut problems);
+    if flags.is_job {
+        job::drop_publishers_of_service(flags, &mut values);
+    }
     read_flags(flags, &mut values);
     let config = validate(&values, environment, name, &mut problems, &mut warnings);
     problems.into_result(&values)?;

@@ -28,7 +28,7 @@ use tokio::runtime::{self, Handle};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::http_thread::{HttpServer, Port, RunningHttpServer, TakenPort};
+use super::http_thread::{HttpServer, Port, RunningHttpServer};
 use super::name_file::NameFile;
 #[cfg(not(feature = "kubernetes"))]
 use super::no_cluster::Cluster;
@@ -128,15 +128,14 @@ pub struct CampaignOptions {
 ///
 /// # Errors
 ///
-/// If the port cannot be bound, or a part of the agent cannot start or ends unexpectedly.
-pub fn campaign<'a>(
+/// If a part of the agent cannot start or ends unexpectedly.
+pub(crate) fn campaign<'a>(
     config: &Config,
-    taken_port: TakenPort,
+    port: Port,
     stops: Stops,
     options: CampaignOptions,
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
-    let port = Port::bind(config, taken_port)?;
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
     // With a set of elections, the main thread is busy starting commands. So the elections get their own thread,
     // with a higher priority.

@@ -6,6 +6,7 @@
 pub(crate) mod acquire;
 mod child;
 mod extension;
+mod job;
 mod other_runs;
 mod outcome;
 mod settings;
@@ -25,11 +26,9 @@ pub use self::acquire::{Contender, given_up};
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
 use self::settings::watchdog;
-pub use self::settings::{ExecSettings, RolloutSettings};
+pub use self::settings::{CommandKind, ExecSettings, RolloutSettings};
 pub use self::validation::validate;
-use crate::{
-    AgentContext, CampaignOptions, Exit, Supervision, TakenPort, campaign, process_split, reduced_safety,
-};
+use crate::{AgentContext, CampaignOptions, Exit, Supervision, campaign, process_split, reduced_safety};
 
 /// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
 /// Must be called before there is a second thread.
@@ -51,6 +50,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     let (mut config, _written_at_the_end) = campaign::begin_log(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
     reduced_safety::log_for_exec(&config, settings);
+    job::log_warnings(settings);
     if let Some(pod) = &mut config.pod {
         pod.workload.clone_from(&settings.rollout.workload);
         config.revision =
@@ -63,25 +63,21 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         policy: if settings.gives_up() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
-    // A job falls back to a free port without a warning: nobody probes its port, and cron would mail the warning
-    // after each run.
-    let is_job = settings.gives_up();
-    let taken_port = if is_job { TakenPort::Replace } else { TakenPort::ReplaceAndWarn };
+    let port = job::bind_port(&mut config, settings)?;
     let mut elections = None;
-    let exit =
-        campaign(&config, taken_port, stops, options, |AgentContext { address, directory, shutdown }| {
-            elections = Some(directory);
-            let plan = settings.command_plan(&config, isolation, address);
-            if is_election_set {
-                return extension::for_set(plan, &config, shutdown);
-            }
-            let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
-            Ok(if settings.limit > 1 {
-                command.for_slots(&config.election, settings.limit)
-            } else {
-                command.for_election()
-            })
-        });
+    let exit = campaign(&config, port, stops, options, |AgentContext { address, directory, shutdown }| {
+        elections = Some(directory);
+        let plan = settings.command_plan(&config, isolation, address);
+        if is_election_set {
+            return extension::for_set(plan, &config, shutdown);
+        }
+        let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
+        Ok(if settings.limit > 1 {
+            command.for_slots(&config.election, settings.limit)
+        } else {
+            command.for_election()
+        })
+    });
     if let Some(directory) = elections {
         termination_log::write_verdict(&directory, settings.rollout.termination_log.as_deref());
     }

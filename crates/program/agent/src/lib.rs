@@ -1,7 +1,7 @@
 //! The agent: a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
 //! and Kubernetes objects.
 //!
-//! [`campaign()`] puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.
+//! `campaign` puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.
 //! [`serve_leases`] does that for `quorate agent`.
 
 mod campaign;
@@ -26,9 +26,8 @@ mod status_file;
 mod status_file_handle;
 pub mod telemetry;
 
-pub use campaign::{
-    AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign,
-};
+use campaign::campaign;
+pub use campaign::{AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin};
 pub use exit::{Exit, StartError};
 pub use http::{BindError, Endpoints, bind};
 pub use http_thread::TakenPort;

@@ -8,7 +8,7 @@ use quorate_redis::Listed;
 use quorate_supervisor::gate::runner::{OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
 
-use crate::exec::ExecSettings;
+use crate::exec::{CommandKind, ExecSettings};
 
 /// Logs the risky settings that `run`, `exec` and `agent` share.
 pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
@@ -29,14 +29,14 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
         let risk = "if this process is suspended, the command runs on while another candidate leads";
         log(config.watchdog_name, kind.word(), risk);
     }
-    let is_job = settings.gives_up();
     // Do not warn a job about `--pid-namespace never`: a cron job needs to see the host's processes, and cron would
     // mail the warning after each run.
-    if settings.pid_namespace == PidNamespace::Never && !is_job {
+    if settings.pid_namespace == PidNamespace::Never && settings.kind == CommandKind::Service {
         let risk = "if both processes of exec are killed, the children of the command run on";
         log("--pid-namespace", "never", risk);
     }
-    if is_job && settings.on_exit == OnExit::Exit && settings.on_lost == Some(OnLost::Restandby) {
+    if settings.gives_up() && settings.on_exit == OnExit::Exit && settings.on_lost == Some(OnLost::Restandby)
+    {
         log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }
 }

@@ -16,6 +16,7 @@ use quorate_supervisor::gate::worker_health::WorkerHealth;
 use quorate_supervisor::guardian::{StopSignals, Task};
 
 use crate::election_adapter::{AllElections, LocalLeadership};
+use crate::http_thread::Port;
 use crate::{
     AgentContext, AgentExtension, CampaignOptions, Exit, StartError, Supervision, TakenPort, begin, campaign,
     process_split, stop_signals,
@@ -78,7 +79,7 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
     let (config, _written_at_the_end) = begin(loaded)?;
     campaign(
         &config,
-        TakenPort::Refuse,
+        Port::bind(&config, TakenPort::Refuse)?,
         stops,
         CampaignOptions::default(),
         |AgentContext { directory, .. }| {

@@ -18,11 +18,26 @@ use quorate_supervisor::isolation::PidNamespace;
 /// Added to the default trial timeout, because work without a startup probe also needs time to start.
 const TRIAL_MARGIN: Duration = Duration::from_mins(2);
 
+/// Whether the command is a service or a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CommandKind {
+    /// The environment and the configuration file are meant for this command.
+    Service,
+    /// A job, which may run inside a service. It leaves the service's variables, port and gates alone.
+    Job,
+    /// The job that a pod exists for. The port and the gates are its own.
+    PodJob,
+}
+
 /// The options of `exec` that are not keys of the configuration. docs/hosts/workers.md explains them.
 #[derive(Clone, Debug)]
 pub struct ExecSettings {
     /// The command with its arguments.
     pub command: Vec<OsString>,
+    /// Whether the command is a service or a job.
+    pub kind: CommandKind,
+    /// The configuration keys that flags have set. All others may be inherited from a service.
+    pub keys_from_flags: Vec<&'static str>,
     /// Whether `--once` was given. The other fields already include the defaults that the flag implies.
     pub is_once: bool,
     /// The signal that asks the command to stop, if the user has named one.
@@ -98,7 +113,7 @@ impl ExecSettings {
         isolation: Isolation,
         address: SocketAddr,
     ) -> CommandPlan {
-        let is_job = self.gives_up() && self.on_exit == OnExit::Exit;
+        let is_single_attempt = self.gives_up() && self.on_exit == OnExit::Exit;
         let mut environment = vec![
             ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
             ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
@@ -124,7 +139,7 @@ impl ExecSettings {
             exits_on_failure: false,
             first_pause: Duration::ZERO,
             on_lost: match self.on_lost {
-                None | Some(OnLost::Exit) if is_job => OnLost::ExitJob,
+                None | Some(OnLost::Exit) if is_single_attempt => OnLost::ExitJob,
                 on_lost => on_lost.unwrap_or(OnLost::Restandby),
             },
             acquire: self.acquire,

@@ -1,0 +1,49 @@
+//! What differs at the start of a job: its port, and its warnings.
+
+use quorate_config::{Advertise, Config, Environment, GateSettings, service_flags};
+
+use super::{CommandKind, ExecSettings};
+use crate::BindError;
+use crate::http_thread::{Port, TakenPort};
+
+/// Binds the port for HTTP. If a job finds its inherited port in use, the configuration is that of a running
+/// service. The job then takes a free port, and leaves the gates and the status file to the service.
+pub(super) fn bind_port(config: &mut Config, settings: &ExecSettings) -> Result<Port, BindError> {
+    // Nobody probes the port of a job, and cron would mail a warning after each run.
+    let taken =
+        if settings.kind == CommandKind::Service { TakenPort::ReplaceAndWarn } else { TakenPort::Replace };
+    let is_inherited =
+        settings.kind == CommandKind::Job && !settings.keys_from_flags.contains(&"http.listen");
+    match Port::bind(config, taken) {
+        Err(error) if error.is_taken() && is_inherited => {
+            let inherited = config.http.listen.port();
+            config.http.listen.set_port(0);
+            config.gates = GateSettings::default();
+            config.status_file.take_if(|_| !settings.keys_from_flags.contains(&"statusFile"));
+            let port = Port::bind(config, taken)?;
+            if let Advertise::Given(address) = &mut config.advertise
+                && let Some(host) = address.strip_suffix(&format!(":{inherited}"))
+            {
+                *address = format!("{host}:{}", port.address.port());
+            }
+            tracing::info!(
+                taken = inherited,
+                port = port.address.port(),
+                "another process has the configured port for HTTP: this job takes another one"
+            );
+            Ok(port)
+        }
+        bound => bound,
+    }
+}
+
+/// Logs what a job lacks, although its user may count on it.
+pub(super) fn log_warnings(settings: &ExecSettings) {
+    let variable = service_flags::variable("--hold-at-most");
+    if settings.hold_at_most.is_none() && Environment::for_this_process().raw(&variable).is_some() {
+        tracing::warn!(
+            "{variable} is ignored, because a job does not read the variables of a service: \
+             give --hold-at-most to limit this job"
+        );
+    }
+}

@@ -1,0 +1,67 @@
+//! Decides whether a line of `exec` runs a job or a service. Its variables, port and gates follow from that.
+//!
+//! The line is read before clap parses it, because the result selects the variables that are parsed with it.
+
+use std::borrow::Cow;
+use std::ffi::OsString;
+
+use quorate_agent::exec::CommandKind;
+use quorate_config::{Environment, keys};
+
+pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
+    let is_given = |flag| !flag_values(line, flag).is_empty();
+    let gives_up = is_given("--once") || is_given("--acquire-timeout");
+    // `inject` and the chart give this flag to the command that the pod exists for.
+    if is_given("--state-dir") {
+        return if gives_up { CommandKind::PodJob } else { CommandKind::Service };
+    }
+    // Services use `--on-exit exit`, too, so it marks a job only in the environment of another election.
+    let exits = flag_values(line, "--on-exit") == ["exit"];
+    let inherited = environment.text(&keys::environment_name(keys::ELECTION));
+    let names_another = match (inherited, flag_values(line, "--election").as_slice()) {
+        (Some(inherited), [named]) => named != inherited,
+        _ => false,
+    };
+    if gives_up || exits && names_another { CommandKind::Job } else { CommandKind::Service }
+}
+
+/// For each use of `flag` before `--`, the text after its `=`, or else the next word.
+pub(super) fn flag_values(line: &[OsString], flag: &str) -> Vec<String> {
+    let words: Vec<Cow<str>> =
+        line.iter().take_while(|word| *word != "--").map(|word| word.to_string_lossy()).collect();
+    let value = |index: usize| match words[index].strip_prefix(flag)? {
+        "" => Some(words.get(index + 1).map(ToString::to_string).unwrap_or_default()),
+        rest => rest.strip_prefix('=').map(str::to_owned),
+    };
+    (0..words.len()).filter_map(value).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CommandKind::{Job, PodJob, Service};
+    use super::*;
+
+    #[test]
+    fn on_exit_marks_a_job_only_inside_another_election() {
+        for (inherited, line, kind) in [
+            ("", "--once", Job),
+            ("", "--acquire-timeout=1s", Job),
+            ("", "--election migrate --on-exit exit", Service),
+            ("orders", "--election migrate --on-exit exit", Job),
+            ("orders", "--on-exit=exit --election=migrate", Job),
+            ("orders\r\n", "--election orders --on-exit exit", Service),
+            ("orders", "--on-exit exit", Service),
+            ("orders", "--election-file=names --on-exit exit", Service),
+            ("orders", "--election migrate --on-exit hold", Service),
+            ("orders", "--election migrate -- work --once --on-exit exit", Service),
+            ("orders", "--once --state-dir=/state", PodJob),
+        ] {
+            let words: Vec<_> = line.split(' ').map(OsString::from).collect();
+            assert_eq!(
+                of(&words, &Environment::new([("QUORATE_ELECTION", inherited)], None)),
+                kind,
+                "{line}"
+            );
+        }
+    }
+}
