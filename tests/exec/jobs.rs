@@ -221,3 +221,19 @@ fn a_run_that_meets_the_lease_of_the_run_before_warns() {
     let (code, log) = stage.exec("next-run", &options("--hold-at-least=1s"), "true").ended();
     assert_eq!((code, count(&log, WARNING)), (Some(75), 1), "{log}");
 }
+
+#[test]
+#[ignore = "tier 2: needs python3"]
+fn job_at_a_terminal_is_warned_before_it_starts() {
+    const AT_TERMINAL: &str = "import os, pty, sys; os.dup2(os.open(os.devnull, os.O_RDONLY), 0); \
+        os.dup2(2, 1); pty.spawn(sys.argv[1:])";
+    let stage = Stage::new(crate::STEADY);
+    for options in [&["--once", "--hold-at-least=0"][..], &["--on-exit=exit"]] {
+        for line in [r#"exec "$@""#, r#"echo | "$@""#] {
+            let job = stage.launch("one", options, "read answer");
+            let (_, log) = job.under("python3", &["-c", AT_TERMINAL, "sh", "-c", line, "sh"]).start().ended();
+            let (before, _) = log.split_once("command started").unwrap();
+            assert!(before.contains("cannot read from this terminal"), "{log}");
+        }
+    }
+}

@@ -1,6 +1,9 @@
 //! What differs at the start of a job: its port, and its warnings.
 
+use std::io::{self, IsTerminal};
+
 use quorate_config::{Advertise, Config, Environment, GateSettings, service_flags};
+use quorate_supervisor::gate::runner::OnExit;
 
 use super::{CommandKind, ExecSettings};
 use crate::BindError;
@@ -44,6 +47,15 @@ pub(super) fn log_warnings(settings: &ExecSettings) {
         tracing::warn!(
             "{variable} is ignored, because a job does not read the variables of a service: \
              give --hold-at-most to limit this job"
+        );
+    }
+    // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
+    let may_prompt = settings.kind != CommandKind::Service || settings.on_exit == OnExit::Exit;
+    // A password prompt opens the terminal itself, even if the standard input is a pipe.
+    if may_prompt && (io::stdin().is_terminal() || io::stderr().is_terminal()) {
+        tracing::warn!(
+            "the command cannot read from this terminal: a question gets an empty answer, which may mean yes, and a \
+             password prompt hangs. Pass answers and passwords by flags, files or a pipe"
         );
     }
 }
