@@ -40,7 +40,7 @@ pub const MARGIN: Duration = Duration::from_millis(500);
 pub const DRAIN: Duration = Duration::from_secs(6);
 
 /// Finds the processes of one test, whatever they did to leave their parents.
-const TAG: &str = "TEST_OF_QUORATE";
+pub const TAG: &str = "TEST_OF_QUORATE";
 /// The file with the error output that is not in the log of an [`Agent`].
 pub const ERRORS: &str = "errors";
 
@@ -97,17 +97,21 @@ impl Stage {
         File::options().create(true).append(true).open(self.path(ERRORS)).unwrap()
     }
 
+    /// The value of [`TAG`] in the processes of a candidate.
+    pub fn tag(&self, identity: &str) -> String {
+        format!("{}-{identity}", self.directory.path().file_name().unwrap().display())
+    }
+
     /// `quorate exec` of a line of shell, run in the directory.
     pub fn launch(&self, identity: &str, options: &[&str], line: &str) -> Launch {
         // A shell reports a child that a signal has ended, and the log has to be JSON.
         let line = format!("cd {} || exit 99; exec 2>>{ERRORS}; {line}", self.directory.path().display());
         let status = self.file(&format!("status.{identity}"));
         let options = [options, &["--status-file", &status]].concat();
-        let tag = self.directory.path().file_name().unwrap().to_str().unwrap();
         let work = ["sh", "-c", &line];
         let launch =
             Launch::exec(identity, self.voters.urls().into_iter().take(3), self.ttl, &options, &work)
-                .environment(TAG, &format!("{tag}-{identity}"));
+                .environment(TAG, &self.tag(identity));
         let mut timing = vec![
             // More than a voter takes on a busy machine.
             ("VOTER_TIMEOUT", (self.ttl / 5).min(Duration::from_secs(6))),
@@ -131,8 +135,7 @@ impl Stage {
     /// Every process that a candidate's work consists of, dead ones excepted. One that is just replacing its program
     /// shows no environment and is missed: wait for the work to have settled first.
     pub fn work(&self, identity: &str) -> Vec<Process> {
-        let tag = self.directory.path().file_name().unwrap().to_str().unwrap();
-        let tagged = format!("{TAG}={tag}-{identity}\0");
+        let tagged = format!("{TAG}={}\0", self.tag(identity));
         let mut work = Vec::new();
         for entry in fs::read_dir("/proc").unwrap().flatten() {
             let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };

@@ -3,6 +3,7 @@
 
 mod backups;
 mod clusters;
+mod compared;
 mod cpu_quota;
 mod decisions;
 mod demotions;
