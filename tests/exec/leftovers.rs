@@ -192,7 +192,8 @@ fn worker_below_traps_is_signalled_halfway_and_their_cleanup_is_not() {
         let stage = Stage::new(STEADY);
         let scripts = [
             // The cleanup begins at once, and is still running halfway through the drain.
-            ("outer", "trap './cleanup; wait; exit' TERM; ./inner & wait"),
+            ("outer", "trap 'kill $!; wait; exit' TERM; ./inner & ./tidy & wait"),
+            ("tidy", "trap './cleanup; exit' TERM; echo >armed; while :; do sleep 0.05; done"),
             ("cleanup", "until test -e asked; do sleep 0.05; done; sleep 0.3; echo >cleaned"),
             ("inner", "trap : TERM; ./worker; exit"),
             ("worker", "trap 'echo >>asked; exit' TERM; echo >begun; while :; do sleep 0.05; done"),
@@ -204,6 +205,7 @@ fn worker_below_traps_is_signalled_halfway_and_their_cleanup_is_not() {
         let agent =
             stage.launch("one", &shelter, line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "12s").start();
         stage.settled("begun");
+        stage.settled("armed");
         let stopped = boot();
         agent.signal(Signal::SIGTERM);
         stage.settled("asked");

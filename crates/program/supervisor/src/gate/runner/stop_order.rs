@@ -5,6 +5,7 @@
 //! 1. A process whose parent has exited gets the signal at once.
 //! 2. The children that a shell had when it was signalled get theirs halfway to the kill. The shell may have put
 //!    its trap off until they end. Later children are the trap's own commands, and are left to finish.
+//!    Nested scripts share that wait, so the worker's time does not depend on their number.
 //! 3. All others get the signal at the *last call*, shortly before the kill.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +28,7 @@ pub(super) struct StopOrder {
 
 impl StopOrder {
     /// Returns the processes that have to be signalled now. All down to `last_generation` are due at once.
+    /// `processes` lists parents before their children.
     pub(super) fn take_due(
         &mut self,
         processes: &[Descendant],
@@ -36,19 +38,20 @@ impl StopOrder {
     ) -> Vec<Descendant> {
         let halfway = now.plus(kill_at.observer_elapsed(now) / 2);
         let mut due = Vec::new();
+        let mut shells = Vec::new();
         for process in processes {
-            let scheduled = self.shell_children.get(&process.pid).copied();
-            let is_due =
-                process.generation <= last_generation || scheduled.is_some_and(|at| !now.is_before(at));
-            if !is_due || !self.signalled.insert(process.pid) {
+            let has_waited = self.shell_children.get(&process.pid).is_some_and(|at| !now.is_before(*at));
+            let is_due = process.generation <= last_generation || has_waited;
+            if is_due && self.signalled.insert(process.pid) {
+                due.push(*process);
+            } else if shells.iter().any(|shell| process.is_child_of(shell)) {
+                self.shell_children.entry(process.pid).or_insert(halfway);
+            } else {
                 continue;
             }
-            due.push(*process);
-            if last_generation < ALL_GENERATIONS && process.is_shell() {
-                // Nested scripts share one wait, so that the worker's time does not depend on their number.
-                let at = scheduled.unwrap_or(halfway);
-                let children = processes.iter().filter(|child| child.is_child_of(process));
-                self.shell_children.extend(children.map(|child| (child.pid, at)));
+            // A shell whose wait is over may have got a forwarded signal, and be running its trap.
+            if !has_waited && last_generation < ALL_GENERATIONS && process.is_shell() {
+                shells.push(*process);
             }
         }
         due
