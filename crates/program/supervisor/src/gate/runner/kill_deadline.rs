@@ -10,6 +10,8 @@ use crate::guardian::Task;
 /// How long the work may take to stop after its `preStop` hook was aborted for running too long. The kubelet
 /// allows the same time.
 const AFTER_HOOK: Duration = Duration::from_secs(2);
+/// The time that a short drain keeps for its last call: `timing.stopGrace` at the default TTL.
+const MIN_LAST_CALL: Duration = Duration::from_secs(3);
 
 /// The latest time at which the work is killed. The lease's hard deadline, which moves with each renewal,
 /// applies if it is earlier.
@@ -30,7 +32,7 @@ impl Limit {
     /// grows with the TTL, and may exceed the whole drain.
     pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
         let kill_at = now.plus(timeout);
-        Self { kill_at, drains_until: kill_at.minus(timeout / 10) }
+        Self { kill_at, drains_until: kill_at.minus(MIN_LAST_CALL.max(timeout / 10)) }
     }
 
     pub(super) fn at(kill_at: Moment) -> Self {
@@ -110,6 +112,7 @@ mod tests {
         let drain = |from| Limit::drain(at(from), Duration::from_secs(30));
         assert_eq!(drain(0).last_call(Some(&claim), stop_grace), at(27_000));
         assert_eq!(drain(0).last_call(None, Duration::from_secs(1)), at(29_000));
+        assert_eq!(Limit::drain(at(0), Duration::from_secs(8)).last_call(None, stop_grace), at(5_000));
         assert_eq!(drain(80_000).last_call(Some(&claim), stop_grace), at(83_500));
         assert_eq!(Limit::after(at(5_000), stop_grace).last_call(Some(&claim), stop_grace), at(5_000));
     }
