@@ -6,23 +6,31 @@ use std::borrow::Cow;
 use std::ffi::OsString;
 
 use quorate_agent::exec::CommandKind;
-use quorate_config::{Environment, keys};
+use quorate_config::{Environment, election_names, keys};
 
 pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
     let is_given = |flag| !flag_values(line, flag).is_empty();
-    let gives_up = is_given("--once") || is_given("--acquire-timeout");
+    let gives_up = gives_up(line);
     // `inject` and the chart give this flag to the command that the pod exists for.
     if is_given("--state-dir") {
         return if gives_up { CommandKind::PodJob } else { CommandKind::Service };
     }
     // Services use `--on-exit exit`, too, so it marks a job only in the environment of another election.
-    let exits = flag_values(line, "--on-exit") == ["exit"];
+    let exits = flag_values(line, "--on-exit") == ["exit"] && !is_given("--promote");
     let inherited = environment.text(&keys::environment_name(keys::ELECTION));
     let names_another = match (inherited, flag_values(line, "--election").as_slice()) {
-        (Some(inherited), [named]) => named != inherited,
+        (Some(inherited), [named]) => {
+            named != inherited
+                && election_names(std::iter::once(named.as_str())).is_ok_and(|names| names.len() == 1)
+        }
         _ => false,
     };
     if gives_up || exits && names_another { CommandKind::Job } else { CommandKind::Service }
+}
+
+/// Whether the line limits its wait to be elected.
+pub(super) fn gives_up(line: &[OsString]) -> bool {
+    ["--once", "--acquire-timeout"].iter().any(|flag| !flag_values(line, flag).is_empty())
 }
 
 /// For each use of `flag` before `--`, the text after its `=`, or else the next word.
@@ -51,6 +59,8 @@ mod tests {
             ("orders", "--on-exit=exit --election=migrate", Job),
             ("orders\r\n", "--election orders --on-exit exit", Service),
             ("orders", "--on-exit exit", Service),
+            ("orders", "--election shard-{0..3} --on-exit exit", Service),
+            ("orders", "--election server --on-exit exit --promote up", Service),
             ("orders", "--election-file=names --on-exit exit", Service),
             ("orders", "--election migrate --on-exit hold", Service),
             ("orders", "--election migrate -- work --once --on-exit exit", Service),

@@ -12,7 +12,7 @@ use quorate_agent::exec::CommandKind;
 use quorate_config::Environment;
 use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
-use super::command_kind::flag_values;
+use super::command_kind::{flag_values, gives_up};
 use super::{Arguments, reason};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.
@@ -34,6 +34,8 @@ impl Variables {
     pub(super) fn read(line: &[OsString], kind: CommandKind, environment: &Environment) -> Self {
         let is_given = |flag: &str| !flag_values(line, flag).is_empty();
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
+            // A line that waits without a limit relies on this variable not to start twice.
+            Some("exec") if flag == "--on-lost" => !gives_up(line),
             // A job ignores the variables: it may start in a service's container, whose `QUORATE_LIMIT` or
             // `QUORATE_ON_EXIT` would run the job more than once.
             Some("exec") => kind == CommandKind::Service,

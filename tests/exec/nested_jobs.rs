@@ -61,3 +61,13 @@ fn job_does_not_write_the_status_file_of_another_election() {
         assert_eq!(job.start().ended().0, Some(code));
     }
 }
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn inherited_on_lost_keeps_a_waiting_job_from_starting_twice() {
+    let stage = Stage::for_killing();
+    let job = migration(&stage, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();
+    job.logged("command started");
+    stage.voters.stop(0..2);
+    assert_eq!(job.ended().0, Some(75));
+}

@@ -42,8 +42,17 @@ pub(super) fn bind_port(config: &mut Config, settings: &ExecSettings) -> Result<
 
 /// Logs what a job lacks, although its user may count on it.
 pub(super) fn log_warnings(settings: &ExecSettings) {
+    let environment = Environment::for_this_process();
+    let is_ignored = |name: &String| name != "QUORATE_ON_LOST" && environment.raw(name).is_some();
+    let ignored: Vec<_> = service_flags::variables().filter(is_ignored).collect();
+    if settings.kind != CommandKind::Service && !ignored.is_empty() {
+        tracing::info!(
+            variables = ignored.join(", "),
+            "this line is a job: ignoring the variables of a service"
+        );
+    }
     let variable = service_flags::variable("--hold-at-most");
-    if settings.hold_at_most.is_none() && Environment::for_this_process().raw(&variable).is_some() {
+    if settings.hold_at_most.is_none() && ignored.contains(&variable) {
         tracing::warn!(
             "{variable} is ignored, because a job does not read the variables of a service: \
              give --hold-at-most to limit this job"
@@ -51,11 +60,13 @@ pub(super) fn log_warnings(settings: &ExecSettings) {
     }
     // A line with `--on-exit exit` that is typed at a terminal is a lock, whatever its environment.
     let may_prompt = settings.kind != CommandKind::Service || settings.on_exit == OnExit::Exit;
-    // A password prompt opens the terminal itself, even if the standard input is a pipe.
-    if may_prompt && (io::stdin().is_terminal() || io::stderr().is_terminal()) {
+    if may_prompt && io::stdin().is_terminal() {
         tracing::warn!(
             "the command cannot read from this terminal: a question gets an empty answer, which may mean yes, and a \
              password prompt hangs. Pass answers and passwords by flags, files or a pipe"
         );
+    } else if may_prompt && io::stderr().is_terminal() {
+        // A password prompt opens the terminal itself, even if the standard input is a pipe.
+        tracing::warn!("the command cannot read from this terminal: if it prompts for a password, it hangs");
     }
 }
