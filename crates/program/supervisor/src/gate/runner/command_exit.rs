@@ -130,7 +130,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
         Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
         Some(0) => Some(JobEnd::Interrupted),
         Some(_) => Some(JobEnd::Failed),
-        None if work.is_overdue || plan.is_job() => Some(JobEnd::Interrupted),
+        None if work.is_overdue || plan.is_single_attempt() => Some(JobEnd::Interrupted),
         None => None,
     }
 }

@@ -21,7 +21,7 @@ pub(super) const TIMED_OUT: &str = "children_timeout";
 pub(super) fn timeout(plan: &CommandPlan, code: u8) -> Duration {
     // `--on-exit exit` alone does not identify a job: services use it, too, so that a supervisor restarts
     // them after a crash.
-    let is_job = plan.is_job() || plan.runs_once() && code == 0;
+    let is_job = plan.is_single_attempt() || plan.runs_once() && code == 0;
     // As PID 1, `exec` uses the short timeout: jobs in containers rely on their own exit to stop a proxy that
     // they have started.
     plan.children_timeout.unwrap_or(if is_job && !plan.is_process_one {

@@ -156,8 +156,8 @@ impl CommandPlan {
         matches!(self.on_exit, OnExit::Exit | OnExit::Hold) && self.roles.is_none()
     }
 
-    /// Whether the command is a job: it runs once, and only if this candidate is elected in time.
-    pub(super) fn is_job(&self) -> bool {
+    /// Whether the command runs once, and only if this candidate is elected in time.
+    pub(super) fn is_single_attempt(&self) -> bool {
         self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
     }
 }

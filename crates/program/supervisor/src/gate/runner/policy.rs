@@ -210,7 +210,8 @@ impl Policy {
         let exits_early = if finished_job.is_some() {
             // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable daemon
             // would block all later runs, on every host.
-            (plan.is_job() || plan.is_process_one) && !now.is_before(work.begun.plus(self.min_hold))
+            (plan.is_single_attempt() || plan.is_process_one)
+                && !now.is_before(work.begun.plus(self.min_hold))
         } else {
             // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.
             plan.is_process_one
