@@ -175,6 +175,7 @@ impl DriverHandle {
         let term = claim.term;
         let from_us = claim.since_wall_us;
         let to_us = now.wall_us.saturating_sub(late_us);
+        self.observations().operator_state.note_lapse(&claim, now.at);
         let (why, by) = self.cause_of_end(term, reason);
         let run = self.work().run_result(term);
         self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by, run });

@@ -88,6 +88,7 @@ impl SharedState {
         now: Now,
         reason: EndReason,
     ) {
+        observations.operator_state.note_lapse(&claim, now.at);
         self.claim.store(Some(Arc::new(claim.given_up(now.at))));
         observations.activity = CandidateActivity::Stopping;
         if !observations.is_jeopardy_reported {

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{Moment, Term};
-use quorate_work_contract::{RunResult, WorkEvent, WorkResults};
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_work_contract::{Claim, RunResult, StopDecision, WorkEvent, WorkResults};
 
 use super::ElectionHandle;
 use crate::events::ElectionEvent;
+use crate::metrics_sink::end_word;
 use crate::predecessor::Succession;
 use crate::status::{Pause, Tenure};
 
@@ -73,6 +74,16 @@ pub struct OtherClusters {
     pub able: u16,
     /// The number of candidates that could not take over.
     pub unable: u16,
+}
+
+impl OperatorState {
+    /// Records a leadership as lapsed if it is given up after its soft deadline. A program of the library resigns when its
+    /// lease runs out, which would otherwise look like a handover.
+    pub(super) fn note_lapse(&mut self, claim: &Claim, now: Moment) {
+        if claim.stop_decision(now) == StopDecision::RanOut {
+            self.cause = Some((claim.term, end_word(EndReason::Lapsed), None));
+        }
+    }
 }
 
 impl SteeringHandle {
