@@ -28,6 +28,7 @@ pub(crate) struct Tally {
     witnessed: Vec<Tenure>,
     /// When the history was last read, or could not be read.
     read_at: Duration,
+    is_readable: bool,
     /// The findings about rollouts that were handed out to be stored, so that a lost write is not repeated for ever.
     offered: Vec<(Term, Option<bool>)>,
     /// Whether the start of a pod, or the time, may still change a cause.
@@ -54,11 +55,16 @@ impl Tally {
         }
     }
 
+    pub(crate) fn forget_witnessed(&mut self) {
+        self.witnessed.clear();
+    }
+
     /// Notes an attempt to read the history.
     pub(crate) fn on_read(&mut self, has_succeeded: bool, now: Duration) {
         self.read_at = now;
+        self.is_readable = has_succeeded;
         if has_succeeded {
-            // Keep only the evidence of crashes: any other holder without an entry may have been a lock, or a failed attempt.
+            // Keep only the evidence of expiries, because a holder without an entry may have been a lock, or a failed attempt.
             self.witnessed.retain(|tenure| tenure.expired_term.is_some());
         }
     }
@@ -69,7 +75,8 @@ impl Tally {
 
     /// Classifies the `stored` history, and remembers its changes.
     pub(crate) fn count(&mut self, stored: &[Tenure], pods: &PodStarts) {
-        let mut history = self.completed(stored);
+        let missing = self.missing_from(stored);
+        let mut history = completed(stored, if self.is_readable { &[] } else { &missing });
         self.awaits_pods = false;
         for change in classify(&history) {
             if matches!(change.cause, Cause::Undecided | Cause::Rollout)
@@ -91,6 +98,9 @@ impl Tally {
                 Ok(index) => self.changes[index] = change,
                 Err(index) => self.changes.insert(index, change),
             }
+        }
+        for seen in &missing {
+            self.count_expiry_before(seen);
         }
         for is_churn in [true, false] {
             let mut of_kind = self.changes.iter().rev().filter(|change| change.cause.is_churn() == is_churn);
@@ -136,26 +146,37 @@ impl Tally {
         }
     }
 
-    /// The `stored` history with the witnessed leaderships that it lacks, sorted by term.
-    fn completed(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
-        let mut all: BTreeMap<_, _> = stored.iter().map(|tenure| (tenure.term, tenure.clone())).collect();
-        let oldest = all.keys().next().copied();
-        self.witnessed.retain(|seen| match all.get(&seen.term) {
-            Some(entry) => entry.to.is_none() && seen.to.is_some(),
-            // A leadership before the oldest entry has an unknown successor, so its cause must not be decided again.
-            None => Some(seen.term) > oldest || self.changes.iter().all(|change| change.term != seen.term),
-        });
+    /// Forgets the witnessed leaderships that are `stored`, and returns the others whose entries are overdue.
+    fn missing_from(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
+        let is_stored = |seen: &Tenure| {
+            stored.iter().any(|entry| entry.term == seen.term && (entry.to.is_some() || seen.to.is_none()))
+        };
+        self.witnessed.retain(|seen| !is_stored(seen));
         self.witnessed.shrink_to_fit();
-        let is_missing =
+        let is_overdue =
             |seen: &&Tenure| unix_time(&seen.from).is_some_and(|from| from + WRITE_TIME <= self.read_at);
-        let missing: Vec<_> = self.witnessed.iter().filter(is_missing).collect();
-        if missing.is_empty() {
-            return all.into_values().collect();
-        }
-        all.extend(missing.into_iter().map(|seen| (seen.term, seen.clone())));
-        all.values_mut().for_each(Tenure::reopen);
-        let mut history = concluded(all.into_values().collect());
-        history.sort_by_key(|tenure| tenure.term);
-        history
+        self.witnessed.iter().filter(is_overdue).cloned().collect()
     }
+
+    /// Counts the expiry that preceded a witnessed leadership, unless the expired term has another cause already.
+    fn count_expiry_before(&mut self, seen: &Tenure) {
+        if let Some((term, at)) = seen.expired_term.zip(unix_time(&seen.from))
+            && let Err(index) = self.changes.binary_search_by_key(&term, |known| known.term)
+        {
+            self.changes.insert(index, Change { term, at, cause: Cause::Fault });
+        }
+    }
+}
+
+/// The `stored` history with the `missing` leaderships, sorted by term.
+fn completed(stored: &[Tenure], missing: &[Tenure]) -> Vec<Tenure> {
+    let mut all: BTreeMap<_, _> =
+        stored.iter().chain(missing).map(|tenure| (tenure.term, tenure.clone())).collect();
+    if missing.is_empty() {
+        return all.into_values().collect();
+    }
+    all.values_mut().for_each(Tenure::reopen);
+    let mut history = concluded(all.into_values().collect());
+    history.sort_by_key(|tenure| tenure.term);
+    history
 }

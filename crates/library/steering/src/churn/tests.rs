@@ -185,3 +185,13 @@ fn only_generated_pod_names_have_a_revision() {
         assert_eq!(revision_in_pod_name(&format!("shop-{seed}-{hash}-x2x7k")), Some(hash));
     }
 }
+
+#[test]
+fn a_failed_attempt_after_a_crash_is_no_second_crash() {
+    let attempt = |from| tenure! { expired_term: Some(10), ..open("b", from) };
+    let mut tally = Tally::default();
+    tally.witness(attempt(20));
+    tally.on_read(true, Duration::from_secs(25));
+    tally.count(&concluded(vec![open("a", 10), attempt(21)]), &PodStarts::default());
+    assert_eq!(churn(&tally), 1);
+}

@@ -203,6 +203,9 @@ impl BucketRecorder {
         // Do not reread a full bucket: a missing leadership may have been evicted, and would never appear.
         let has_room =
             bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
+        if !has_room {
+            self.tallies.on_full_bucket();
+        }
         self.reads += 1;
         let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
         let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;

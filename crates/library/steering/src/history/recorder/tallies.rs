@@ -46,6 +46,11 @@ impl Tallies {
         self.has_new_history = true;
     }
 
+    /// In a full bucket, a missing entry may have been evicted, and so is no sign of a crash.
+    pub(super) fn on_full_bucket(&mut self) {
+        self.by_election.values_mut().for_each(Tally::forget_witnessed);
+    }
+
     pub(super) fn on_pods(&mut self) {
         self.has_new_pods = true;
     }
