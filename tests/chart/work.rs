@@ -121,7 +121,7 @@ fn trials_take_their_times_from_values() {
 fn there_are_no_trials_if_they_are_turned_off_or_the_work_runs_in_every_pod() {
     let without = WorkRelease::new(&json!({"work": {"trials": false}, "minReadySeconds": 9})).container();
     assert_eq!(options(&without), ["--on-failure=exit", STATE]);
-    assert!(variable(&without, "POD_REVISION").is_null());
+    assert!(variable(&without, "POD_REVISION").is_object(), "the count of churn needs it");
     let server = options_for(&json!({"options": ["--promote", "promote.sh"]}));
     assert_eq!(server, ["--on-failure=exit", STATE, "--promote", "promote.sh"]);
 }

@@ -96,6 +96,13 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
       valueFrom: {fieldRef: {fieldPath: metadata.name}}
     - name: POD_IP
       valueFrom: {fieldRef: {fieldPath: status.podIP}}
+    {{- /* A pod has one of these labels, by the kind of its workload. The other one is empty. */}}
+    - name: POD_TEMPLATE_HASH
+      valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
+    - name: CONTROLLER_REVISION_HASH
+      valueFrom: {fieldRef: {fieldPath: "metadata.labels['controller-revision-hash']"}}
+    - name: POD_REVISION
+      value: $(POD_TEMPLATE_HASH)$(CONTROLLER_REVISION_HASH)
     {{- with include "quorate-sidecar.withFlagVariables" (list .Values.extraEnv .Values.extraArgs) }}
     {{- . | nindent 4 }}
     {{- end }}

@@ -194,7 +194,7 @@ spec:
             - name: QUORATE_TIMING_DRAIN_TIMEOUT
               value: {{ include "quorate.fittedDrain" . }}
             {{- end }}
-            {{- if and $hasTrials (not (has $revisionVariable $ownVariables)) }}
+            {{- if and (or $hasTrials (not (include "quorate.olderThan" (list . "0.5.0")))) (not (has $revisionVariable $ownVariables)) }}
             - name: {{ $revisionVariable }}
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
             {{- end }}

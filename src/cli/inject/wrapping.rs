@@ -28,8 +28,12 @@ const OPTIONS_SINCE_0_3: [&str; 5] =
     ["--once", "--trials", "--termination-log", "--children-timeout", "--health-probe"];
 
 /// The earlier Quorate versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
-const VERSIONS: [(Wrapping, &str); 3] =
-    [(Wrapping::Version01, "0.1"), (Wrapping::Version02, "0.2"), (Wrapping::Version03, "0.3")];
+const VERSIONS: [(Wrapping, &str); 4] = [
+    (Wrapping::Version01, "0.1"),
+    (Wrapping::Version02, "0.2"),
+    (Wrapping::Version03, "0.3"),
+    (Wrapping::Version04, "0.4"),
+];
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct WrappingFlags {
@@ -42,9 +46,9 @@ pub(super) struct WrappingFlags {
     #[arg(long, value_name = "POLICY", value_parser = ["Always", "IfNotPresent", "Never"])]
     pub(super) image_pull_policy: Option<String>,
     /// 0.1: write the manifests of Quorate 0.1.0, without the work's probes and hooks, and without trials; 0.2: write
-    /// only what Quorate 0.2.0 can run; 0.3: write the manifests of 0.3.0 [default: by the image's tag, or else the
+    /// only what Quorate 0.2.0 can run; 0.3, 0.4: write the manifests of that version [default: by the image's tag, or else the
     /// manifests of this version]
-    #[arg(long, value_name = "VERSION", value_parser = ["0.1", "0.2", "0.3"])]
+    #[arg(long, value_name = "VERSION", value_parser = ["0.1", "0.2", "0.3", "0.4"])]
     wrapping: Option<String>,
     /// Let the pods of a new revision be Ready without a trial of its work
     #[arg(long)]
@@ -134,7 +138,11 @@ impl WrappingFlags {
 
     /// The first of the given flags that version 0.2.0 lacks.
     fn flag_since_0_3(&self, settings: &Settings) -> Option<String> {
-        let wrapping = (self.of_flag() == Wrapping::Version03).then_some("--wrapping 0.3");
+        let wrapping = match self.of_flag() {
+            Wrapping::Version03 => Some("--wrapping 0.3"),
+            Wrapping::Version04 => Some("--wrapping 0.4"),
+            _ => None,
+        };
         let option = OPTIONS_SINCE_0_3.into_iter().find(|option| settings.has_option(option));
         let has_host = settings.mode == Mode::Sidecar && settings.has_option("--probe-host");
         let option = option.or(has_host.then_some("--probe-host"));

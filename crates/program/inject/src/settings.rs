@@ -83,6 +83,8 @@ pub enum Wrapping {
     Version02,
     /// The manifests of version 0.3.0, which lack the annotation for Argo CD.
     Version03,
+    /// The manifests of version 0.4.0, in which only pods with trials know their revision.
+    Version04,
     /// The manifests of this version.
     Current,
 }

@@ -75,9 +75,9 @@ impl<'a> Parts<'a> {
         format!("$({})", self.field_variable("POD_IP", POD_IP_FIELD))
     }
 
-    /// The variable for the pod's revision, if the workload has trials.
+    /// The variable for the pod's revision, which trials and the count of churn need.
     fn revision_variable(&self) -> Option<Value> {
-        if !self.settings.has_trials() {
+        if !self.settings.has_trials() && self.settings.wrapping <= Wrapping::Version04 {
             return None;
         }
         let label = self.workload.revision_label()?;
@@ -87,7 +87,8 @@ impl<'a> Parts<'a> {
 
     /// A `$(VARIABLE)` reference that the kubelet expands to the pod's revision, if the workload has trials.
     pub(super) fn revision(&self) -> Option<String> {
-        self.revision_variable().map(|variable| format!("$({})", fields::name(&variable)))
+        let variable = self.revision_variable().filter(|_| self.settings.has_trials())?;
+        Some(format!("$({})", fields::name(&variable)))
     }
 
     /// The variable with the UID of the pod's Job.

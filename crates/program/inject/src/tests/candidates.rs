@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{deployment, former, injected, pod, refusal, removed, settings, sidecar, work, workload};
 use crate::fields::items;
-use crate::{Settings, Voters};
+use crate::{Mode, Settings, Voters, Wrapping};
 
 pub(super) fn words(list: &Value) -> String {
     items(list).iter().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
@@ -214,5 +214,18 @@ fn it_says_which_flag_to_give() {
         (json!({"env": {"A": "b"}}), "env must be a list"),
     ] {
         assert!(refusal(&deployment(&fields), &settings()).contains(said), "{fields}");
+    }
+}
+
+#[test]
+fn candidates_without_trials_know_their_revision_unless_the_image_is_older() {
+    for mode in [Mode::Exec, Mode::Sidecar, Mode::Agent] {
+        for (wrapping, knows) in [(Wrapping::Current, true), (Wrapping::Version04, false)] {
+            let settings = Settings { mode, wrapping, allows_trials: false, ..settings() };
+            let (object, _) = injected(&workload("StatefulSet", &json!({})), &settings);
+            let text = pod(&object).to_string();
+            assert_eq!(text.contains("['controller-revision-hash']"), knows, "{text}");
+            assert!(!text.contains("--revision"), "{text}");
+        }
     }
 }
