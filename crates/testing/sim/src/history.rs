@@ -33,6 +33,12 @@ pub struct History {
     pub(crate) promises: Vec<Promise>,
     /// What the HTTP routes have shown.
     pub samples: Vec<Sample>,
+    /// What the metrics have shown of churn.
+    pub scrapes: Vec<Scrape>,
+    /// When a rollout has deleted the pod of a process, by its number.
+    pub(crate) replaced: BTreeMap<usize, Duration>,
+    /// When a container has started, and its revision.
+    pub(crate) pod_starts: Vec<(Duration, usize)>,
     pub(crate) job_starts: Vec<JobStart>,
     pub(crate) commands: Vec<Command>,
     pub(crate) faults: Vec<(Span, Fault)>,
@@ -90,6 +96,21 @@ pub struct Tenure {
     pub revision: Option<usize>,
     /// When the program's work has become ready.
     pub(crate) ready_at: Option<Duration>,
+    /// The work has crashed.
+    pub(crate) has_failed: bool,
+    /// The process had been asked to end when the work began to stop.
+    pub(crate) is_shutdown: bool,
+}
+
+/// The churn that a process has exported for one election.
+#[derive(Clone, Debug)]
+pub struct Scrape {
+    pub(crate) at: Duration,
+    pub(crate) name: String,
+    pub(crate) process: usize,
+    pub(crate) host: usize,
+    /// The times of the counted changes, by the leaders' clocks.
+    pub changes: Vec<Duration>,
 }
 
 /// The ballot of a process at one voter.

@@ -1,5 +1,6 @@
 //! The rules that every run has to keep. Their limits are those of the manual: never widen one to make a run pass.
 
+mod churn;
 mod commands;
 mod gaps;
 mod health;
@@ -59,11 +60,13 @@ pub enum Oracle {
     BrokenRevision,
     /// A good revision completes its rollout.
     Rollout,
+    /// The exported churn has each crash, loss and eviction, and no planned change.
+    Churn,
 }
 
 impl Oracle {
     /// Each of them.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::OneHolder,
         Self::Validity,
         Self::Shown,
@@ -84,6 +87,7 @@ impl Oracle {
         Self::VoterChange,
         Self::BrokenRevision,
         Self::Rollout,
+        Self::Churn,
     ];
 }
 
@@ -125,6 +129,7 @@ impl Verdict {
         rollouts::readiness(history, &mut verdict);
         rollouts::releases(history, &mut verdict);
         rollouts::outcome(history, &mut verdict);
+        churn::scrapes(history, &mut verdict);
         verdict
     }
 

@@ -154,6 +154,7 @@ impl Scenario {
         match oracle {
             Oracle::OneHolder | Oracle::Validity | Oracle::LeaseKept => true,
             Oracle::Failover | Oracle::Handover => workload != Workload::Cron,
+            Oracle::Churn => matches!(workload, Workload::Election | Workload::Set | Workload::Rollouts(_)),
             Oracle::Once => workload == Workload::Cron,
             Oracle::Shown | Oracle::QuickHandover | Oracle::NoBlame => workload == Workload::Election,
             Oracle::Release => matches!(workload, Workload::Election | Workload::Set),

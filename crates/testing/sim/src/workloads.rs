@@ -8,6 +8,7 @@ pub mod locks;
 pub mod operator;
 pub mod programs;
 pub mod rollouts;
+mod scraper;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,6 +80,8 @@ impl<'a> Holding<'a> {
             last_act: None,
             revision: None,
             ready_at: None,
+            has_failed: false,
+            is_shutdown: false,
         });
         Self { process, index: tenures.len() - 1 }
     }
@@ -117,6 +120,7 @@ impl<'a> Holding<'a> {
         world.history().tenures[self.index].loss =
             (reason != EndReason::Resigned).then_some((time::now(), reason));
         self.record(|tenure| tenure.stopping_at = time::now());
+        self.record(|tenure| tenure.is_shutdown = self.process.shutdown.is_cancelled());
         if reason != EndReason::Resigned {
             self.record(|tenure| {
                 tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term);

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use quorate_api::{Assignment, Election, Elections, ElectionsBuilder, Leadership};
+use quorate_api::{Assignment, Election, Elections, ElectionsBuilder, Leadership, Metrics};
 use tokio::sync::watch;
 
+use super::scraper::scraped;
 use super::{NAME, Waiting, connect, work};
 use crate::process::Process;
 use crate::time::{self, NEVER};
@@ -18,7 +19,8 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
     process.world.history().priorities.insert(process.number, priority);
     let builder =
         Election::builder(NAME).ttl(process.world.ttl()).identity(process.identity()).priority(priority);
-    let mut election = builder.start(&connect(&process)).unwrap();
+    let metrics = Metrics::new();
+    let mut election = builder.metrics(&metrics).start(&connect(&process)).unwrap();
     let waiting = Waiting::new(&process, NAME);
     let campaigning = async {
         while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
@@ -26,6 +28,7 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
             report_voters(&process, &election);
         }
     };
+    let campaigning = scraped(&process, || metrics.render(), campaigning);
     tokio::join!(campaigning, process.shutdown.cancelled().map(|()| drop(waiting)));
     election.end().await;
 }
@@ -35,8 +38,10 @@ pub async fn set_member(process: Arc<Process>, priority: u16, names: watch::Rece
     process.world.history().priorities.insert(process.number, priority);
     process.world.history().is_set = true;
     let builder = Elections::builder(names.borrow().clone());
-    let builder = builder.each(|election| election.identity(process.identity()).priority(priority));
-    lead_assignments(process, builder, names).await;
+    let metrics = Metrics::new();
+    let builder =
+        builder.each(|election| election.identity(process.identity()).priority(priority).metrics(&metrics));
+    scraped(&process, || metrics.render(), lead_assignments(Arc::clone(&process), builder, names)).await;
 }
 
 /// Works for each name that a set assigns, until the shutdown.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_host::{clock, task};
 use quorate_proto::{EndReason, Term};
-use quorate_runtime::{BoxFuture, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
+use quorate_runtime::{BoxFuture, JobEnd, Resigner, StopDecision, Work, WorkEvent, WorkHandle, WorkState};
 use quorate_steering::ElectionSet;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
@@ -110,6 +110,8 @@ pub(super) async fn run_command(
         holding.record(|tenure| tenure.ready_at = Some(time::now()));
         sleep(life).await;
         handle.report(WorkEvent::Crashed(term, 1));
+        handle.report(WorkEvent::JobEnded(term, JobEnd::Failed));
+        holding.record(|tenure| tenure.has_failed = true);
         process.shutdown.cancel();
     };
     let reason = tokio::select! {

@@ -20,6 +20,7 @@ use tower::ServiceExt;
 
 use super::gate::{self, Run};
 use super::rollouts::Behavior;
+use super::scraper::{render, scraped};
 use super::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
 use crate::history::{Sample, Tenure};
 use crate::process::Process;
@@ -67,23 +68,18 @@ async fn campaign(
     let set = node.join_set([NAME.to_owned()].into(), settings, preference, directory.clone()).unwrap();
     let waiting = Waiting::new(process, NAME);
     let shutdown = process.shutdown.cancelled().map(|()| drop(waiting));
-    let routes = routes(directory, metrics);
+    let elections = directory.clone();
+    let metrics = Arc::new(move || Ok(render(&metrics, &elections)));
+    let routes =
+        Endpoints::new(directory, metrics.clone(), Readiness::Leader, None, CancellationToken::new())
+            .into_router();
     let verifies = !has_command && process.world.rng().bool();
     tokio::select! {
         biased;
         () = verify(process, routes.clone()), if verifies => {}
-        () = gate::campaign(set, has_command, work, shutdown) => {}
+        () = scraped(process, || metrics().unwrap(), gate::campaign(set, has_command, work, shutdown)) => {}
         () = monitor(process, routes) => {}
     }
-}
-
-fn routes(directory: Directory, metrics: Metrics) -> Router {
-    let elections = directory.clone();
-    let scrape = Arc::new(move || {
-        let handles: Vec<_> = elections.all().iter().map(|entry| entry.handle.clone()).collect();
-        Ok(metrics.render(&handles).unwrap())
-    });
-    Endpoints::new(directory, scrape, Readiness::Leader, None, CancellationToken::new()).into_router()
 }
 
 /// A worker that asks `/verify` before acts of different lengths.

@@ -41,6 +41,7 @@ pub struct Deployment {
     pods: Vec<Pod>,
     created_pods: usize,
     earliest_start: Duration,
+    has_trials: bool,
 }
 
 struct Pod {
@@ -66,7 +67,21 @@ impl Deployment {
             pods: Vec::new(),
             created_pods: 0,
             earliest_start: Duration::ZERO,
+            has_trials: true,
         }
+    }
+
+    /// New pods are Ready without a trial, as sidecars are.
+    pub fn turn_trials_off(&mut self) {
+        self.has_trials = false;
+    }
+
+    /// Deletes the pod that leads. The controller replaces it.
+    pub fn evict_leader(&mut self) {
+        let leader = self.world.history().tenures.last().unwrap().process;
+        let leads = |pod: &Pod| pod.container.as_ref().is_some_and(|container| container.number == leader);
+        let index = self.pods.iter().position(leads).unwrap();
+        self.pods.remove(index).container.unwrap().shutdown.cancel();
     }
 
     /// New pods wait so long for their image, and then start together.
@@ -155,6 +170,7 @@ impl Deployment {
             let pod = self.pods.remove(index);
             info!("{} is deleted", pod.template.name);
             if let Some(container) = pod.container {
+                self.world.history().replaced.insert(container.number, time::now());
                 container.shutdown.cancel();
             }
         }
@@ -164,6 +180,7 @@ impl Deployment {
                     name: format!("pod-{revision}-{}", self.created_pods),
                     revision,
                     behavior: self.behaviors[revision],
+                    has_trials: self.has_trials,
                     is_only_leader_ready: self.strategy == Strategy::LeaderOnly,
                 },
                 host: self.created_pods % (self.replicas + 1),

@@ -6,6 +6,7 @@ mod asking;
 mod blocked_log;
 mod bystanders;
 mod cancelled;
+mod churn;
 mod driver;
 mod events;
 mod falsified;

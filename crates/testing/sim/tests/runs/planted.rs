@@ -99,6 +99,27 @@ fn a_command_that_fails_without_a_cause() {
 }
 
 #[test]
+fn a_crash_that_is_recorded_as_a_handover() {
+    let bug = (
+        "if given.text ~= '' then",
+        r#"given.text = string.gsub(given.text, '"expiredTerm":%d+', '"afterRelease":true') if given.text ~= '' then"#,
+    );
+    assert_caught(Oracle::Churn, bug, async |world| {
+        succession(world, Fault::Kill(0)).await;
+        sleep(2 * TTL).await;
+    });
+}
+
+#[test]
+fn a_handover_that_is_recorded_as_a_loss() {
+    let bug = (
+        "if given.text ~= '' then",
+        "given.text = string.gsub(given.text, 'resigned', 'lost') if given.text ~= '' then",
+    );
+    assert_caught(Oracle::Churn, bug, async |world| succession(world, Fault::Shutdown(0)).await);
+}
+
+#[test]
 fn a_pause_that_expires_early() {
     assert_caught(
         Oracle::Pause,

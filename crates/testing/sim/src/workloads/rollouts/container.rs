@@ -9,6 +9,7 @@ use axum::body::Body;
 use axum::http::Request;
 use quorate_agent::Endpoints;
 use quorate_config::Readiness;
+use quorate_runtime::metrics::Metrics;
 use quorate_steering::{Directory, Mode, Preference, Revision, RevisionStanding, TrialTimeout, WorkPolicy};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +19,7 @@ use tracing::info;
 use super::{Behavior, MIN_READY, TICK};
 use crate::process::Process;
 use crate::time;
+use crate::workloads::scraper::{render, scraped};
 use crate::workloads::{NAME, Waiting, agent, gate};
 
 /// A sixth of the default, for which a run would mostly wait.
@@ -29,6 +31,7 @@ pub(super) struct Template {
     pub(super) revision: usize,
     pub(super) behavior: Behavior,
     pub(super) is_only_leader_ready: bool,
+    pub(super) has_trials: bool,
 }
 
 /// What the container has shown last.
@@ -41,7 +44,7 @@ pub(super) struct Probed {
 impl Template {
     fn policy(&self) -> WorkPolicy {
         WorkPolicy {
-            revision: Some(Revision {
+            revision: self.has_trials.then(|| Revision {
                 workload: "shop/deployment/orders".to_owned(),
                 name: self.revision.to_string(),
                 min_ready: MIN_READY,
@@ -64,6 +67,9 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
     info!("{} starts", template.name);
     let (node, _, mut settings) = agent::node(&process);
     settings.candidate_info.identity.clone_from(&template.name);
+    settings.candidate_info.revision = Some(template.revision.to_string());
+    process.world.history().pod_starts.push((time::now(), template.revision));
+    let metrics = Metrics::new(&settings.candidate_info, 1).unwrap();
     let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
     directory.set_work_policy(template.policy());
     let names = [NAME.to_owned()].into();
@@ -72,10 +78,10 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
         gate::run_command(&process, template.behavior, Some(template.revision), handle, resigner, run).await;
     };
     let probing = async {
-        process.shutdown.run_until_cancelled(probe(&process, &template, directory, &probed)).await;
+        process.shutdown.run_until_cancelled(probe(&process, &template, directory.clone(), &probed)).await;
         probed.take();
     };
-    gate::campaign(set, true, work, probing).await;
+    scraped(&process, || render(&metrics, &directory), gate::campaign(set, true, work, probing)).await;
 }
 
 async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {

@@ -1,0 +1,228 @@
+//! The exported churn agrees with how the leaderships really ended (docs/reference/churn.md).
+//!
+//! Each scrape has a time for each change that must count, and no more times than changes that may count. The two differ where
+//! a fault has hidden a cause from the candidates.
+
+use std::time::Duration;
+
+use super::health::{Health, ends_a_process};
+use super::{Oracle, Verdict};
+use crate::faults::Fault;
+use crate::history::{Grant, History, Scrape, Tenure};
+use crate::time::{NEVER, Span, length, overlap};
+
+/// A leader has written its entry after this time, at any TTL.
+const WRITTEN: Duration = Duration::from_secs(2);
+/// A candidate has read the history and the other candidates after this time.
+const READ: Duration = Duration::from_secs(12);
+/// How far the wall clock of a host may be wrong at the end of a run.
+const SKEW: Duration = Duration::from_secs(2);
+const MAX_RESTARTS: usize = 3;
+const REPLACEMENT_TIME: Duration = Duration::from_mins(1);
+/// How many leaderships of each election the voters keep at least.
+const KEPT: usize = 10;
+
+/// How a leadership really ended.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Cause {
+    Crash,
+    LossOrFailure,
+    Switchover,
+    Eviction,
+    Rollout,
+    Restart,
+    Planned,
+}
+
+struct End<'a> {
+    tenure: &'a Tenure,
+    next: Option<&'a Tenure>,
+    at: Duration,
+    cause: Cause,
+}
+
+pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
+    for scrape in &history.scrapes {
+        let tenures: Vec<_> =
+            history.tenures_of(&scrape.name).filter(|one| one.span.start <= scrape.at).collect();
+        let end = |index: usize| End::of(history, tenures[index], tenures.get(index + 1).copied());
+        let ends: Vec<_> = (0..tenures.len()).map(end).collect();
+        let has_ended =
+            |end: &&End<'_>| end.next.is_some() || end.at.min(end.tenure.promised_until) <= scrape.at;
+        let allowed = ends.iter().filter(has_ended).filter(|end| end.may_count(history, &ends)).count()
+            + holders_without_work(history, scrape);
+        let mut times = scrape.changes.clone();
+        times.sort_unstable();
+        let mut times = times.into_iter();
+        let recent = &ends[ends.len().saturating_sub(KEPT - 1)..];
+        let missing = recent
+            .iter()
+            .filter(|end| end.must_count(history, scrape))
+            .find(|end| !times.any(|time| end.possible_times(history).contains(&time)));
+        verdict.check(Oracle::Churn, missing.is_none() && scrape.changes.len() <= allowed, || {
+            let error = missing.map_or_else(
+                || format!("more than {allowed} changes"),
+                |end| format!("no change for {:?}", end.at),
+            );
+            let ends: Vec<_> = ends
+                .iter()
+                .map(|end| (end.tenure.process, end.tenure.span.start..end.at, end.cause))
+                .collect();
+            format!("{error}: {scrape:?}, after {ends:?}")
+        });
+    }
+}
+
+impl<'a> End<'a> {
+    fn of(history: &History, tenure: &'a Tenure, next: Option<&'a Tenure>) -> Self {
+        let at = history.while_alive(tenure.process, &tenure.span).end;
+        let cause = if at < tenure.span.end {
+            Cause::Crash
+        } else if tenure.loss.is_some() || tenure.has_failed {
+            Cause::LossOrFailure
+        } else if !tenure.is_shutdown {
+            let is_chosen = history.switchovers().any(|(command, _)| command.ended_term == Some(tenure.term));
+            if is_chosen { Cause::Switchover } else { Cause::Planned }
+        } else if history.replaced.get(&tenure.process).is_some_and(|&deleted| deleted <= tenure.stopping_at)
+        {
+            Cause::Rollout
+        } else if tenure.revision.is_some() {
+            Cause::Eviction
+        } else {
+            Cause::Restart
+        };
+        Self { tenure, next, at, cause }
+    }
+
+    /// A crash is dated between the last renewal that was seen and the next election.
+    fn possible_times(&self, history: &History) -> Span {
+        let earliest = self
+            .tenure
+            .span
+            .start
+            .max(self.at.min(self.tenure.promised_until).saturating_sub(2 * history.ttl));
+        earliest.saturating_sub(SKEW)..self.next.map_or(NEVER, |next| next.span.start) + SKEW
+    }
+
+    /// Whether the leader could release its lease and record why.
+    fn is_recorded(&self, history: &History) -> bool {
+        can_write(
+            history,
+            self.tenure,
+            &(self.tenure.stopping_at.min(self.at)..self.at.max(self.tenure.kept_until) + WRITTEN),
+        )
+    }
+
+    fn must_count(&self, history: &History, scrape: &Scrape) -> bool {
+        let Some(next) = self.next else { return false };
+        let succession = self.at.min(next.span.start)..next.span.start + WRITTEN;
+        let reading = scrape.at.saturating_sub(READ)..scrape.at;
+        let has_joined = !history.is_set
+            || history.waiters(&scrape.name, &reading).any(|wait| wait.process == scrape.process);
+        let is_known = succession.end <= reading.start
+            && self.at + WRITTEN <= reading.start
+            && has_joined
+            && can_write(history, next, &succession)
+            && Health::of_host(history, scrape.host).is_healthy(&reading)
+            && !loses_data(history, &(self.tenure.span.start..scrape.at));
+        is_known
+            && match self.cause {
+                Cause::Crash => true,
+                Cause::LossOrFailure => self.is_recorded(history) || self.has_expired(history, next),
+                Cause::Switchover => self.is_recorded(history),
+                Cause::Eviction => {
+                    let limit =
+                        history.while_alive(next.process, &next.span).end.min(self.at + REPLACEMENT_TIME);
+                    let replacing = self.at + SKEW..limit.min(reading.start).saturating_sub(SKEW);
+                    let watching = self.at + WRITTEN..scrape.at;
+                    self.is_recorded(history)
+                        && self.has_replacement(history, &replacing)
+                        && Health::of_all(history).is_healthy(&watching)
+                        && !ends_a_process(history, &watching, |host| host != self.tenure.host)
+                }
+                Cause::Rollout | Cause::Restart | Cause::Planned => false,
+            }
+    }
+
+    fn may_count(&self, history: &History, all: &[Self]) -> bool {
+        let is_switching = history.switchovers().any(|(command, _)| {
+            (command.span.start..command.span.end + history.ttl).contains(&self.tenure.stopping_at)
+        });
+        // A name that leaves a set ends as a shutdown does.
+        let is_stop = |end: &Self| {
+            end.cause == Cause::Restart
+                || !end.is_recorded(history)
+                || history.waits.iter().any(|wait| {
+                    (wait.process, &wait.name) == (end.tenure.process, &end.tenure.name)
+                        && (end.tenure.span.start..=end.at).contains(&wait.span.end)
+                })
+        };
+        let stops = || all.iter().filter(|end| end.tenure.host == self.tenure.host && is_stop(end)).count();
+        is_switching
+            || !self.is_recorded(history)
+            || match self.cause {
+                Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,
+                Cause::Rollout => self.has_replacement(
+                    history,
+                    &(self.at.saturating_sub(SKEW)..self.at + REPLACEMENT_TIME + SKEW),
+                ),
+                // A trial whose work does not get ready has failed.
+                Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
+                Cause::Restart | Cause::Planned => is_stop(self) && stops() > MAX_RESTARTS,
+            }
+    }
+
+    /// Whether a container of the leader's revision has started in this span.
+    fn has_replacement(&self, history: &History, span: &Span) -> bool {
+        history
+            .pod_starts
+            .iter()
+            .any(|(at, revision)| Some(*revision) == self.tenure.revision && span.contains(at))
+    }
+
+    /// Whether no voter had the leader's release when `next` began.
+    fn has_expired(&self, history: &History, next: &Tenure) -> bool {
+        let before = self.tenure.span.start..=next.span.start;
+        !history
+            .grants
+            .iter()
+            .any(|grant| is_of(grant, self.tenure) && grant.is_released && before.contains(&grant.span.end))
+    }
+}
+
+fn is_of(grant: &Grant, tenure: &Tenure) -> bool {
+    grant.process == tenure.process && grant.name == tenure.name
+}
+
+fn can_write(history: &History, leader: &Tenure, span: &Span) -> bool {
+    Health::of_host(history, leader.host).is_healthy(span)
+        && history.exits.get(&leader.process).is_none_or(|exit| !exit.is_killed || span.end < exit.at)
+}
+
+fn loses_data(history: &History, span: &Span) -> bool {
+    Health::of_all(history).felt_in(span).any(|fault| matches!(fault, Fault::VoterRestart(..)))
+}
+
+/// How often a process that felt a fault has held several voters without beginning its work. Others may take it for a leader.
+fn holders_without_work(history: &History, scrape: &Scrape) -> usize {
+    let is_idle = |grant: &&Grant| {
+        grant.name == scrape.name
+            && grant.span.start <= scrape.at
+            && (length(&grant.span) >= history.ttl / 2
+                || Health::of_host(history, grant.host).felt_in(&grant.span).next().is_some())
+            && !history
+                .tenures
+                .iter()
+                .any(|tenure| is_of(grant, tenure) && overlap(&grant.span, &tenure.span))
+    };
+    let idle: Vec<_> = history.grants.iter().filter(is_idle).collect();
+    let is_second = |&index: &usize| {
+        let grant = idle[index];
+        idle[..index]
+            .iter()
+            .filter(|other| other.process == grant.process && overlap(&other.span, &grant.span))
+            .count()
+            == 1
+    };
+    (0..idle.len()).filter(is_second).count()
+}

@@ -1,0 +1,73 @@
+//! The churn that pods export after rollouts and evictions.
+
+use quorate_sim::oracles::{Oracle, Verdict};
+use quorate_sim::workloads::rollouts::{Deployment, Strategy};
+
+use super::rollouts::{CRASHES, GOOD, installed};
+use super::*;
+
+/// Evicts the leader so often, and waits for a scrape.
+async fn evict(deployment: &mut Deployment, times: usize) {
+    for _ in 0..times {
+        deployment.evict_leader();
+        deployment.pull_image(3 * SECOND);
+        deployment.run(TTL).await;
+    }
+    deployment.run(2 * TTL).await;
+}
+
+/// Asserts the count of the last scrape, and that none was higher.
+fn assert_churn(expected: usize, script: impl AsyncFnOnce(&Arc<World>)) {
+    let history = run(script);
+    assert_eq!(Verdict::of(&history).violations.get(&Oracle::Churn), None);
+    let counts: Vec<_> = history.scrapes.iter().map(|scrape| scrape.changes.len()).collect();
+    assert_eq!([counts.last(), counts.iter().max()], [Some(&expected); 2], "{:?}", history.scrapes);
+}
+
+#[test]
+fn four_evictions_count_after_a_rollout_without_trials() {
+    assert_churn(4, async |world| {
+        let mut deployment = Deployment::new(world, 3, Strategy::Default);
+        deployment.turn_trials_off();
+        for _ in 0..2 {
+            deployment.roll_out(GOOD);
+            deployment.run(25 * SECOND).await;
+            assert!(deployment.is_rolled_out());
+        }
+        evict(&mut deployment, 4).await;
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_stalled_rollout_counts_its_crash_and_hides_no_eviction() {
+    assert_churn(1 + 3, async |world| {
+        let mut deployment = installed(world, 2, Strategy::Default).await;
+        deployment.roll_out(CRASHES);
+        deployment.run(2 * TTL).await;
+        evict(&mut deployment, 3).await;
+    });
+}
+
+#[test]
+fn a_lone_leader_that_crashes_before_it_writes_is_counted_by_its_successor() {
+    assert_churn(1, async |world| {
+        candidate(world, 0);
+        while holders(world).is_empty() {
+            sleep(50 * MS).await;
+        }
+        Fault::Kill(0).inject(world, MS);
+        sleep(2 * TTL).await;
+        candidate(world, 1);
+        sleep(2 * TTL).await;
+    });
+}
+
+#[test]
+fn a_program_that_resigns_because_its_lease_runs_out_is_counted() {
+    assert_churn(1, async |world| {
+        leader_and_standbys(world, 1).await;
+        break_links(world, links(0, None), LinkFault::RequestsHeld, 8 * SECOND);
+        sleep(4 * TTL).await;
+    });
+}
