@@ -237,6 +237,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POD_IPS
               valueFrom: {fieldRef: {fieldPath: status.podIPs}}
+            - name: POD_REVISION
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
           ports:
             - {name: http, containerPort: 9797}
           startupProbe:
