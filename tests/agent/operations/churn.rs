@@ -67,6 +67,20 @@ fn a_rollout_is_ignored_and_the_eviction_after_it_counts() {
 }
 
 #[test]
+fn a_rollout_is_ignored_if_it_keeps_the_revision_of_the_trials() {
+    let voters = Voters::experienced(3, LONG_TTL);
+    let options = ["--revision=v1", "--workload=shop/deployment/web"];
+    let pod = |name| {
+        Launch::exec(name, voters.urls(), LONG_TTL, &options, &["sleep", "600"])
+            .environment("POD_NAME", name)
+            .environment("POD_NAMESPACE", "shop")
+    };
+    leading(pod("web-7c9d5b6f48-bbbbb").start()).end();
+    let _new = leading(pod("web-5b6f487c9d-ccccc").start());
+    shows(&voters, &["- (rollout)", "-"]);
+}
+
+#[test]
 #[ignore = "tier 2: slow"]
 fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() {
     let voters = Voters::experienced(3, LONG_TTL);

@@ -18,6 +18,7 @@ use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::Loaded;
 use quorate_proto::LeasePolicy;
+use quorate_steering::churn::revision_in_pod_name;
 use quorate_supervisor::gate::runner::FORWARDED;
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{isolation, processes, protections};
@@ -53,8 +54,9 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
     job::log_warnings(settings);
     if let Some(pod) = &mut config.pod {
         pod.workload.clone_from(&settings.rollout.workload);
-        config.revision =
-            settings.rollout.revision.clone().filter(|name| !name.is_empty()).or(config.revision);
+        // The flag comes last, because it may name a version that stays the same in a rollout.
+        let of_flag = settings.rollout.revision.clone().filter(|name| !name.is_empty());
+        config.revision = config.revision.or_else(|| revision_in_pod_name(&pod.name)).or(of_flag);
     }
     if settings.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, settings.limit));
