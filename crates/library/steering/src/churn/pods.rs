@@ -15,7 +15,7 @@ use crate::roster::CandidateStatus;
 /// How long after a stop a pod of the same revision overrules the signs of a rollout. A later one may belong to a rollback.
 const REPLACEMENT_TIME: Duration = Duration::from_mins(1);
 /// How long a stop stays undecided if no pod starts. A new revision may first have to pull its image.
-pub(super) const DECISION_TIME: Duration = Duration::from_mins(2);
+const DECISION_TIME: Duration = Duration::from_mins(2);
 /// A rollout that has started no pod for so long is stalled: the default `progressDeadlineSeconds` of a Deployment.
 const PROGRESS_DEADLINE: Duration = Duration::from_mins(10);
 /// How many starts are remembered: two revisions of as many candidates as voters list.
@@ -70,6 +70,10 @@ impl PodStarts {
             let has_failed = candidate.revision_status().is_some_and(|status| status.has_failed());
             let is_able = candidate.is_able_soon() && !has_failed;
             let before = self.starts.partition_point(|start| start.at <= at);
+            if before == 0 && known == MAX_STARTS {
+                // This start would be forgotten at once, and so be news in every list.
+                continue;
+            }
             match self.starts[..before].iter_mut().rfind(|start| start.identity == candidate.identity) {
                 Some(same) if same.at == at => same.is_able = is_able,
                 earlier => {
@@ -89,6 +93,11 @@ impl PodStarts {
         self.watched.unwrap_or_default().1
     }
 
+    /// Whether later lists of candidates may change what [`Self::is_rollout`] says of `history[index]`.
+    pub(super) fn may_learn_more(&self, history: &[Tenure], index: usize) -> bool {
+        Some(self.read_at()) <= decision_deadline(&history[index], history.get(index + 1))
+    }
+
     /// Whether a rollout caused the clean stop of `history[index]`; `None` while that is unknown.
     pub(super) fn is_rollout(&self, history: &[Tenure], index: usize) -> Option<bool> {
         let (earlier, [tenure, later @ ..]) = history.split_at(index) else { return None };
@@ -101,7 +110,7 @@ impl PodStarts {
 
         // A pod that starts after the next leader has stopped, too, replaces that leader.
         let limit = next.and_then(end_time).unwrap_or(Duration::MAX).min(stop + REPLACEMENT_TIME);
-        if after.iter().any(|start| is_same(start) && start.at <= limit) {
+        if after.iter().any(|start| is_same(start) && start.at <= limit) || leads_again(tenure, stop, later) {
             return Some(false);
         }
         if tenure.rollout.is_some() {
@@ -118,7 +127,7 @@ impl PodStarts {
         if has_surged || is_rolled_back {
             return Some(true);
         }
-        let deadline = (stop + DECISION_TIME).max(unix_time(&next?.from)?);
+        let deadline = decision_deadline(tenure, Some(next?))?;
         if let Some(first) = after.iter().find(is_relevant).filter(|start| start.at <= deadline) {
             return Some(!is_same(first));
         }
@@ -130,15 +139,34 @@ impl PodStarts {
     }
 }
 
+/// Until when the start of a pod decides about the stop of `tenure`.
+fn decision_deadline(tenure: &Tenure, next: Option<&Tenure>) -> Option<Duration> {
+    Some(end_time(tenure)? + DECISION_TIME).max(next.and_then(|next| unix_time(&next.from)))
+}
+
+/// Whether the pod of `tenure` soon leads again, so that no rollout has replaced it. In a quick loop of resignations no pod
+/// starts, and the entries leave the history before [`DECISION_TIME`] has passed.
+fn leads_again(tenure: &Tenure, stop: Duration, later: &[Tenure]) -> bool {
+    later
+        .iter()
+        .take_while(|one| one.revision == tenure.revision)
+        .find(|one| one.identity == tenure.identity && one.cluster == tenure.cluster)
+        .and_then(|again| unix_time(&again.from))
+        .is_some_and(|from| from <= stop + DECISION_TIME)
+}
+
 /// The revision in the name of a Deployment's pod, such as `7c9d5b6f48` in `billing-7c9d5b6f48-x2x7k`. For the pod of a
-/// `CronJob`, the number of its Job.
+/// `CronJob`, the number of its Job. `name` may be an identity that contains the pod's name.
 #[must_use]
 pub fn revision_in_pod_name(name: &str) -> Option<String> {
-    let (owner, suffix) = name.rsplit_once('-')?;
-    let (_, hash) = owner.rsplit_once('-')?;
-    let is_suffix =
-        suffix.len() == 5 && suffix.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
-    let is_hash =
-        (5..=10).contains(&hash.len()) && hash.bytes().all(|byte| b"0123456789bcdf".contains(&byte));
-    (is_suffix && is_hash).then(|| hash.to_owned())
+    let is_of = |word: &str, alphabet: &str| word.chars().all(|letter| alphabet.contains(letter));
+    let is_hash = |word: &str| (5..=10).contains(&word.len()) && is_of(word, "0123456789bcdf");
+    // Kubernetes generates no vowels, which keeps a host such as `store-10001-node1` from being taken for a pod.
+    let is_suffix = |word: &str| word.len() == 5 && is_of(word, "0123456789bcdfghjklmnpqrstvwxz");
+    name.split(|letter: char| !letter.is_alphanumeric() && letter != '-').find_map(|part| {
+        let words = part.split_once('-')?.1.rsplit('-');
+        let (_, hash) =
+            words.clone().zip(words.skip(1)).find(|(suffix, hash)| is_suffix(suffix) && is_hash(hash))?;
+        Some(hash.to_owned())
+    })
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_proto::Term;
 use quorate_runtime::{CountedChange, Tenure};
 
-use super::pods::{DECISION_TIME, PodStarts};
+use super::pods::PodStarts;
 use super::{Cause, Change, classify, unix_time};
 use crate::history::{StoredTenure, concluded};
 
@@ -84,8 +84,7 @@ impl Tally {
             {
                 history[index].rollout = history[index].rollout.or(self.is_rollout(change.term));
                 history[index].rollout = pods.is_rollout(&history, index).or(history[index].rollout);
-                self.awaits_pods |=
-                    history[index].rollout.is_none() || pods.read_at() <= change.at + DECISION_TIME;
+                self.awaits_pods |= pods.may_learn_more(&history, index);
             }
         }
         let oldest = history.first().map(|tenure| tenure.term);

@@ -126,6 +126,45 @@ fn a_rollback_during_a_trial_is_a_rollout() {
 }
 
 #[test]
+fn pods_that_resign_in_a_loop_count_before_their_entries_leave_the_history() {
+    let leaders: Vec<_> = ["a1", "a2"].into_iter().cycle().zip(1..=30).collect();
+    let mut tally = Tally::default();
+    for stored in leaders.windows(10) {
+        tally.count(&shutdowns(stored), &starts(&[("a1", 0), ("a2", 0)], 30));
+    }
+    assert_eq!(churn(&tally), 28, "only the last stop is undecided");
+}
+
+#[test]
+fn a_namesake_of_another_revision_or_cluster_is_another_pod() {
+    let pods = starts(&[("b1", 105)], 110);
+    let [stopped, next]: [Tenure; 2] = shutdowns(&[("a1", 1), ("a1", 100)]).try_into().unwrap();
+    let updated = tenure! { revision: Some("b".to_owned()), ..next.clone() };
+    for namesake in [updated, tenure! { cluster: Some("west".to_owned()), ..next }] {
+        assert_eq!(pods.is_rollout(&[stopped.clone(), namesake], 0), Some(true));
+    }
+}
+
+#[test]
+fn a_stop_that_nobody_watched_is_not_classified_again_for_ever() {
+    let awaits_pods = |first_read| {
+        let mut pods = PodStarts::default();
+        pods.learn([].iter(), Duration::from_secs(first_read));
+        let mut tally = Tally::default();
+        tally.count(&shutdowns(&[("a1", 1), ("a2", 100)]), &pods);
+        tally.awaits_pods()
+    };
+    assert_eq!([110, 1000].map(awaits_pods), [true, false]);
+}
+
+#[test]
+fn a_pod_that_is_older_than_all_remembered_ones_is_no_news() {
+    let restarts: Vec<_> = (1..300).map(|at| ("a2", at)).collect();
+    let old = CandidateStatus { pod: Some(PodNote::new("a", 0)), ..CandidateStatus::default() };
+    assert!(!starts(&restarts, 300).learn([old].iter(), Duration::from_secs(301)));
+}
+
+#[test]
 fn each_finding_is_stored_once_and_the_last_one_wins_at_any_voter() {
     let history = shutdowns(&[("a1", 1), ("a2", 100)]);
     let mut tally = Tally::default();
@@ -173,9 +212,17 @@ fn a_standby_counts_a_run_of_leaders_that_crash_before_they_write() {
 
 #[test]
 fn only_generated_pod_names_have_a_revision() {
-    for name in
-        ["", "--", "host-1", "web-0", "agent-x2x7k", "my-agent-x2x7k", "ip-10-0-12-7", "a-7c9d5b6f48-x2xä"]
-    {
+    for name in [
+        "",
+        "--",
+        "host-1",
+        "web-0",
+        "agent-x2x7k",
+        "my-agent-x2x7k",
+        "ip-10-0-12-7",
+        "store-10001-node1",
+        "a-7c9d5b6f48-x2xä",
+    ] {
         assert_eq!(revision_in_pod_name(name), None, "{name}");
     }
     // Kubernetes writes each decimal digit of a 32-bit hash as one of these characters.
@@ -183,6 +230,13 @@ fn only_generated_pod_names_have_a_revision() {
     for seed in 1..1000_u32 {
         let hash: String = seed.wrapping_mul(2_654_435_761).to_string().bytes().map(encode).collect();
         assert_eq!(revision_in_pod_name(&format!("shop-{seed}-{hash}-x2x7k")), Some(hash));
+    }
+}
+
+#[test]
+fn an_identity_may_extend_the_name_of_its_pod() {
+    for identity in ["a-7c9d5b6f48-x2x7k-17", "shop/a-7c9d5b6f48-x2x7k:17", "a-7c9d5b6f48-x2x7k_0f3e"] {
+        assert_eq!(revision_in_pod_name(identity).as_deref(), Some("7c9d5b6f48"), "{identity}");
     }
 }
 
