@@ -478,6 +478,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 	    node .tools/chart/node_modules/@bitnami/readme-generator-for-helm/bin/index.js \
 	        --values "$$chart/values.yaml" --readme "$$chart/README.md"; \
 	done
+	scripts/render-alerts.sh >charts/quorate/files/alerts.yaml
 	scripts/share-templates.sh
 	scripts/render-manifests.sh
 	cp charts/quorate/files/alerts.yaml deploy/hosts/alerts.yaml

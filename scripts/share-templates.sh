@@ -10,10 +10,10 @@ folder=${1:-charts/quorate-sidecar}
 mkdir -p "$folder/templates" "$folder/files"
 {
     printf '{{/* Written from templates of charts/quorate by scripts/share-templates.sh: change those, not this. */}}\n'
-    for file in charts/quorate/templates/{shared/*,_rules}.tpl; do
+    for file in charts/quorate/templates/{shared,rules}/*.tpl; do
         printf '\n'
         # Templates only: an annotation such as "quorate.dev/voters" is the same in both charts.
-        sed -E 's/\b(define|include) "quorate\./\1 "quorate-sidecar./g' "$file"
+        sed -E 's/\b(define|include|include \(print) "quorate\./\1 "quorate-sidecar./g' "$file"
     done
 } >"$folder/templates/_shared.tpl"
 cp charts/quorate/files/alerts.yaml "$folder/files/alerts.yaml"

@@ -27,7 +27,7 @@ fn rules(spec: &Value) -> Vec<&Value> {
     spec["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap()).collect()
 }
 
-fn alert<'a>(spec: &'a Value, name: &str) -> &'a Value {
+pub fn alert<'a>(spec: &'a Value, name: &str) -> &'a Value {
     alerts(spec).into_iter().find(|alert| alert["alert"] == format!("Quorate{name}")).unwrap()
 }
 

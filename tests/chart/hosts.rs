@@ -11,7 +11,7 @@ use quorate_testkit::manual::{Shown, blocks};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::alerts::{assert_cases, series};
+use super::alerts::{alert, assert_cases, series};
 use super::dashboard::{dashboard, expressions};
 use super::harness::{package, tool};
 use super::monitoring::{Monitoring, shipped};
@@ -23,12 +23,27 @@ pub fn rules() -> Value {
 }
 
 #[test]
-fn the_rules_for_hosts_are_a_copy_of_those_of_the_chart() {
-    let [copy, source] =
-        ["deploy/hosts", "charts/quorate/files"].map(|folder| package().join(folder).join("alerts.yaml"));
-    assert!(!copy.is_symlink(), "a link breaks downloads and mounts");
-    let is_same = fs::read(copy).unwrap() == fs::read(source).unwrap();
-    assert!(is_same, "deploy/hosts/alerts.yaml is out of date: run make chart");
+fn the_plain_rule_files_are_what_the_chart_renders() {
+    let rendered = said(&mut Command::new(package().join("scripts/render-alerts.sh")));
+    for folder in ["deploy/hosts", "charts/quorate/files"] {
+        let file = package().join(folder).join("alerts.yaml");
+        assert!(!file.is_symlink(), "a link breaks downloads and mounts");
+        let is_same = fs::read_to_string(file).unwrap().trim_end() == rendered.trim_end();
+        assert!(is_same, "{folder}/alerts.yaml is out of date: run make chart");
+    }
+}
+
+#[test]
+fn by_the_page_one_command_renders_the_rules_for_another_window_and_ttl() {
+    let commands = blocks("operate/monitoring.md", "sh");
+    let command = commands.iter().find(|block| block.contains("render-alerts.sh")).unwrap();
+    let command = command.replace(">quorate-alerts.yaml", "--set prometheusRule.alerts.NoLeader.severity=page");
+    let text = said(Command::new("bash").args(["-ec", &command]).current_dir(package()));
+    let rules: Value = serde_yaml::from_str(&text).unwrap();
+    assert_cases("tests: []", &rules);
+    assert_eq!(alert(&rules, "NoLeader")["for"], "90000ms");
+    assert_eq!(alert(&rules, "NoLeader")["labels"]["severity"], "page");
+    assert!(alert(&rules, "LeaseChurn").to_string().contains("in 30 minutes"));
 }
 
 /// The page's scrape configuration.

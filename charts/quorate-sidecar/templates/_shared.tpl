@@ -844,224 +844,383 @@ data:
 {{- end }}
 {{- end -}}
 
-{{/* Adapts the plain rule file files/alerts.yaml to a release. */}}
+{{/* Renders one alert. Its template `quorate.rules.NAME` gets the fields of its group (_groups.tpl), and these:
 
-{{/* A group of rules each for the release's own election or set, for its injected pods, and for its injector. */}}
-{{- define "quorate-sidecar.ruleGroups" -}}
-{{- $values := .Values.prometheusRule -}}
+  pods, named            the group's selectors, in braces
+  podsWith, namedWith    the same, open for further matchers: `up{{ .podsWith }}pod="a"}`
+  scope, by              the labels that tell apart namespaces, and elections
+  threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
+  failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
+  own, userLabels        the alert's values, and the labels that the values give it
+  election, ofElection   Prometheus templates that name the election in a description
+*/}}
 
-{{- /* The rules of each alert, including the recording rules before it. */ -}}
-{{- $names := list -}}
-{{- $rules := dict -}}
-{{- $pending := list -}}
-{{- range (.Files.Get "files/alerts.yaml" | fromYaml).groups -}}
-  {{- range .rules -}}
-    {{- if ne (dig "labels" "source" "" .) "hosts" }}{{ $pending = append $pending . }}{{ end -}}
-    {{- with default "" .alert | trimPrefix "Quorate" -}}
-      {{- $names = append $names . | uniq -}}
-      {{- $_ := set $rules . (concat (get $rules . | default list) $pending) -}}
-      {{- $pending = list -}}
-    {{- end -}}
-  {{- end -}}
+{{/* All alerts in order, with the defaults of their adjustable numbers. `about` is `candidates` unless it is given. */}}
+{{- define "quorate-sidecar.alerts" -}}
+- {name: NoLeader}
+- {name: ProgramAbsent, about: agents}
+- {name: WorkNotReady, threshold: 120}
+- {name: RevisionFailed}
+- {name: SplitBrain}
+- {name: Overrun, threshold: 1, window: 15m}
+- {name: LeaseChurn, threshold: 4, window: 15m}
+- {name: QuorumLost}
+- {name: QuorumMarginLow, about: voters}
+- {name: VotersShareNode, about: voters}
+- {name: RenewHeadroomLow, threshold: 0.05, window: 10m}
+- {name: RenewSlow, threshold: 0.025, window: 5m}
+- {name: VoterAmnesia, about: voters, threshold: 1, window: 15m}
+- {name: ClockTrip, threshold: 1, window: 15m}
+- {name: VoterClockStep, about: voters, threshold: 1, window: 5m}
+- {name: NoStandby}
+- {name: NoStandbyCluster}
+- {name: CandidateInert}
+- {name: GateFailing}
+- {name: EpochReset, threshold: 1, window: 30m}
+- {name: VoterChangeUnfinished}
+- {name: MetricsAbsent}
+- {name: VotersNearCapacity, about: capacity, threshold: 1}
+- {name: PodWithoutCandidate, about: injector}
+- {name: InjectorDown, about: injector}
 {{- end -}}
 
-{{- /* The window that each alert has in the file, and a longer range that has to grow with the window. */ -}}
-{{- $windows := dict "LeaseChurn" (list "15m" "16m") "EpochReset" (list "30m" "3h") "Overrun" (list "15m") "VoterAmnesia" (list "15m")
-      "ClockTrip" (list "15m") "RenewHeadroomLow" (list "10m") "RenewSlow" (list "5m") "VoterClockStep" (list "5m") -}}
-{{- $adjustable := dict "window" (keys $windows) "threshold" (concat (keys $windows) (list "WorkNotReady" "VotersNearCapacity")) -}}
-{{- range $name, $own := $values.alerts -}}
-  {{- if not (has $name $names) -}}
-    {{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (sortAlpha $names | join ", ")) -}}
+{{/* Refuses values of alerts that would be ignored, or would never let an alert clear. */}}
+{{- define "quorate-sidecar.validateAlerts" -}}
+{{- $alerts := dict -}}
+{{- range include "quorate-sidecar.alerts" . | fromYamlArray }}{{ $_ := set $alerts .name . }}{{ end -}}
+{{- range $name, $own := .Values.prometheusRule.alerts -}}
+  {{- if not (hasKey $alerts $name) -}}
+    {{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (keys $alerts | sortAlpha | join ", ")) -}}
   {{- end -}}
   {{- range $key, $value := pick (default dict $own) "threshold" "window" -}}
     {{- $setting := printf "quorate: prometheusRule.alerts.%s.%s=%v" $name $key $value -}}
     {{- $milliseconds := include "quorate-sidecar.milliseconds" (toString $value) | int64 -}}
-    {{- if not (has $name (get $adjustable $key)) -}}
+    {{- if not (hasKey (get $alerts $name) $key) -}}
       {{- fail (printf "%s: this alert has no %s; `for` sets how long it waits" $setting $key) -}}
     {{- else if and (eq $key "threshold") (le (float64 $value) 0.0) -}}
       {{- fail (printf "%s: the alert would never clear; take a number above 0" $setting) -}}
     {{- else if and (eq $key "window") (or (lt $milliseconds 10000) (gt $milliseconds 86400000)) -}}
-      {{- fail (printf "%s: events are counted in steps of 5s; take 10s to 24h" $setting) -}}
+      {{- fail (printf "%s: the window is out of range; take 10s to 24h" $setting) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
-
-{{- $ofCandidates := without $names "VotersNearCapacity" "PodWithoutCandidate" "InjectorDown" -}}
-{{- $election := include "quorate-sidecar.election" . -}}
-{{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
-{{- $isAgent := include "quorate-sidecar.isAgent" . | empty | not -}}
-{{- $isSet := or $isAgent (not (empty .Values.elections)) -}}
-{{- /* Empty if the number is not known. */ -}}
-{{- $replicas := include "quorate-sidecar.replicas" . -}}
-{{- $selector := printf `election="%s"` $matched -}}
-{{- $release := dict "name" (printf "quorate.%s" $election) "selector" $selector "isSet" $isSet "replicas" $replicas
-      "alerts" (ternary $ofCandidates (without $ofCandidates "ProgramAbsent") $isAgent)
-      "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list $selector) "by" (list "namespace" "election"))
-      "absent" (printf `absent(%s{job="quorate"})` (ternary "quorate_set_size" "quorate_is_leader" $isSet))
-      "absentText" "There are no metrics of election {{ $labels.election }}, so no other alert of this group can fire." -}}
-{{- $groups := list $release -}}
-
-{{- $labels := dict "quorate_dev_release" .Release.Name -}}
-{{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
-{{- $isShared := gt (len $served) 1 -}}
-{{- $coverage := dig "injected" "auto" $values | toString -}}
-{{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
-{{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
-  {{- $capacity := include "quorate-sidecar.bundledCapacity" . | int -}}
-  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "capacity" $capacity "isInjected" true
-        "selector" (printf `namespace%s"%s",quorate_dev_release="%s",election!="%s"` (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $matched)
-        "alerts" (ternary (append $ofCandidates "VotersNearCapacity") $ofCandidates (gt $capacity 0))
-        "absent" `max by (namespace, workload) (label_replace(up{job="quorate"}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0`
-        "absentText" "No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election." -}}
-  {{- /* Only one group has the alerts about the voters. */ -}}
-  {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-    {{- $_ := unset $release "voters" -}}
-    {{- $_ := set $injected "voters" (dict "selectors" (list $selector $injected.selector) "by" list "labels" (dict "namespace" .Release.Namespace)) -}}
-  {{- end -}}
-  {{- $groups = append $groups $injected -}}
-{{- end -}}
-{{- if (.Values.injector).enabled -}}
-  {{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "labels" $labels
-        "selector" (printf `pod_namespace=~"%s"` (join "|" $served)) "alerts" (list "PodWithoutCandidate" "InjectorDown")) -}}
 {{- end -}}
 
-{{- $ttl := include "quorate-sidecar.ttl" . | int64 -}}
-{{- $rendered := list -}}
-{{- range $group := $groups -}}
-  {{- $adapted := list -}}
-  {{- range $name := $group.alerts -}}
-    {{- $own := get $values.alerts $name | default dict -}}
-    {{- if dig "enabled" (not (has $name (default list $group.offByDefault))) $own -}}
-      {{- range get $rules $name -}}
-        {{- $context := dict "root" $ "group" $group "name" $name "rule" . "own" $own "ranges" (get $windows $name) "ttl" $ttl -}}
-        {{- with include "quorate-sidecar.rule" $context }}{{ $adapted = append $adapted (fromJson .) }}{{ end -}}
-      {{- end -}}
-    {{- end -}}
-  {{- end -}}
-  {{- if $adapted }}{{ $rendered = append $rendered (dict "name" $group.name "rules" $adapted) }}{{ end -}}
-{{- end -}}
-{{- toYaml $rendered -}}
-{{- end -}}
-
-{{/* A `rule` of the alert `name` as JSON, adapted to its `group` and to the alert's `own` values. Empty if the group omits the rule. */}}
-{{- define "quorate-sidecar.rule" -}}
+{{/* The rules of one alert, as a YAML list. Takes `root`, `group`, the `alert` of the list above, and its `own` values. */}}
+{{- define "quorate-sidecar.alert" -}}
 {{- $values := .root.Values.prometheusRule -}}
-{{- $rule := deepCopy .rule -}}
-{{- $expr := trim $rule.expr -}}
-{{- $text := dig "annotations" "description" "" $rule -}}
-{{- $selectors := list .group.selector -}}
-{{- $groupLabels := default dict .group.labels | deepCopy -}}
 {{- $userLabels := mergeOverwrite (dict) (default dict $values.alertLabels) (pick .own "severity") (default dict .own.labels) -}}
-{{- /* Alerts that wait for a new leader have to outlast an ordinary failover. */ -}}
-{{- $failover := max 60000 (mul 3 .ttl) -}}
-{{- if and $rule.for (has .name (list "NoLeader" "ProgramAbsent" "EpochReset")) (gt $failover 60000) -}}
-  {{- $_ := set $rule "for" (printf "%dms" $failover) -}}
-{{- end -}}
+{{- $failover := include "quorate-sidecar.ttl" .root | mul 3 | max 60000 -}}
+{{- $window := coalesce .own.window .alert.window "0s" -}}
+{{- $number := regexFind "[0-9]+" $window -}}
+{{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
+{{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
+{{- $named := default .group.matchers .group.namedMatchers -}}
+{{- $context := merge (dict
+      "pods" (printf "{%s}" .group.matchers) "podsWith" (printf "{%s," .group.matchers)
+      "named" (printf "{%s}" $named) "namedWith" (printf "{%s," $named)
+      "scope" $scope "by" (print $scope ", election")
+      "threshold" (default .alert.threshold .own.threshold)
+      "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
+      "windowInWords" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s"))
+      "failover" (eq $failover 60000 | ternary "1m" (printf "%dms" $failover)) "failoverSeconds" (div $failover 1000)
+      "own" .own "userLabels" $userLabels
+      "election" "{{ $labels.namespace }}/{{ $labels.election }}"
+      "ofElection" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}"
+    ) .group -}}
+{{- $text := include (print "quorate-sidecar.rules." .alert.name) $context | trim -}}
 
-{{- with .own.window -}}
-  {{- $default := first $.ranges -}}
-  {{- $before := div (include "quorate-sidecar.milliseconds" $default) 1000 -}}
-  {{- $seconds := div (include "quorate-sidecar.milliseconds" .) 1000 -}}
-  {{- range rest $.ranges -}}
-    {{- $longer := div (include "quorate-sidecar.milliseconds" .) 1000 | add (sub $seconds $before) -}}
-    {{- $expr = replace (printf "[%s" .) (printf "[%ds" $longer) $expr -}}
-  {{- end -}}
-  {{- $expr = $expr | replace (printf "[%s" $default) (printf "[%s" .) | replace (printf "time() - %d" $before) (printf "time() - %d" $seconds) -}}
-  {{- $number := regexFind "[0-9]+" . -}}
-  {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number .) -}}
-  {{- $text = replace (replace "m" " minutes" $default) (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) $text -}}
-  {{- /* A reset must not leave a short window before the alert's wait is over. */ -}}
-  {{- if and (eq $.name "EpochReset") (le (mul $seconds 1000) (mul 2 $failover)) }}{{ $_ := unset $rule "for" }}{{ end -}}
-{{- end -}}
-{{- if and .own.threshold (or $rule.alert (hasSuffix "_threshold" (default "" $rule.record))) -}}
-  {{- $default := splitList " " $expr | last -}}
-  {{- $expr = printf "%s%v" (trimSuffix $default $expr) .own.threshold -}}
-  {{- $text = replace (printf "more than %s " $default) (printf "more than %v " .own.threshold) $text -}}
-{{- end -}}
-
-{{- if dig "labels" "job" "" $rule -}}
-  {{- /* An alert about the voters. */ -}}
-  {{- $voters := default dict .group.voters -}}
-  {{- $selectors = $voters.selectors -}}
-  {{- $by := default list $voters.by -}}
-  {{- $expr = $expr | replace "by (namespace)" (printf "by (%s)" (join ", " $by)) | replace "by (namespace, voter)" (printf "by (%s)" (append $by "voter" | join ", ")) -}}
-  {{- $groupLabels = merge $groupLabels (default dict $voters.labels) -}}
-{{- else if eq .name "MetricsAbsent" -}}
-  {{- $expr = .group.absent -}}
-  {{- $text = .group.absentText -}}
-{{- else if eq .name "ProgramAbsent" -}}
-  {{- $expr = replace "service" "election" $expr -}}
-  {{- $text = replace "service" "election" $text -}}
-{{- else if and (eq .name "NoLeader") $rule.for -}}
-  {{- /* A release's own set is treated like the job `quorate-sets`, and all other candidates like the job `quorate`. */ -}}
-  {{- if .group.isSet }}{{ $selectors = list }}{{ end -}}
-{{- else if eq .name "NoLeader" -}}
-  {{- if .group.isSet }}{{ $expr = splitList "\nunless " $expr | first }}{{ else if not .group.isInjected }}{{ $selectors = list }}{{ end -}}
-  {{- /* The rule for sets has its wait in the expression. Longest first, so that no number is replaced twice. */ -}}
-  {{- range list 480 360 60 -}}
-    {{- $expr = regexReplaceAll (printf `\b%d(s?)\b` .) $expr (printf "%d${1}" (add . -60 (div $failover 1000))) -}}
-  {{- end -}}
-{{- else if eq (default "" $rule.record) "quorate:lease_churn" -}}
-  {{- $expr = index (splitList "\nor\n" $expr) (empty .group.isSet | ternary 0 1) -}}
-{{- else if and (eq .name "LeaseChurn") .group.isSet -}}
-  {{- if eq (dig "labels" "source" "" $rule) "expiries" }}{{ $selectors = list }}{{ end -}}
-  {{- /* The term of a shard has the shard's name as its `election`, which the group's selector would not match. */ -}}
-  {{- $expr = replace `label_replace(quorate_term{job=~"quorate(-sets)?"}` "label_replace(quorate_term" $expr -}}
-{{- else if and (eq .name "NoStandby") .group.replicas -}}
-  {{- /* The last part only guesses whether a standby is intended. */ -}}
-  {{- $expr = splitList "\nand\n" $expr | first -}}
-{{- else if and (eq .name "EpochReset") $userLabels.severity -}}
-  {{- /* With a configured severity, one rule reports every reset at once. */ -}}
-  {{- $expr = replace ` unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}` "" $expr -}}
-  {{- $_ := unset $rule "for" -}}
-  {{- if or (contains "_term{" $expr) (hasSuffix "_time" (default "" $rule.record)) }}{{ $selectors = list }}{{ end -}}
-{{- else if eq .name "VotersNearCapacity" -}}
-  {{- $expr = replace " 200 " (printf " %d " .group.capacity) $expr -}}
-  {{- $text = replace " 200 " (printf " %d " .group.capacity) $text -}}
-  {{- $_ := set $groupLabels "namespace" .root.Release.Namespace -}}
-{{- else if eq .name "InjectorDown" -}}
-  {{- $all := .root.Values -}}
-  {{- $deployment := printf `namespace="%s",deployment="%s"` .root.Release.Namespace (include "quorate-sidecar.injectorName" .root) -}}
-  {{- $expr = replace `deployment="quorate-injector"` $deployment $expr -}}
-  {{- if and $all.networkPolicy.enabled $all.injector.ingressFrom (not .own.enabled) -}}
-    {{- /* Failed scrapes prove nothing if the network policy may exclude Prometheus. */ -}}
-    {{- $expr = regexReplaceAll `\n  or .*` $expr "" -}}
-  {{- else if or (include "quorate-sidecar.isFor02" .root) (not (or $all.podMonitor.enabled $all.serviceMonitor.enabled)) -}}
-    {{- /* Missing targets prove nothing without a monitor. */ -}}
-    {{- $expr = regexReplaceAll `\n  or max_over_time.*` $expr "" -}}
-  {{- end -}}
-  {{- /* Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
-  {{- $prefix := include "quorate-sidecar.injectorName" .root | printf "%s-" | trunc 58 -}}
-  {{- $selectors = list (printf `namespace="%s",pod=~"%s.+"` .root.Release.Namespace $prefix) -}}
-{{- end -}}
-
-{{- /* The selector comes last, because the name of an election may contain any text. */ -}}
-{{- $selected := list -}}
-{{- range $selectors -}}
-  {{- $selected = append $selected (regexReplaceAllLiteral `job=~?"quorate[^"]*"` (replace "(job, " "(" $expr) .) -}}
-{{- end -}}
-{{- $_ := set $rule "expr" (join "\nor\n" $selected) -}}
-{{- $labels := omit (default dict $rule.labels) "job" -}}
-{{- if not .group.isInjected }}{{ $labels = omit $labels "election_set" }}{{ end -}}
-{{- if $rule.alert -}}
-  {{- $labels = mergeOverwrite $labels $userLabels -}}
-  {{- with .own.for -}}
-    {{- /* The schema would also refuse the value of a disabled alert, which does no harm. */ -}}
-    {{- if not (regexMatch "^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$" .) -}}
-      {{- fail (printf "quorate: Prometheus refuses `for: %s` of %s: use whole numbers and descending units, as in 1m30s" . $rule.alert) -}}
+{{- $rules := fromYamlArray $text -}}
+{{- range $rule := $rules -}}
+  {{- $labels := default dict $rule.labels -}}
+  {{- if $rule.alert -}}
+    {{- $labels = mergeOverwrite $labels $userLabels -}}
+    {{- /* These alerts sum up all namespaces, and go to that of the release. */ -}}
+    {{- if and $.group.isInjected (has $.alert.about (list "voters" "capacity")) }}{{ $_ := set $labels "namespace" $.root.Release.Namespace }}{{ end -}}
+    {{- with $.own.for -}}
+      {{- /* The schema would also refuse the value of a disabled alert, which does no harm. */ -}}
+      {{- if not (regexMatch "^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$" .) -}}
+        {{- fail (printf "quorate: Prometheus refuses `for: %s` of %s: use whole numbers and descending units, as in 1m30s" . $rule.alert) -}}
+      {{- end -}}
+      {{- $_ := set $rule "for" . -}}
     {{- end -}}
-    {{- $_ := set $rule "for" . -}}
+    {{- with $values.runbookUrl }}{{ $_ := set $rule.annotations "runbook_url" (printf "%s#%s" . (lower $rule.alert)) }}{{ end -}}
+    {{- range $key, $value := mergeOverwrite (dict) (default dict $values.alertAnnotations) (default dict $.own.annotations) -}}
+      {{- $_ := set $rule.annotations $key (toString $value) -}}
+    {{- end -}}
   {{- end -}}
-  {{- $_ := set $rule.annotations "description" $text -}}
-  {{- with $values.runbookUrl }}{{ $_ := set $rule.annotations "runbook_url" (printf "%s#%s" . (lower $rule.alert)) }}{{ end -}}
-  {{- range $key, $value := mergeOverwrite (dict) (default dict $values.alertAnnotations) (default dict .own.annotations) -}}
-    {{- $_ := set $rule.annotations $key (toString $value) -}}
-  {{- end -}}
+  {{- with mergeOverwrite $labels (default dict $.group.labels) }}{{ $_ := set $rule "labels" . }}{{ end -}}
 {{- end -}}
-{{- with mergeOverwrite $labels $groupLabels }}{{ $_ := set $rule "labels" . }}{{ end -}}
-{{- if $selected }}{{ toJson $rule }}{{ end -}}
+{{- /* The plain file keeps the comments of each alert to which the values have added nothing. */ -}}
+{{- if and .group.isPlain (deepEqual $rules (fromYamlArray $text)) }}{{ $text }}{{ else }}{{ toYaml $rules }}{{ end -}}
 {{- end -}}
+
+{{/* Alerts about candidates that are missing or impaired. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.NoStandby" }}
+# The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
+# stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+# second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
+# a standby for 5m.
+- alert: QuorateNoStandby
+  expr: |-
+    min_over_time((
+      count by ({{ .by }}) (
+        (quorate_set_size{{ .pods }}
+          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .named }} == 0)
+          unless quorate_set_able{{ .pods }} == 0
+          unless quorate_set_size{{ .pods }} == 0
+          unless ignoring (reason) quorate_inert{{ .pods }} == 1
+          unless sum without (voter) (quorate_voter_up{{ .pods }}) < quorate_quorum{{ .pods }}
+      )
+      or max by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} == 0
+          and quorate_set_size{{ .pods }} > 0 and quorate_paused{{ .pods }} == 0
+      )
+    )[2m:15s]) < 2
+    unless on ({{ .by }}) (
+      min_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[2m]) > 0
+        and ignoring (state) min_over_time(quorate_set_able{{ .pods }}[2m]) > 0
+    )
+    {{- if not .replicas }}
+    and
+    max_over_time(sum_over_time((count by ({{ .by }}) (
+      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
+    ) > bool 1)[5m:1m])[6h:1m]) >= 5
+    {{- end }}
+  for: 10m
+  labels: {severity: warning}
+  annotations:
+    summary: There is no standby.
+    description: >-
+      At most one candidate of {{ .election }} is running and able to lead. If the leader
+      ends, nobody may take over.
+    runbook: docs/reference/alerts.md#quoratenostandby
+{{- end }}
+
+{{- define "quorate-sidecar.rules.NoStandbyCluster" }}
+# Another cluster is expected once it was seen for 5m, because a rollout that renames a cluster looks like two clusters.
+# From then on, ALERTS remembers the cluster. Candidates without a quorum know nothing of other clusters. Neither a
+# restart here, nor a candidate there that stays for less than 2m, resets the alert.
+- alert: QuorateNoStandbyCluster
+  expr: |-
+    (
+        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .podsWith }}state="able"})[2m:15s])
+      or
+        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[6m]))
+    ) == 0
+    and on ({{ .by }})
+    max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
+    and on ({{ .by }})
+    (
+        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .pods }}) > 0)[5m:1m])[1h:1m]) >= 5
+      or
+        last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+    )
+  for: 10m
+  labels: {severity: warning}
+  annotations:
+    summary: No other cluster can take over.
+    description: >-
+      No candidate of {{ .election }} in another cluster is able to lead. If this cluster
+      fails, the work stops.
+    runbook: docs/reference/alerts.md#quoratenostandbycluster
+{{- end }}
+
+{{- define "quorate-sidecar.rules.CandidateInert" }}
+- alert: QuorateCandidateInert
+  expr: |-
+    max by ({{ .scope }}, pod, election, reason) (quorate_inert{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A candidate cannot be elected.
+    description: >-
+      {{`{{ $labels.pod }}`}} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
+      others end, nobody takes over.
+    runbook: docs/reference/alerts.md#quoratecandidateinert
+{{- end }}
+
+{{- define "quorate-sidecar.rules.GateFailing" }}
+- alert: QuorateGateFailing
+  expr: |-
+    max by ({{ .scope }}, pod, election, gate) (quorate_gate_failing{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: The cluster does not show who leads.
+    description: >-
+      {{`{{ $labels.pod }}`}} of {{ .election }} cannot write the Kubernetes object of its gate
+      {{`{{ $labels.gate }}`}}. Leadership does not depend on it, but routing by that object does.
+    runbook: docs/reference/alerts.md#quorategatefailing
+{{- end }}
+
+{{/* The alert about frequent changes of leader. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.LeaseChurn" }}
+{{- $longer := empty .own.window | ternary "16m" (printf "%ds" (add .seconds 60)) }}
+# Crashes, lost leases and failed work always count as churn. Every candidate exports the times of the last ten, so one
+# scrape shows them all. Candidates before 0.4.0 export only the failures of the work.
+- record: quorate:unplanned_changes
+  expr: |-
+    count by ({{ .by }}) (max by ({{ .by }}, rank) (
+        max_over_time(quorate_unplanned_change_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
+      or
+        max_over_time(quorate_recent_failure_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
+    ) > time() - {{ .seconds }})
+{{- if .hasNamed }}
+# The leases that expired also show leaders that crashed at once, and the crashes of candidates before 0.4.0.
+- record: quorate:unplanned_changes
+  expr: |-
+    sum by ({{ .by }}) (
+      sum_over_time((last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s]) - (
+        last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[1h] offset 5s)
+          <= last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
+          unless ignoring (reason) last_over_time(quorate_start_timestamp_seconds{{ .named }}[1h] offset 5s)
+            != last_over_time(quorate_start_timestamp_seconds{{ .named }}[5s])
+        or last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
+          and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{{ .named }}[5s]) < time() - {{ .seconds }}
+        or 0 * last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
+      ))[{{ .window }}:5s]) unless ignoring (reason) (
+        max_over_time(quorate_set_size{{ .named }}[{{ .window }}]) > 1
+          and ignoring (rank) last_over_time(quorate_unplanned_change_timestamp_seconds{{ .named }}[{{ .window }}])
+      )
+    )
+  labels: {source: expiries}
+{{- end }}
+# A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
+# leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
+- record: quorate:leader_changes
+  expr: |-
+    changes(max by ({{ .by }}) (
+      quorate_term{{ .pods }} > 0 and quorate_quorum{{ .pods }} unless quorate_set_size{{ .pods }} > 1
+    )[{{ .window }}:5s])
+  labels: {source: terms}
+# The winners' counters also show several changes between two scrapes.
+- record: quorate:leader_changes
+  expr: |-
+    sum by ({{ .by }}) (
+        last_over_time(quorate_transitions_total{{ .podsWith }}reason=~"elected_(released|expired)"}[{{ .window }}])
+      - min_over_time(quorate_transitions_total{{ .podsWith }}reason=~"elected_(released|expired)"}[{{ .window }}])
+    ) and on ({{ .by }}) quorate:leader_changes{{ .podsWith }}source="terms"}
+  labels: {source: winners}
+# For a set, each election is counted as a `shard`. A large set has no series per election, and gets the average.
+- record: quorate:leader_changes
+  expr: |-
+    changes(max by ({{ .by }}, shard) (
+        label_replace(quorate_term{{ if .hasNamed }}{{ .pods }}{{ end }} > 0 unless quorate_set_size{{ .pods }} == 1, "shard", "$1", "election", "(.*)")
+      * ignoring (election, shard) group_left (election)
+        sgn(topk without (election) (1, quorate_set_size{{ .pods }} > 0))
+    )[{{ .window }}:5s])
+    or on ({{ .by }})
+    sum by ({{ .by }}) (
+        increase(quorate_elections_total{{ .podsWith }}result="won"}[{{ .window }}]) > 0
+      or
+        min_over_time(quorate_elections_total{{ .podsWith }}result="won"}[{{ .window }}])
+          * ignoring (result) group_left () changes(quorate_start_timestamp_seconds{{ .pods }}[{{ .window }}])
+    ) / max by ({{ .by }}) (max_over_time(quorate_set_size{{ .pods }}[{{ .window }}]) > 1)
+  labels: {source: set}
+# The name of a pod shows its ReplicaSet or Job, and all but the newest of those were replaced. In other workloads, the
+# candidates that are gone count as replaced, but no more than ran at one time.
+- record: quorate:replaced_candidates
+  expr: |-
+    count by ({{ .by }}) (
+      label_replace(
+        last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}]),
+        "replica_set", "$1", "pod", "(.+)-.+"
+      ) unless on ({{ .by }}, replica_set) topk by ({{ .by }}) (1, label_replace(
+        last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}]),
+        "replica_set", "$1", "pod", "(.+)-.+"
+      ))
+    )
+    or
+    min by ({{ .by }}) (
+        label_replace(
+            count by ({{ .by }}) (last_over_time(quorate_start_timestamp_seconds{{ .pods }}[{{ $longer }}]))
+          - count by ({{ .by }}) (quorate_start_timestamp_seconds{{ .pods }}), "limit", "gone", "", "")
+      or
+        max_over_time(count by ({{ .by }}) (quorate_start_timestamp_seconds{{ .pods }})[{{ $longer }}:15s])
+    ) and on ({{ .by }}) last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}])
+    or 0 * group by ({{ .by }}) (quorate:leader_changes{{ .pods }})
+  labels: {source: pods}
+{{- if .isPlain }}
+# On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
+# The expiries of a set are not counted above, so its restarts are not excused after a lease has expired.
+- record: quorate:replaced_candidates
+  expr: |-
+    sum by ({{ .by }}) (
+        changes(quorate_start_timestamp_seconds{{ .pods }}[{{ $longer }}]) <= 3
+      or
+        (changes(quorate_transitions_total{{ .podsWith }}reason="resigned"}[{{ $longer }}]) <= 3) / 2
+          and ignoring (election, kind, reason) quorate_leases_held
+    ) unless on ({{ .by }}) (
+      increase(quorate_transitions_total{{ .podsWith }}reason="elected_expired"}[{{ $longer }}]) > 0
+        unless ignoring (reason) quorate_set_size{{ .named }} == 1
+    )
+  labels: {source: hosts}
+{{- end }}
+# The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
+# candidate.
+- record: quorate:unexcused_changes
+  expr: |-
+    clamp_min(max by ({{ .by }}, shard) (
+        quorate:unplanned_changes{{ .pods }}
+      or
+        quorate:leader_changes{{ .podsWith }}source!="set"} - on ({{ .by }}) group_left ()
+          sum by ({{ .by }}) (quorate:replaced_candidates{{ .pods }})
+      or
+        quorate:leader_changes{{ .podsWith }}source="set"} - on ({{ .by }}) group_left () (
+            2 * sum by ({{ .by }}) (quorate:replaced_candidates{{ .pods }})
+          + max_over_time(count by ({{ .by }}) (quorate_set_size{{ .pods }})[{{ $longer }}:15s])
+          - min_over_time(count by ({{ .by }}) (quorate_set_size{{ .pods }})[{{ $longer }}:15s])
+        )
+    ), 0)
+# In the job `quorate`, the name of a shard becomes the label `election`.
+- record: quorate:lease_churn
+  expr: |-
+    {{- if .hasNamed }}
+    max by ({{ .by }}) (
+      quorate:unexcused_changes{{ .namedWith }}shard=""} or label_replace(
+        max by ({{ .scope }}, shard) (quorate:unexcused_changes{{ .namedWith }}shard!=""}), "election", "$1", "shard", "(.*)")
+    )
+    {{- else }}
+    quorate:unexcused_changes{{ .pods }}
+    {{- end }}
+    {{- if .isPlain }}
+    or
+    quorate:unexcused_changes{job="quorate-sets"}
+    {{- end }}
+# The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
+- record: quorate:lease_churn_threshold
+  expr: |-
+    0 * quorate:lease_churn{{ .pods }} + {{ .threshold }}
+# A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
+- record: quorate:lease_churn_exempt
+  expr: |-
+    max_over_time(quorate_other_cluster_candidates{{ .pods }}[{{ .window }}]) > 0
+      and on ({{ .by }}) quantile_over_time(0.5, quorate_set_leaderless{{ .pods }}[{{ .window }}]) == 0
+      unless on ({{ .by }}) max_over_time(quorate_set_led{{ .pods }}[{{ .window }}]) > 0
+# An alert with the label `shard` replaces the alert for its whole set.
+- alert: QuorateLeaseChurn
+  expr: |-
+    (
+      quorate:lease_churn{{ .pods }}
+      unless on ({{ .by }}, shard)
+        max without (shard) (quorate:lease_churn{{ .podsWith }}shard!=""} >= quorate:lease_churn_threshold{{ .pods }})
+      unless on ({{ .by }}) (
+        quorate:lease_churn_exempt{{ .pods }}
+        or (last_over_time(quorate_term{{ .named }}[{{ .window }}]) unless last_over_time(quorate_set_size{{ .named }}[{{ .window }}]))
+          and ignoring (election, state) quorate:lease_churn_exempt{{ .named }}
+      )
+    ) >= {{ .threshold }}
+  labels: {severity: warning}
+  annotations:
+    summary: Leadership changes hands too often.
+    description: >-
+      The leader of {{`{{ with $labels.shard }}{{ . }} in {{ end }}`}}{{ .election }} changed
+      {{`{{ $value | humanize }}`}} times in {{ .windowInWords }}, not counting rollouts.
+    runbook: docs/reference/alerts.md#quorateleasechurn
+{{- end }}
 
 {{/* The `metricRelabelings` that drop the series which no alert and no panel of the dashboard's overview reads. */}}
 {{- define "quorate-sidecar.essentialSeries" -}}
@@ -1072,3 +1231,633 @@ data:
   sourceLabels: [__name__, le]
   regex: quorate_(lease_(wait|failures|hold_seconds_bucket).*|renew_headroom_ratio_bucket;(0\.[^3].*|0\.35|1.*))
 {{- end -}}
+
+{{/* Alerts that count rare events. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.Overrun" }}
+# increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
+# events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
+# itself, if the process is older than the window; or else 0.
+- alert: QuorateOverrun
+  expr: |-
+    sum by ({{ .by }}) (
+      sum_over_time((last_over_time(quorate_overruns_total{{ .pods }}[5s]) - (
+        last_over_time(quorate_overruns_total{{ .pods }}[1h] offset 5s)
+          <= last_over_time(quorate_overruns_total{{ .pods }}[5s])
+          unless last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
+            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
+        or last_over_time(quorate_overruns_total{{ .pods }}[5s])
+          and last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
+        or 0 * last_over_time(quorate_overruns_total{{ .pods }}[5s])
+      ))[{{ .window }}:5s])
+    ) >= {{ .threshold }}
+  labels: {severity: critical}
+  annotations:
+    summary: A leader was suspended past the end of its lease.
+    description: >-
+      A leader of {{ .election }} was suspended or starved of CPU past the end of its
+      lease. Work that does not check terms may have overlapped with that of the next leader.
+    runbook: docs/reference/alerts.md#quorateoverrun
+{{- end }}
+
+{{- define "quorate-sidecar.rules.ClockTrip" }}
+- alert: QuorateClockTrip
+  expr: |-
+    sum by ({{ .by }}, pod) (
+      sum_over_time((last_over_time(quorate_clock_trips_total{{ .pods }}[5s]) - (
+        last_over_time(quorate_clock_trips_total{{ .pods }}[1h] offset 5s)
+          <= last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
+          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
+            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
+        or last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
+          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
+        or 0 * last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
+      ))[{{ .window }}:5s])
+    ) >= {{ .threshold }}
+  labels: {severity: warning}
+  annotations:
+    summary: A leader gave up because its clocks could not be trusted.
+    description: >-
+      Candidate {{`{{ $labels.pod }}`}} of {{ .election }} found that its clocks disagree or
+      stopped.
+    runbook: docs/reference/alerts.md#quorateclocktrip
+{{- end }}
+
+{{- define "quorate-sidecar.rules.VoterAmnesia" }}
+# If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
+- alert: QuorateVoterAmnesia
+  expr: |-
+    {{- range $index, $pods := .voters.selectors }}
+    {{- if $index }}
+    or
+    {{- end }}
+    max by ({{ append $.voters.by "voter" | join ", " }}) (
+      sum_over_time((last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s]) - (
+        last_over_time(quorate_voter_amnesia_total{{ $pods }}[1h] offset 5s)
+          <= last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
+          unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[1h] offset 5s)
+            != last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s])
+        or last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
+          and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s]) < time() - {{ $.seconds }}
+        or 0 * last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
+      ))[{{ $.window }}:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[{{ $.window }}])
+      or increase(quorate_voter_amnesia_total{{ $pods }}[{{ $.window }}])
+    ) >= {{ $.threshold }}
+    {{- end }}
+  labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
+  annotations:
+    summary: A voter lost its data.
+    description: >-
+      Voter {{`{{ $labels.voter }}`}}{{ .ofElection }} restarted, was flushed, or lost its data. It rejoins by
+      itself. If a majority loses its data at once, nobody leads for a TTL.
+    runbook: docs/reference/alerts.md#quoratevoteramnesia
+{{- end }}
+
+{{- define "quorate-sidecar.rules.EpochReset" }}
+{{- $longer := empty .own.window | ternary "3h" (printf "%ds" (add .seconds 9000)) }}
+{{- /* With a configured severity, one rule reports every reset at once. */}}
+{{- $isGraded := not .userLabels.severity }}
+- record: quorate:epoch_resets
+  expr: |-
+    sum by ({{ .by }}, kind) (
+      sum_over_time((last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s]) - (
+        last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[1h] offset 5s)
+          <= last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
+          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
+            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
+        or last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
+          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
+        or 0 * last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
+      ))[{{ .window }}:5s])
+    ) > 0
+{{- if $isGraded }}
+# This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
+- record: quorate:epoch_reset_time
+  expr: |-
+    max by ({{ .by }}) (timestamp(
+      quorate:epoch_resets{{ .pods }}
+        unless quorate:epoch_resets{{ .pods }} <= quorate:epoch_resets{{ .pods }} offset 1ms
+    ))
+- record: quorate:highest_term
+  expr: |-
+    max by ({{ .by }}) (
+      quorate_set_highest_term{{ .pods }} or ignoring (election) quorate_term{{ .pods }}
+    ) > 0
+- record: quorate:term_growth_time
+  expr: |-
+    timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}] offset 1ms))
+# The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
+# reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
+- record: quorate:grown_term
+  expr: |-
+    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}])
+      and last_over_time(quorate:term_growth_time{{ .pods }}[{{ $longer }}]) + 90
+        > last_over_time(quorate:epoch_reset_time{{ .pods }}[{{ $longer }}])
+    or
+    quorate:grown_term{{ .pods }} offset 1ms
+      and ignoring (kind) quorate:epoch_resets{{ .pods }} unless quorate:epoch_reset_time{{ .pods }}
+# An epoch reset pages only if no leader with a higher term follows.
+{{- end }}
+- alert: QuorateEpochReset
+  expr: |-
+    (quorate:epoch_resets{{ .pods }}{{ if $isGraded }} unless ignoring (kind) quorate:grown_term{{ .pods }}{{ end }}) >= {{ .threshold }}
+  {{- /* A reset must not leave a short window before the wait is over. */}}
+  {{- if and $isGraded (or (not .own.window) (gt .seconds (mul 2 .failoverSeconds))) }}
+  for: {{ .failover }}
+  {{- end }}
+  labels: {severity: critical}
+  annotations:
+    summary: A majority of the voters lost their data.
+    description: >-
+      The election {{ .election }} began a new epoch ({{`{{ $labels.kind }}`}}). Check that it
+      has a leader, and that its term has grown.
+    runbook: docs/reference/alerts.md#quorateepochreset
+{{- if $isGraded }}
+
+- alert: QuorateEpochReset
+  expr: |-
+    (quorate:epoch_resets{{ .pods }} and ignoring (kind) quorate:grown_term{{ .pods }}) >= {{ .threshold }}
+  labels: {severity: warning}
+  annotations:
+    summary: A majority of the voters lost their data.
+    description: >-
+      The election {{ .election }} began a new epoch ({{`{{ $labels.kind }}`}}). A leader is back
+      with a higher term. Find out why the voters lost their data.
+    runbook: docs/reference/alerts.md#quorateepochreset
+{{- end }}
+{{- end }}
+
+{{/* The groups of rules: which series each group selects, and which alerts it has. A group has these fields:
+
+  name, labels           its name, and the labels of all its rules
+  candidates, agents     whether it has the alerts about these
+  voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
+  capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
+  offByDefault           the alerts that it has only on request
+  matchers               select its candidates
+  hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
+  hasSets                whether its candidates may have many elections
+  replicas               the number of its candidates, if that is known
+  isPlain, isInjected    whether it belongs to the plain rule file, or watches injected pods
+*/}}
+
+{{/* A group each for the release's own election or set, for its injected pods, and for its injector. */}}
+{{- define "quorate-sidecar.ruleGroups" -}}
+{{- $election := include "quorate-sidecar.election" . -}}
+{{- $isAgent := include "quorate-sidecar.isAgent" . | empty | not -}}
+{{- $isSet := or $isAgent (not (empty .Values.elections)) -}}
+{{- $replicas := include "quorate-sidecar.replicas" . -}}
+{{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
+{{- $isShared := gt (len $served) 1 -}}
+{{- $own := printf "election=%q" $election -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "isPlain" false
+      "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
+      "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
+      "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}
+{{- $groups := list $release -}}
+
+{{- $labels := dict "quorate_dev_release" .Release.Name -}}
+{{- $coverage := dig "injected" "auto" .Values.prometheusRule | toString -}}
+{{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
+{{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
+  {{- $matchers := printf "namespace%s%q,quorate_dev_release=%q,election!=%q" (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $election -}}
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "matchers" $matchers "isPlain" false "isInjected" true
+        "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
+  {{- /* Only one group has the alerts about the voters. */ -}}
+  {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors (printf "{%s}" $matchers)) "by" list) -}}
+    {{- $_ := unset $release "voters" -}}
+  {{- end -}}
+  {{- $groups = append $groups $injected -}}
+{{- end -}}
+
+{{- if (.Values.injector).enabled -}}
+  {{- $name := include "quorate-sidecar.injectorName" . -}}
+  {{- /* Failed scrapes prove nothing if the network policy may exclude Prometheus, and missing targets prove nothing without a
+  monitor. Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
+  {{- $injector := dict
+        "isReachable" (or ((.Values.prometheusRule.alerts).InjectorDown).enabled (not (and .Values.networkPolicy.enabled .Values.injector.ingressFrom)))
+        "isMonitored" (and (not (include "quorate-sidecar.isFor02" .)) (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled))
+        "pods" (printf `{namespace=%q,pod=~"%s.+"}` .Release.Namespace (print $name "-" | trunc 58))
+        "deployment" (printf "{namespace=%q,deployment=%q}" .Release.Namespace $name)
+        "reports" (printf "{pod_namespace=~%q}" (join "|" $served)) -}}
+  {{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "labels" $labels "isPlain" false "injector" $injector) -}}
+{{- end -}}
+{{- include "quorate-sidecar.renderGroups" (list . $groups) -}}
+{{- end -}}
+
+{{/* The groups of the plain rule file, which scripts/render-alerts.sh writes. */}}
+{{- define "quorate-sidecar.plainRuleGroups" -}}
+{{- $matchers := `job=~"quorate(-sets)?"` -}}
+{{- $candidates := dict "name" "quorate" "isPlain" true "matchers" $matchers "namedMatchers" `job="quorate"`
+      "candidates" true "agents" true "hasNamed" true "hasSets" true
+      "voters" (dict "selectors" (list (printf "{%s}" $matchers)) "by" (list "namespace")) -}}
+{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "matchers" `job="quorate-injected"` "capacity" 200
+      "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
+        "deployment" `{deployment="quorate-injector"}`) -}}
+{{- include "quorate-sidecar.renderGroups" (list . (list $candidates $kubernetes)) -}}
+{{- end -}}
+
+{{/* The groups that have any rules, as a YAML list. Takes the root and the groups. */}}
+{{- define "quorate-sidecar.renderGroups" -}}
+{{- $root := first . -}}
+{{- include "quorate-sidecar.validateAlerts" $root -}}
+{{- $rendered := list -}}
+{{- range $group := last . -}}
+  {{- $rules := list -}}
+  {{- range include "quorate-sidecar.alerts" $root | fromYamlArray -}}
+    {{- $own := get $root.Values.prometheusRule.alerts .name | default dict -}}
+    {{- if and (get $group (default "candidates" .about)) (dig "enabled" (not (has .name (default list $group.offByDefault))) $own) -}}
+      {{- $rules = append $rules (include "quorate-sidecar.alert" (dict "root" $root "group" $group "alert" . "own" $own)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with join (ternary "\n\n" "\n" $group.isPlain) $rules -}}
+    {{- $rendered = append $rendered (printf "- name: %q\n  rules:\n%s" $group.name (indent 4 .)) -}}
+  {{- end -}}
+{{- end -}}
+{{- join "\n" $rendered | default "[]" -}}
+{{- end -}}
+
+{{/* Alerts about the injector, and the load of injected pods. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.VotersNearCapacity" }}
+# The divisor is the number of pods with a TTL of 10 s that the bundled voters carry. Half the TTL means twice the
+# requests.
+- alert: QuorateVotersNearCapacity
+  expr: |-
+    sum(max by (namespace, pod) (10 / quorate_ttl_seconds{{ .pods }})) / {{ .capacity }} > {{ .threshold }}
+  for: 30m
+  labels: {severity: warning}
+  annotations:
+    summary: The voters have little room left for rollouts.
+    description: >-
+      The injected pods are {{`{{ $value | humanizePercentage }}`}} of the {{ .capacity }} that the voters' CPU time and memory carry.
+    runbook: docs/reference/alerts.md#quoratevotersnearcapacity
+{{- end }}
+
+{{- define "quorate-sidecar.rules.PodWithoutCandidate" }}
+# Each replica of the injector counts the same pods. The alert goes to the pods' namespace.
+- alert: QuoratePodWithoutCandidate
+  expr: |-
+    max by (namespace, workload) (
+      label_replace(quorate_injector_pods_without_candidate{{ .injector.reports }}, "namespace", "$1", "pod_namespace", "(.*)")
+    ) > 0
+  for: 2m
+  labels: {severity: critical}
+  annotations:
+    summary: Pods that are to be a singleton run without a candidate.
+    description: >-
+      {{`{{ $labels.workload }}`}} in {{`{{ $labels.namespace }}`}} has the label quorate.dev/inject, but {{`{{ $value }}`}} of its pods
+      have no candidate, so they all work.
+    runbook: docs/reference/alerts.md#quoratepodwithoutcandidate
+{{- end }}
+
+{{- define "quorate-sidecar.rules.InjectorDown" }}
+# kube-state-metrics decides if it is installed. Otherwise failed scrapes count, but only if a scrape has succeeded before,
+# because a firewall may keep Prometheus out. Deleted pods are not targets, so the third part remembers them for a day.
+- alert: QuorateInjectorDown
+  expr: |-
+    group by (namespace) (
+      kube_deployment_status_replicas_available{{ .injector.deployment }} == 0
+      {{- if .injector.isReachable }}
+      or up{{ .injector.pods }} == 0 and on (namespace) (max_over_time(up{{ .injector.pods }}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})
+      {{- if .injector.isMonitored }}
+      or max_over_time(up{{ .injector.pods }}[1d]) == 1
+      {{- end }}
+      {{- end }}
+    ) unless on (namespace) (
+      up{{ .injector.pods }} == 1 or kube_deployment_status_replicas_available{{ .injector.deployment }} > 0
+    )
+  for: 2m
+  labels: {severity: critical}
+  annotations:
+    summary: No replica of the injector responds.
+    description: >-
+      The injector in {{`{{ $labels.namespace }}`}} is not available. While it is down, no pod with the label
+      quorate.dev/inject can be created.
+    runbook: docs/reference/alerts.md#quorateinjectordown
+{{- end }}
+
+{{/* Alerts about work that is not done, or is done twice. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.NoLeader" }}
+{{- $wait := .failoverSeconds }}
+{{- $backoff := add $wait 300 }}
+{{- if .hasNamed }}
+# An election of a set gets the label `election_set`, by which QuorateQuorumLost inhibits the alert. Paused elections and
+# spare slots are not leaderless. The last scrape stays valid for 6m, because Kubernetes waits up to 5m before it restarts
+# a crashing container.
+- alert: QuorateNoLeader
+  expr: |-
+    last_over_time(max by ({{ .by }}, election_set) (
+        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .named }})
+          + ignoring (election, election_set) group_left (election_set) label_replace(
+            topk without (election) (1, quorate_set_leaderless{{ .named }}) == bool 0, "election_set", "$1", "election", "(.*)")
+      or ignoring (election_set) (
+        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .named }} == bool 0)
+          or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
+      )
+    )[6m:5s]) == 0
+    unless on ({{ .by }}) quorate_observed_leader{{ .named }} == 1
+  for: {{ .failover }}
+  labels:
+    severity: critical
+    {{- if and .hasNamed .hasSets }}
+    election_set: "{{`{{ $labels.election_set }}`}}"
+    {{- end }}
+  annotations:
+    summary: Nobody leads.
+    description: No candidate of {{ .election }} has seen a leader for a minute or longer.
+    runbook: docs/reference/alerts.md#quoratenoleader
+{{- end }}
+{{- if .hasSets }}
+
+# Candidates measure the time for a set, because `for` would add up the gaps of different elections. The next two parts
+# are for crash loops, with some or all elections leaderless. The last part leaves out what the rule above reports.
+- alert: QuorateNoLeader
+  expr: |-
+    (
+      min by ({{ .by }}) (
+        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .pods }} == 0
+      ) > {{ $wait }}
+      or
+      {{ $backoff }} * sgn(min by ({{ .by }}) (min_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s]))) > 0
+        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s] offset {{ $backoff }}s)
+      or
+      {{ $wait }} * last_over_time(min by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+      )[6m:5s] offset {{ $wait }}s) > 0 unless min_over_time(min by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+      )[{{ $wait }}s:5s]) == 0
+    )
+    {{- if .hasNamed }}
+    unless on ({{ .by }}) (
+      max_over_time(quorate_set_leaderless{{ .named }}[{{ add $backoff 120 }}s]) > 0
+        and ignoring (election) last_over_time(quorate_observed_leader{{ .named }}[{{ add $backoff 120 }}s])
+    )
+    {{- end }}
+  labels: {severity: critical}
+  annotations:
+    summary: An election has no leader.
+    description: >-
+      No candidate of {{ .election }} sees a leader for each election. One has had none for
+      {{`{{ $value | humanizeDuration }}`}}.
+    runbook: docs/reference/alerts.md#quoratenoleader
+{{- end }}
+{{- end }}
+
+{{- define "quorate-sidecar.rules.ProgramAbsent" }}
+{{- $service := ternary "service" "election" .isPlain }}
+# An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
+# five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+- alert: QuorateProgramAbsent
+  expr: |-
+    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held) == 0
+    and on ({{ .scope }}, {{ $service }}) (
+        quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+      or
+        count_over_time((sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }}) > 0)[6h:1m]) >= 5
+    )
+  for: {{ .failover }}
+  labels: {severity: critical}
+  annotations:
+    summary: The programs behind the agents have stopped campaigning.
+    description: >-
+      The agents of {{`{{ $labels.namespace }}`}}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
+      for a minute or longer.
+    runbook: docs/reference/alerts.md#quorateprogramabsent
+{{- end }}
+
+{{- define "quorate-sidecar.rules.WorkNotReady" }}
+# The leader measures the time, because `for` would add up the short starts of different elections of a set.
+- alert: QuorateWorkNotReady
+  expr: |-
+    max by ({{ .by }}, pod, state) (
+        sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
+      * ignoring (state) group_left ()
+        quorate_work_not_ready_seconds{{ .pods }}
+    ) > {{ .threshold }}
+  labels: {severity: critical}
+  annotations:
+    summary: A candidate leads, but its work is not ready.
+    description: >-
+      {{`{{ $labels.pod }}`}} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
+      for {{`{{ $value | humanizeDuration }}`}}.
+    runbook: docs/reference/alerts.md#quorateworknotready
+{{- end }}
+
+{{- define "quorate-sidecar.rules.RevisionFailed" }}
+# Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
+- alert: QuorateRevisionFailed
+  expr: |-
+    max by ({{ .by }}) (quorate_revision_failed{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A new revision does not work, and its rollout has stalled.
+    description: >-
+      A revision of {{ .election }} has failed its trial. `quorate status` names it, the
+      cause, and the command that tries it again.
+    runbook: docs/reference/alerts.md#quoraterevisionfailed
+{{- end }}
+
+{{- define "quorate-sidecar.rules.SplitBrain" }}
+# A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
+# second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
+# more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
+- alert: QuorateSplitBrain
+  expr: |-
+    count by ({{ .by }}) (
+        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .named }} == 1)
+      > on ({{ .by }}) group_left ()
+        1 + max by ({{ .by }}) (
+          timestamp(quorate_leader_tenure_seconds{{ .named }}) - quorate_leader_tenure_seconds{{ .named }}
+            and quorate_is_leader{{ .named }} == 1
+        )
+    ) > 1
+    or
+    sum by ({{ .by }}) (
+      min_over_time(quorate_set_led{{ .pods }}[3m])
+        and quorate_set_led{{ .pods }} and quorate_set_led{{ .pods }} offset 3m
+    ) > max by ({{ .by }}) (quorate_set_size{{ .pods }} unless ignoring (election, kind) quorate_leases_held)
+  labels: {severity: critical}
+  annotations:
+    summary: More than one candidate leads.
+    description: >-
+      {{`{{ $value }}`}} leaders of {{ .election }} were seen at the same time, more than one per
+      election.
+    runbook: docs/reference/alerts.md#quoratesplitbrain
+{{- end }}
+
+{{- define "quorate-sidecar.rules.MetricsAbsent" }}
+# A target that does not respond has only the labels of its scrape configuration.
+- alert: QuorateMetricsAbsent
+  {{- if .isPlain }}
+  expr: |-
+    max by ({{ .scope }}, service) (up{{ .pods }}) == 0
+  {{- else if .isInjected }}
+  expr: |-
+    max by (namespace, workload) (label_replace(up{{ .pods }}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0
+  {{- else }}
+  expr: |-
+    absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
+  {{- end }}
+  for: 5m
+  labels: {severity: critical}
+  annotations:
+    summary: No candidate is scraped.
+    description: >-
+      {{- if .isPlain }}
+      No candidate of {{`{{ $labels.namespace }}`}}/{{`{{ $labels.service }}`}} can be scraped, so no other alert can fire for it.
+      {{- else if .isInjected }}
+      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}} can be scraped, so no other alert can fire for its election.
+      {{- else }}
+      There are no metrics of election {{`{{ $labels.election }}`}}, so no other alert of this group can fire.
+      {{- end }}
+    runbook: docs/reference/alerts.md#quoratemetricsabsent
+{{- end }}
+
+{{/* Alerts about the voters, and about renewals. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate-sidecar.rules.QuorumLost" }}
+# The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
+# elected.
+- alert: QuorateQuorumLost
+  expr: |-
+    max by ({{ .by }}) (
+      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .pods }}
+    ) < 0
+    or
+    max by ({{ .by }}) (
+      sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .pods }} offset 1m
+    ) < 0 and on ({{ .by }}) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
+  for: 30s
+  labels:
+    severity: critical
+    {{- if and .hasNamed .hasSets }}
+    election_set: "{{`{{ $labels.election }}`}}"
+    {{- end }}
+  annotations:
+    summary: No candidate reaches a quorum of voters.
+    description: >-
+      Every candidate of {{ .election }} reaches fewer voters than a leader needs. `quorate
+      status` names the missing voters. If one is a pod on a dead node, do not delete it with --force
+      (docs/operate/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
+    runbook: docs/reference/alerts.md#quoratequorumlost
+{{- end }}
+
+{{- define "quorate-sidecar.rules.QuorumMarginLow" }}
+# Alerts about voters fire once for all jobs and elections, so they set the label `job`. A single voter never has a
+# margin.
+- alert: QuorateQuorumMarginLow
+  expr: |-
+    {{- range $index, $pods := .voters.selectors }}
+    {{- if $index }}
+    or
+    {{- end }}
+    max by ({{ join ", " $.voters.by }}) (
+      sum without (voter) (quorate_voter_up{{ $pods }}) - quorate_quorum{{ $pods }} == 0
+        and quorate_voters{{ $pods }} > 1
+    )
+    {{- end }}
+  for: 5m
+  labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
+  annotations:
+    summary: If one more voter fails, nobody can lead.
+    description: >-
+      A candidate{{ .ofElection }} reaches
+      exactly a quorum of voters. `quorate status` names the missing voters. If one is a pod on a dead node, do not delete
+      it with --force (docs/operate/troubleshooting.md#a-voter-is-stuck-on-a-dead-node).
+    runbook: docs/reference/alerts.md#quoratequorummarginlow
+{{- end }}
+
+{{- define "quorate-sidecar.rules.VotersShareNode" }}
+# A drain puts voters on one node for a while.
+- alert: QuorateVotersShareNode
+  expr: |-
+    {{- range $index, $pods := .voters.selectors }}
+    {{- if $index }}
+    or
+    {{- end }}
+    max by ({{ join ", " $.voters.by }}) (quorate_voters_share_node{{ $pods }}) == 1
+    {{- end }}
+  for: 15m
+  labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
+  annotations:
+    summary: If one node fails, nobody can lead.
+    description: >-
+      So many voters{{ .ofElection }} run on
+      one node that its loss would end the quorum.
+    runbook: docs/reference/alerts.md#quoratevoterssharenode
+{{- end }}
+
+{{- define "quorate-sidecar.rules.VoterClockStep" }}
+# The offset is 0 until a new process has reached the voter. delta() would extrapolate the samples of a young series.
+- alert: QuorateVoterClockStep
+  expr: |-
+    {{- range $index, $pods := .voters.selectors }}
+    {{- if $index }}
+    or
+    {{- end }}
+    max by ({{ append $.voters.by "voter" | join ", " }}) (
+        max_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+      -
+        min_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+    ) > {{ $.threshold }}
+    {{- end }}
+  labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
+  annotations:
+    summary: A voter's clock was stepped.
+    description: >-
+      The clock of voter {{`{{ $labels.voter }}`}}{{ .ofElection }} moved by {{`{{ $value | humanizeDuration }}`}} in {{ .windowInWords }},
+      or that of the candidate did.
+    runbook: docs/reference/alerts.md#quoratevoterclockstep
+{{- end }}
+
+{{- define "quorate-sidecar.rules.VoterChangeUnfinished" }}
+# The labels `stage` and `pod` are dropped, so that neither the next stage nor a rollout restarts the wait.
+- alert: QuorateVoterChangeUnfinished
+  expr: |-
+    max by ({{ .by }}) (quorate_voter_change{{ .pods }}) == 1
+  for: 1h
+  labels: {severity: warning}
+  annotations:
+    summary: A change of voters has not been completed.
+    description: >-
+      Candidates of {{ .election }} still have former voters. `quorate status` shows the
+      stage of the change, and what is left to do.
+    runbook: docs/reference/alerts.md#quoratevoterchangeunfinished
+{{- end }}
+
+{{- define "quorate-sidecar.rules.RenewHeadroomLow" }}
+- alert: QuorateRenewHeadroomLow
+  expr: |-
+    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_bucket{{ .podsWith }}le="0.3"}[{{ .window }}]))
+      /
+    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_count{{ .pods }}[{{ .window }}]))
+      > {{ .threshold }}
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: Renewals succeed only shortly before the end of the lease.
+    description: >-
+      {{`{{ $value | humanizePercentage }}`}} of the renewals of {{ .election }} succeeded with
+      less than 30 % of the TTL left.
+    runbook: docs/reference/alerts.md#quoraterenewheadroomlow
+{{- end }}
+
+{{- define "quorate-sidecar.rules.RenewSlow" }}
+# The threshold is half of a voter's timeout, which is a twentieth of the TTL.
+- alert: QuorateRenewSlow
+  expr: |-
+    histogram_quantile(0.99, sum by ({{ .by }}, le) (rate(quorate_renew_duration_seconds_bucket{{ .pods }}[{{ .window }}])))
+      > min by ({{ .by }}) (quorate_ttl_seconds{{ .pods }}) * {{ .threshold }}
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: Renewals take long.
+    description: >-
+      The p99 of renewals of {{ .election }} is {{`{{ $value | humanizeDuration }}`}}, more than
+      {{ .threshold }} of the TTL.
+    runbook: docs/reference/alerts.md#quoraterenewslow
+{{- end }}

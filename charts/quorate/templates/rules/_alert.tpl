@@ -1,0 +1,110 @@
+{{/* Renders one alert. Its template `quorate.rules.NAME` gets the fields of its group (_groups.tpl), and these:
+
+  pods, named            the group's selectors, in braces
+  podsWith, namedWith    the same, open for further matchers: `up{{ .podsWith }}pod="a"}`
+  scope, by              the labels that tell apart namespaces, and elections
+  threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
+  failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
+  own, userLabels        the alert's values, and the labels that the values give it
+  election, ofElection   Prometheus templates that name the election in a description
+*/}}
+
+{{/* All alerts in order, with the defaults of their adjustable numbers. `about` is `candidates` unless it is given. */}}
+{{- define "quorate.alerts" -}}
+- {name: NoLeader}
+- {name: ProgramAbsent, about: agents}
+- {name: WorkNotReady, threshold: 120}
+- {name: RevisionFailed}
+- {name: SplitBrain}
+- {name: Overrun, threshold: 1, window: 15m}
+- {name: LeaseChurn, threshold: 4, window: 15m}
+- {name: QuorumLost}
+- {name: QuorumMarginLow, about: voters}
+- {name: VotersShareNode, about: voters}
+- {name: RenewHeadroomLow, threshold: 0.05, window: 10m}
+- {name: RenewSlow, threshold: 0.025, window: 5m}
+- {name: VoterAmnesia, about: voters, threshold: 1, window: 15m}
+- {name: ClockTrip, threshold: 1, window: 15m}
+- {name: VoterClockStep, about: voters, threshold: 1, window: 5m}
+- {name: NoStandby}
+- {name: NoStandbyCluster}
+- {name: CandidateInert}
+- {name: GateFailing}
+- {name: EpochReset, threshold: 1, window: 30m}
+- {name: VoterChangeUnfinished}
+- {name: MetricsAbsent}
+- {name: VotersNearCapacity, about: capacity, threshold: 1}
+- {name: PodWithoutCandidate, about: injector}
+- {name: InjectorDown, about: injector}
+{{- end -}}
+
+{{/* Refuses values of alerts that would be ignored, or would never let an alert clear. */}}
+{{- define "quorate.validateAlerts" -}}
+{{- $alerts := dict -}}
+{{- range include "quorate.alerts" . | fromYamlArray }}{{ $_ := set $alerts .name . }}{{ end -}}
+{{- range $name, $own := .Values.prometheusRule.alerts -}}
+  {{- if not (hasKey $alerts $name) -}}
+    {{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (keys $alerts | sortAlpha | join ", ")) -}}
+  {{- end -}}
+  {{- range $key, $value := pick (default dict $own) "threshold" "window" -}}
+    {{- $setting := printf "quorate: prometheusRule.alerts.%s.%s=%v" $name $key $value -}}
+    {{- $milliseconds := include "quorate.milliseconds" (toString $value) | int64 -}}
+    {{- if not (hasKey (get $alerts $name) $key) -}}
+      {{- fail (printf "%s: this alert has no %s; `for` sets how long it waits" $setting $key) -}}
+    {{- else if and (eq $key "threshold") (le (float64 $value) 0.0) -}}
+      {{- fail (printf "%s: the alert would never clear; take a number above 0" $setting) -}}
+    {{- else if and (eq $key "window") (or (lt $milliseconds 10000) (gt $milliseconds 86400000)) -}}
+      {{- fail (printf "%s: the window is out of range; take 10s to 24h" $setting) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The rules of one alert, as a YAML list. Takes `root`, `group`, the `alert` of the list above, and its `own` values. */}}
+{{- define "quorate.alert" -}}
+{{- $values := .root.Values.prometheusRule -}}
+{{- $userLabels := mergeOverwrite (dict) (default dict $values.alertLabels) (pick .own "severity") (default dict .own.labels) -}}
+{{- $failover := include "quorate.ttl" .root | mul 3 | max 60000 -}}
+{{- $window := coalesce .own.window .alert.window "0s" -}}
+{{- $number := regexFind "[0-9]+" $window -}}
+{{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
+{{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
+{{- $named := default .group.matchers .group.namedMatchers -}}
+{{- $context := merge (dict
+      "pods" (printf "{%s}" .group.matchers) "podsWith" (printf "{%s," .group.matchers)
+      "named" (printf "{%s}" $named) "namedWith" (printf "{%s," $named)
+      "scope" $scope "by" (print $scope ", election")
+      "threshold" (default .alert.threshold .own.threshold)
+      "window" $window "seconds" (div (include "quorate.milliseconds" $window) 1000)
+      "windowInWords" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s"))
+      "failover" (eq $failover 60000 | ternary "1m" (printf "%dms" $failover)) "failoverSeconds" (div $failover 1000)
+      "own" .own "userLabels" $userLabels
+      "election" "{{ $labels.namespace }}/{{ $labels.election }}"
+      "ofElection" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}"
+    ) .group -}}
+{{- $text := include (print "quorate.rules." .alert.name) $context | trim -}}
+
+{{- $rules := fromYamlArray $text -}}
+{{- range $rule := $rules -}}
+  {{- $labels := default dict $rule.labels -}}
+  {{- if $rule.alert -}}
+    {{- $labels = mergeOverwrite $labels $userLabels -}}
+    {{- /* These alerts sum up all namespaces, and go to that of the release. */ -}}
+    {{- if and $.group.isInjected (has $.alert.about (list "voters" "capacity")) }}{{ $_ := set $labels "namespace" $.root.Release.Namespace }}{{ end -}}
+    {{- with $.own.for -}}
+      {{- /* The schema would also refuse the value of a disabled alert, which does no harm. */ -}}
+      {{- if not (regexMatch "^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$" .) -}}
+        {{- fail (printf "quorate: Prometheus refuses `for: %s` of %s: use whole numbers and descending units, as in 1m30s" . $rule.alert) -}}
+      {{- end -}}
+      {{- $_ := set $rule "for" . -}}
+    {{- end -}}
+    {{- with $values.runbookUrl }}{{ $_ := set $rule.annotations "runbook_url" (printf "%s#%s" . (lower $rule.alert)) }}{{ end -}}
+    {{- range $key, $value := mergeOverwrite (dict) (default dict $values.alertAnnotations) (default dict $.own.annotations) -}}
+      {{- $_ := set $rule.annotations $key (toString $value) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with mergeOverwrite $labels (default dict $.group.labels) }}{{ $_ := set $rule "labels" . }}{{ end -}}
+{{- end -}}
+{{- /* The plain file keeps the comments of each alert to which the values have added nothing. */ -}}
+{{- if and .group.isPlain (deepEqual $rules (fromYamlArray $text)) }}{{ $text }}{{ else }}{{ toYaml $rules }}{{ end -}}
+{{- end -}}

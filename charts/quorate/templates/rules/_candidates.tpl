@@ -1,0 +1,99 @@
+{{/* Alerts about candidates that are missing or impaired. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate.rules.NoStandby" }}
+# The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
+# stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
+# second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
+# a standby for 5m.
+- alert: QuorateNoStandby
+  expr: |-
+    min_over_time((
+      count by ({{ .by }}) (
+        (quorate_set_size{{ .pods }}
+          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .named }} == 0)
+          unless quorate_set_able{{ .pods }} == 0
+          unless quorate_set_size{{ .pods }} == 0
+          unless ignoring (reason) quorate_inert{{ .pods }} == 1
+          unless sum without (voter) (quorate_voter_up{{ .pods }}) < quorate_quorum{{ .pods }}
+      )
+      or max by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} == 0
+          and quorate_set_size{{ .pods }} > 0 and quorate_paused{{ .pods }} == 0
+      )
+    )[2m:15s]) < 2
+    unless on ({{ .by }}) (
+      min_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[2m]) > 0
+        and ignoring (state) min_over_time(quorate_set_able{{ .pods }}[2m]) > 0
+    )
+    {{- if not .replicas }}
+    and
+    max_over_time(sum_over_time((count by ({{ .by }}) (
+      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
+    ) > bool 1)[5m:1m])[6h:1m]) >= 5
+    {{- end }}
+  for: 10m
+  labels: {severity: warning}
+  annotations:
+    summary: There is no standby.
+    description: >-
+      At most one candidate of {{ .election }} is running and able to lead. If the leader
+      ends, nobody may take over.
+    runbook: docs/reference/alerts.md#quoratenostandby
+{{- end }}
+
+{{- define "quorate.rules.NoStandbyCluster" }}
+# Another cluster is expected once it was seen for 5m, because a rollout that renames a cluster looks like two clusters.
+# From then on, ALERTS remembers the cluster. Candidates without a quorum know nothing of other clusters. Neither a
+# restart here, nor a candidate there that stays for less than 2m, resets the alert.
+- alert: QuorateNoStandbyCluster
+  expr: |-
+    (
+        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .podsWith }}state="able"})[2m:15s])
+      or
+        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[6m]))
+    ) == 0
+    and on ({{ .by }})
+    max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
+    and on ({{ .by }})
+    (
+        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .pods }}) > 0)[5m:1m])[1h:1m]) >= 5
+      or
+        last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
+    )
+  for: 10m
+  labels: {severity: warning}
+  annotations:
+    summary: No other cluster can take over.
+    description: >-
+      No candidate of {{ .election }} in another cluster is able to lead. If this cluster
+      fails, the work stops.
+    runbook: docs/reference/alerts.md#quoratenostandbycluster
+{{- end }}
+
+{{- define "quorate.rules.CandidateInert" }}
+- alert: QuorateCandidateInert
+  expr: |-
+    max by ({{ .scope }}, pod, election, reason) (quorate_inert{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A candidate cannot be elected.
+    description: >-
+      {{`{{ $labels.pod }}`}} of {{ .election }} stays inert ({{`{{ $labels.reason }}`}}). If the
+      others end, nobody takes over.
+    runbook: docs/reference/alerts.md#quoratecandidateinert
+{{- end }}
+
+{{- define "quorate.rules.GateFailing" }}
+- alert: QuorateGateFailing
+  expr: |-
+    max by ({{ .scope }}, pod, election, gate) (quorate_gate_failing{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: The cluster does not show who leads.
+    description: >-
+      {{`{{ $labels.pod }}`}} of {{ .election }} cannot write the Kubernetes object of its gate
+      {{`{{ $labels.gate }}`}}. Leadership does not depend on it, but routing by that object does.
+    runbook: docs/reference/alerts.md#quorategatefailing
+{{- end }}

@@ -1,0 +1,90 @@
+{{/* The groups of rules: which series each group selects, and which alerts it has. A group has these fields:
+
+  name, labels           its name, and the labels of all its rules
+  candidates, agents     whether it has the alerts about these
+  voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
+  capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
+  offByDefault           the alerts that it has only on request
+  matchers               select its candidates
+  hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
+  hasSets                whether its candidates may have many elections
+  replicas               the number of its candidates, if that is known
+  isPlain, isInjected    whether it belongs to the plain rule file, or watches injected pods
+*/}}
+
+{{/* A group each for the release's own election or set, for its injected pods, and for its injector. */}}
+{{- define "quorate.ruleGroups" -}}
+{{- $election := include "quorate.election" . -}}
+{{- $isAgent := include "quorate.isAgent" . | empty | not -}}
+{{- $isSet := or $isAgent (not (empty .Values.elections)) -}}
+{{- $replicas := include "quorate.replicas" . -}}
+{{- $served := include "quorate.namespaces" . | fromJsonArray -}}
+{{- $isShared := gt (len $served) 1 -}}
+{{- $own := printf "election=%q" $election -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "isPlain" false
+      "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
+      "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
+      "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}
+{{- $groups := list $release -}}
+
+{{- $labels := dict "quorate_dev_release" .Release.Name -}}
+{{- $coverage := dig "injected" "auto" .Values.prometheusRule | toString -}}
+{{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
+{{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
+  {{- $matchers := printf "namespace%s%q,quorate_dev_release=%q,election!=%q" (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $election -}}
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "matchers" $matchers "isPlain" false "isInjected" true
+        "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate.bundledCapacity" . | int) -}}
+  {{- /* Only one group has the alerts about the voters. */ -}}
+  {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors (printf "{%s}" $matchers)) "by" list) -}}
+    {{- $_ := unset $release "voters" -}}
+  {{- end -}}
+  {{- $groups = append $groups $injected -}}
+{{- end -}}
+
+{{- if (.Values.injector).enabled -}}
+  {{- $name := include "quorate.injectorName" . -}}
+  {{- /* Failed scrapes prove nothing if the network policy may exclude Prometheus, and missing targets prove nothing without a
+  monitor. Kubernetes keeps 58 characters of the prefix of a generated name. */ -}}
+  {{- $injector := dict
+        "isReachable" (or ((.Values.prometheusRule.alerts).InjectorDown).enabled (not (and .Values.networkPolicy.enabled .Values.injector.ingressFrom)))
+        "isMonitored" (and (not (include "quorate.isFor02" .)) (or .Values.podMonitor.enabled .Values.serviceMonitor.enabled))
+        "pods" (printf `{namespace=%q,pod=~"%s.+"}` .Release.Namespace (print $name "-" | trunc 58))
+        "deployment" (printf "{namespace=%q,deployment=%q}" .Release.Namespace $name)
+        "reports" (printf "{pod_namespace=~%q}" (join "|" $served)) -}}
+  {{- $groups = append $groups (dict "name" (printf "quorate-injector.%s" .Release.Name) "labels" $labels "isPlain" false "injector" $injector) -}}
+{{- end -}}
+{{- include "quorate.renderGroups" (list . $groups) -}}
+{{- end -}}
+
+{{/* The groups of the plain rule file, which scripts/render-alerts.sh writes. */}}
+{{- define "quorate.plainRuleGroups" -}}
+{{- $matchers := `job=~"quorate(-sets)?"` -}}
+{{- $candidates := dict "name" "quorate" "isPlain" true "matchers" $matchers "namedMatchers" `job="quorate"`
+      "candidates" true "agents" true "hasNamed" true "hasSets" true
+      "voters" (dict "selectors" (list (printf "{%s}" $matchers)) "by" (list "namespace")) -}}
+{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "matchers" `job="quorate-injected"` "capacity" 200
+      "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
+        "deployment" `{deployment="quorate-injector"}`) -}}
+{{- include "quorate.renderGroups" (list . (list $candidates $kubernetes)) -}}
+{{- end -}}
+
+{{/* The groups that have any rules, as a YAML list. Takes the root and the groups. */}}
+{{- define "quorate.renderGroups" -}}
+{{- $root := first . -}}
+{{- include "quorate.validateAlerts" $root -}}
+{{- $rendered := list -}}
+{{- range $group := last . -}}
+  {{- $rules := list -}}
+  {{- range include "quorate.alerts" $root | fromYamlArray -}}
+    {{- $own := get $root.Values.prometheusRule.alerts .name | default dict -}}
+    {{- if and (get $group (default "candidates" .about)) (dig "enabled" (not (has .name (default list $group.offByDefault))) $own) -}}
+      {{- $rules = append $rules (include "quorate.alert" (dict "root" $root "group" $group "alert" . "own" $own)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- with join (ternary "\n\n" "\n" $group.isPlain) $rules -}}
+    {{- $rendered = append $rendered (printf "- name: %q\n  rules:\n%s" $group.name (indent 4 .)) -}}
+  {{- end -}}
+{{- end -}}
+{{- join "\n" $rendered | default "[]" -}}
+{{- end -}}

@@ -1,0 +1,178 @@
+{{/* Alerts about work that is not done, or is done twice. _alert.tpl describes the context of these templates. */}}
+
+{{- define "quorate.rules.NoLeader" }}
+{{- $wait := .failoverSeconds }}
+{{- $backoff := add $wait 300 }}
+{{- if .hasNamed }}
+# An election of a set gets the label `election_set`, by which QuorateQuorumLost inhibits the alert. Paused elections and
+# spare slots are not leaderless. The last scrape stays valid for 6m, because Kubernetes waits up to 5m before it restarts
+# a crashing container.
+- alert: QuorateNoLeader
+  expr: |-
+    last_over_time(max by ({{ .by }}, election_set) (
+        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .named }})
+          + ignoring (election, election_set) group_left (election_set) label_replace(
+            topk without (election) (1, quorate_set_leaderless{{ .named }}) == bool 0, "election_set", "$1", "election", "(.*)")
+      or ignoring (election_set) (
+        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .named }} == bool 0)
+          or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
+      )
+    )[6m:5s]) == 0
+    unless on ({{ .by }}) quorate_observed_leader{{ .named }} == 1
+  for: {{ .failover }}
+  labels:
+    severity: critical
+    {{- if and .hasNamed .hasSets }}
+    election_set: "{{`{{ $labels.election_set }}`}}"
+    {{- end }}
+  annotations:
+    summary: Nobody leads.
+    description: No candidate of {{ .election }} has seen a leader for a minute or longer.
+    runbook: docs/reference/alerts.md#quoratenoleader
+{{- end }}
+{{- if .hasSets }}
+
+# Candidates measure the time for a set, because `for` would add up the gaps of different elections. The next two parts
+# are for crash loops, with some or all elections leaderless. The last part leaves out what the rule above reports.
+- alert: QuorateNoLeader
+  expr: |-
+    (
+      min by ({{ .by }}) (
+        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .pods }} == 0
+      ) > {{ $wait }}
+      or
+      {{ $backoff }} * sgn(min by ({{ .by }}) (min_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s]))) > 0
+        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s] offset {{ $backoff }}s)
+      or
+      {{ $wait }} * last_over_time(min by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+      )[6m:5s] offset {{ $wait }}s) > 0 unless min_over_time(min by ({{ .by }}) (
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+      )[{{ $wait }}s:5s]) == 0
+    )
+    {{- if .hasNamed }}
+    unless on ({{ .by }}) (
+      max_over_time(quorate_set_leaderless{{ .named }}[{{ add $backoff 120 }}s]) > 0
+        and ignoring (election) last_over_time(quorate_observed_leader{{ .named }}[{{ add $backoff 120 }}s])
+    )
+    {{- end }}
+  labels: {severity: critical}
+  annotations:
+    summary: An election has no leader.
+    description: >-
+      No candidate of {{ .election }} sees a leader for each election. One has had none for
+      {{`{{ $value | humanizeDuration }}`}}.
+    runbook: docs/reference/alerts.md#quoratenoleader
+{{- end }}
+{{- end }}
+
+{{- define "quorate.rules.ProgramAbsent" }}
+{{- $service := ternary "service" "election" .isPlain }}
+# An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
+# five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+- alert: QuorateProgramAbsent
+  expr: |-
+    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held) == 0
+    and on ({{ .scope }}, {{ $service }}) (
+        quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+      or
+        count_over_time((sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }}) > 0)[6h:1m]) >= 5
+    )
+  for: {{ .failover }}
+  labels: {severity: critical}
+  annotations:
+    summary: The programs behind the agents have stopped campaigning.
+    description: >-
+      The agents of {{`{{ $labels.namespace }}`}}/{{ printf "{{ $labels.%s }}" $service }} are running, but no program has campaigned through them
+      for a minute or longer.
+    runbook: docs/reference/alerts.md#quorateprogramabsent
+{{- end }}
+
+{{- define "quorate.rules.WorkNotReady" }}
+# The leader measures the time, because `for` would add up the short starts of different elections of a set.
+- alert: QuorateWorkNotReady
+  expr: |-
+    max by ({{ .by }}, pod, state) (
+        sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
+      * ignoring (state) group_left ()
+        quorate_work_not_ready_seconds{{ .pods }}
+    ) > {{ .threshold }}
+  labels: {severity: critical}
+  annotations:
+    summary: A candidate leads, but its work is not ready.
+    description: >-
+      {{`{{ $labels.pod }}`}} leads {{ .election }}, but its work has been {{`{{ $labels.state }}`}}
+      for {{`{{ $value | humanizeDuration }}`}}.
+    runbook: docs/reference/alerts.md#quorateworknotready
+{{- end }}
+
+{{- define "quorate.rules.RevisionFailed" }}
+# Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
+- alert: QuorateRevisionFailed
+  expr: |-
+    max by ({{ .by }}) (quorate_revision_failed{{ .pods }}) == 1
+  for: 5m
+  labels: {severity: warning}
+  annotations:
+    summary: A new revision does not work, and its rollout has stalled.
+    description: >-
+      A revision of {{ .election }} has failed its trial. `quorate status` names it, the
+      cause, and the command that tries it again.
+    runbook: docs/reference/alerts.md#quoraterevisionfailed
+{{- end }}
+
+{{- define "quorate.rules.SplitBrain" }}
+# A handover between two scrapes shows two leaders. So the first part counts a leader only if it was scraped more than a
+# second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
+# more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
+- alert: QuorateSplitBrain
+  expr: |-
+    count by ({{ .by }}) (
+        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .named }} == 1)
+      > on ({{ .by }}) group_left ()
+        1 + max by ({{ .by }}) (
+          timestamp(quorate_leader_tenure_seconds{{ .named }}) - quorate_leader_tenure_seconds{{ .named }}
+            and quorate_is_leader{{ .named }} == 1
+        )
+    ) > 1
+    or
+    sum by ({{ .by }}) (
+      min_over_time(quorate_set_led{{ .pods }}[3m])
+        and quorate_set_led{{ .pods }} and quorate_set_led{{ .pods }} offset 3m
+    ) > max by ({{ .by }}) (quorate_set_size{{ .pods }} unless ignoring (election, kind) quorate_leases_held)
+  labels: {severity: critical}
+  annotations:
+    summary: More than one candidate leads.
+    description: >-
+      {{`{{ $value }}`}} leaders of {{ .election }} were seen at the same time, more than one per
+      election.
+    runbook: docs/reference/alerts.md#quoratesplitbrain
+{{- end }}
+
+{{- define "quorate.rules.MetricsAbsent" }}
+# A target that does not respond has only the labels of its scrape configuration.
+- alert: QuorateMetricsAbsent
+  {{- if .isPlain }}
+  expr: |-
+    max by ({{ .scope }}, service) (up{{ .pods }}) == 0
+  {{- else if .isInjected }}
+  expr: |-
+    max by (namespace, workload) (label_replace(up{{ .pods }}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")) == 0
+  {{- else }}
+  expr: |-
+    absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
+  {{- end }}
+  for: 5m
+  labels: {severity: critical}
+  annotations:
+    summary: No candidate is scraped.
+    description: >-
+      {{- if .isPlain }}
+      No candidate of {{`{{ $labels.namespace }}`}}/{{`{{ $labels.service }}`}} can be scraped, so no other alert can fire for it.
+      {{- else if .isInjected }}
+      No pod of {{`{{ $labels.namespace }}/{{ $labels.workload }}`}} can be scraped, so no other alert can fire for its election.
+      {{- else }}
+      There are no metrics of election {{`{{ $labels.election }}`}}, so no other alert of this group can fire.
+      {{- end }}
+    runbook: docs/reference/alerts.md#quoratemetricsabsent
+{{- end }}
