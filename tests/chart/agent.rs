@@ -70,7 +70,10 @@ fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
     let all = objects(&Consumer::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
     let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
     let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
-    assert_eq!(expression("QuorateMetricsAbsent"), Some(r#"absent(quorate_set_size{election="orders"})"#));
+    assert_eq!(
+        expression("QuorateMetricsAbsent"),
+        Some(r#"absent(quorate_set_size{namespace=~"space|",election="orders"})"#)
+    );
     assert!(
         expression("QuorateSplitBrain")
             .unwrap()

@@ -74,7 +74,7 @@ tests:
       - eval_time: 30m
         alertname: QuorateMetricsAbsent
         exp_alerts:
-          - exp_labels: {severity: critical, election: l}
+          - exp_labels: {severity: critical, namespace: n, election: l}
             exp_annotations:
               summary: No candidate is scraped.
               description: There are no metrics of election l, so no other alert of this group can fire.

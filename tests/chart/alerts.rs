@@ -38,11 +38,19 @@ pub fn recorded() -> BTreeSet<String> {
 
 /// promtool takes these groups of rules, and every case comes out as it should.
 pub fn assert_tested(rules: &Value) {
-    assert_tested_by("alerts.yaml", rules);
+    assert_cases(include_str!("alerts.yaml"), rules);
 }
 
-fn assert_tested_by(cases: &str, rules: &Value) {
-    assert_cases(&fs::read_to_string(package().join("tests/chart").join(cases)).unwrap(), rules);
+/// The rules of a release in the namespace `n`, which serves all namespaces of these cases.
+fn spec_for(cases: &str, more: &[&str]) -> Value {
+    let names = cases.split(r#"namespace=""#).skip(1).filter_map(|rest| rest.split('"').next());
+    let served = format!("--set-json=namespaces={}", json!(names.collect::<BTreeSet<_>>()));
+    spec(&[&["--namespace=n", &served], more].concat())
+}
+
+fn assert_file(name: &str, more: &[&str]) {
+    let cases = fs::read_to_string(package().join("tests/chart").join(name)).unwrap();
+    assert_cases(&cases, &spec_for(&cases, more));
 }
 
 pub fn assert_cases(cases: &str, rules: &Value) {
@@ -57,21 +65,21 @@ pub fn assert_cases(cases: &str, rules: &Value) {
 
 #[test]
 fn promtool_runs_every_case() {
-    assert_tested(&spec(&[]));
+    assert_tested(&spec(&["--namespace=n"]));
 }
 
 #[test]
 fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
-    assert_tested_by("alerts-restarts.yaml", &spec(&[]));
+    assert_file("alerts-restarts.yaml", &[]);
 }
 
 #[test]
 fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_wins() {
     let cases = include_str!("alerts-resets.yaml");
-    assert_cases(cases, &spec(&[]));
+    assert_cases(cases, &spec_for(cases, &[]));
     for key in ["alerts.EpochReset.severity", "alerts.EpochReset.labels.severity", "alertLabels.severity"] {
         let configured = cases.replace("warning", "page").replace("critical", "page");
-        assert_cases(&configured, &spec(&[&format!("--set=prometheusRule.{key}=page")]));
+        assert_cases(&configured, &spec_for(cases, &[&format!("--set=prometheusRule.{key}=page")]));
     }
 }
 
@@ -79,20 +87,20 @@ fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_w
 fn events_are_counted_across_gaps_and_restarts_and_in_a_short_window() {
     let set =
         "--set=prometheusRule.alerts.ClockTrip.window=10s,prometheusRule.alerts.VoterAmnesia.threshold=3";
-    assert_tested_by("alerts-events.yaml", &spec(&[set]));
+    assert_file("alerts-events.yaml", &[set]);
 }
 
 pub const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
 fn promtool_runs_the_cases_of_a_set() {
-    assert_tested_by("alerts-several.yaml", &spec(&SEVERAL));
+    assert_file("alerts-several.yaml", &SEVERAL);
 }
 
 #[test]
 fn promtool_runs_the_cases_of_one_prometheus_per_cluster() {
     for more in [&[][..], &SEVERAL] {
-        assert_tested_by("alerts-clusters.yaml", &spec(more));
+        assert_file("alerts-clusters.yaml", more);
     }
 }
 
@@ -100,7 +108,7 @@ pub const INJECTED: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=au
 
 #[test]
 fn promtool_runs_the_cases_of_injected_pods() {
-    assert_tested_by("alerts-injected.yaml", &spec(&INJECTED));
+    assert_cases(include_str!("alerts-injected.yaml"), &spec(&INJECTED));
 }
 
 #[test]

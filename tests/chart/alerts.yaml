@@ -347,41 +347,66 @@ tests:
               runbook: docs/reference/alerts.md#quoratenostandbycluster
 
   # Where the number of replicas is unknown, as for the sidecar, the alert first expects a standby for five minutes.
-  - name: standbys that run, but cannot lead
+  - name: a standby runs, but cannot lead
     interval: 1m
     input_series:
-      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="unhealthy",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_set_able{namespace="unhealthy",election="l",pod="b"}', values: '0x16'}
-      # These two have the series of version 0.2.0.
-      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="inert",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_inert{namespace="inert",election="l",pod="b",reason="ttl"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="cut-off",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_quorum{namespace="cut-off",election="l",pod="b"}', values: '2x16'}
-      - {series: 'quorate_voter_up{namespace="cut-off",election="l",pod="b",voter="r1"}', values: '1x16'}
-      # The leader is in another cluster.
-      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="a"}', values: '0x16'}
-      - {series: 'quorate_set_able{namespace="passive",election="l",pod="a"}', values: '0x16'}
-      - {series: 'quorate_is_leader{namespace="passive",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_set_able{namespace="passive",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_set_size{namespace="passive",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_set_leaderless{namespace="passive",election="l",pod="a"}', values: '0x16'}
-      - {series: 'quorate_paused{namespace="passive",election="l",pod="a"}', values: '0x16'}
-      # One of two standbys is enough.
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="a"}', values: '1x16'}
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="b"}', values: '0x16'}
-      - {series: 'quorate_is_leader{namespace="spare",election="l",pod="c"}', values: '0x16'}
-      - {series: 'quorate_set_able{namespace="spare",election="l",pod="c"}', values: '0x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="b"}', values: '0x16'}
     promql_expr_test:
-      - expr: 'count by (namespace) (ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
         eval_time: 15m
-        exp_samples:
-          - {labels: '{namespace="unhealthy"}', value: 1}
-          - {labels: '{namespace="inert"}', value: 1}
-          - {labels: '{namespace="cut-off"}', value: 1}
-          - {labels: '{namespace="passive"}', value: 1}
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: a standby of 0.2.0 is inert
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_inert{namespace="n",election="l",pod="b",reason="ttl"}', values: '1x16'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: a standby of 0.2.0 reaches no quorum
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_quorum{namespace="n",election="l",pod="b"}', values: '2x16'}
+      - {series: 'quorate_voter_up{namespace="n",election="l",pod="b",voter="r1"}', values: '1x16'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: the leader is in another cluster, and no candidate here can lead
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '0x16'}
+      - {series: 'quorate_paused{namespace="n",election="l",pod="a"}', values: '0x16'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+
+  - name: one of two standbys is enough
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x16'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="c"}', values: '0x16'}
+      - {series: 'quorate_set_able{namespace="n",election="l",pod="c"}', values: '0x16'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="QuorateNoStandby",alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
 
   - name: a candidate of other voters than the rest, and one that only passes through a change of the TTL
     interval: 15s
@@ -494,7 +519,7 @@ tests:
       - eval_time: 8m
         alertname: QuorateMetricsAbsent
         exp_alerts:
-          - exp_labels: {severity: critical, election: l}
+          - exp_labels: {severity: critical, namespace: n, election: l}
             exp_annotations:
               summary: No candidate is scraped.
               description: There are no metrics of election l, so no other alert of this group can fire.

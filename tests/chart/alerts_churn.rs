@@ -30,7 +30,7 @@ fn fires(name: &str, workload: Workload) -> Value {
 
 /// Runs only the rules about churn.
 fn assert_all(values: &[&str], cases: &[Value]) {
-    let mut rules = spec(values);
+    let mut rules = spec(&[&["--namespace=n"], values].concat());
     for group in rules["groups"].as_array_mut().unwrap() {
         group["rules"].as_array_mut().unwrap().retain(|rule| {
             ["lease_churn", "_changes", "replaced_candidates"]

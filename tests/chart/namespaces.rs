@@ -103,6 +103,25 @@ fn short_names_of_voters_are_qualified_in_both_lists_of_a_change() {
 }
 
 #[test]
+fn an_election_of_the_same_name_elsewhere_neither_hides_an_outage_nor_pages() {
+    let cases = [
+        ("staging", r#"{alertname="QuorateMetricsAbsent",namespace="space"}"#),
+        ("space", r#"{alertname="QuorateNoLeader",namespace="space"}"#),
+        ("shop", r#"{alertname="QuorateNoLeader",namespace="shop"}"#),
+        ("", r#"{alertname="QuorateNoLeader"}"#),
+    ]
+    .map(|(namespace, fired)| {
+        let leaderless = ["is_leader", "observed_leader"].map(|name| {
+            json!({"series": format!(r#"quorate_{name}{{namespace="{namespace}",election="l"}}"#), "values": "0x6"})
+        });
+        let query = r#"count by (alertname, namespace) (ALERTS{alertstate="firing"})"#;
+        let check = json!({"expr": query, "eval_time": "6m", "exp_samples": [{"labels": fired, "value": 1}]});
+        json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]})
+    });
+    assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": cases}).to_string(), &spec(&[LISTED]));
+}
+
+#[test]
 fn monitors_and_alerts_cover_the_namespaces() {
     for kind in ["PodMonitor", "ServiceMonitor"] {
         let enabled = format!("--set={}.enabled=true", kind.replace('P', "p").replace('S', "s"));

@@ -166,7 +166,7 @@ fn bundled_voters_let_it_in() {
 /// The cases of the chart's own alerts, on those of the library.
 #[test]
 fn its_alerts_are_the_chart_s() {
-    let arguments = ["--set", "monitoring=true", "--set", "quorate.election=l"];
+    let arguments = ["--set", "monitoring=true", "--set", "quorate.election=l", "--namespace=n"];
     let all = objects(&Consumer::new("helm-4").rendered("helm-4", &arguments));
     assert_tested(&object(&all, "PrometheusRule", "-quorate")["spec"]);
     let port = &object(&all, "PodMonitor", "")["spec"]["podMetricsEndpoints"][0]["port"];

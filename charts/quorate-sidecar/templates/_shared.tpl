@@ -1397,6 +1397,7 @@ data:
   matchers               select its candidates
   hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
   hasSets                whether its candidates may have many elections
+  namespace              where the alert goes if the group selects no series at all
   replicas               the number of its candidates, if that is known
   isPlain, isInjected    whether it belongs to the plain rule file, or watches injected pods
 */}}
@@ -1409,8 +1410,9 @@ data:
 {{- $replicas := include "quorate-sidecar.replicas" . -}}
 {{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- $own := printf "election=%q" $election -}}
-{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "isPlain" false
+{{- /* Another namespace may have an election of the same name. The empty alternative is for scrapes that set no `namespace`. */ -}}
+{{- $own := printf `namespace=~"%s|",election=%q` (join "|" $served) $election -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
       "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}
@@ -1703,7 +1705,7 @@ data:
     absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
   {{- end }}
   for: 5m
-  labels: {severity: critical}
+  labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
   annotations:
     summary: No candidate is scraped.
     description: >-

@@ -8,6 +8,7 @@
   matchers               select its candidates
   hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
   hasSets                whether its candidates may have many elections
+  namespace              where the alert goes if the group selects no series at all
   replicas               the number of its candidates, if that is known
   isPlain, isInjected    whether it belongs to the plain rule file, or watches injected pods
 */}}
@@ -20,8 +21,9 @@
 {{- $replicas := include "quorate.replicas" . -}}
 {{- $served := include "quorate.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- $own := printf "election=%q" $election -}}
-{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "isPlain" false
+{{- /* Another namespace may have an election of the same name. The empty alternative is for scrapes that set no `namespace`. */ -}}
+{{- $own := printf `namespace=~"%s|",election=%q` (join "|" $served) $election -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
       "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}

@@ -163,7 +163,7 @@
     absent({{ ternary "quorate_set_size" "quorate_is_leader" .hasSets }}{{ .pods }})
   {{- end }}
   for: 5m
-  labels: {severity: critical}
+  labels: {severity: critical{{ with .namespace }}, namespace: {{ quote . }}{{ end }}}
   annotations:
     summary: No candidate is scraped.
     description: >-
