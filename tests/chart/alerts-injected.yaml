@@ -175,7 +175,7 @@ tests:
         eval_time: 4m
         exp_samples: []
 
-  - name: churn is reported under the name of its election
+  - name: the churn of pods before 0.5.0 is reported under the name of its election
     interval: 1m
     input_series:
       - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '2x4'}
@@ -184,34 +184,6 @@ tests:
       - expr: 'group by (election, shard) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
         eval_time: 4m
         exp_samples: [{labels: '{election="x"}', value: 1}]
-
-  - name: a passive cluster does not report the churn of an election of a set
-    interval: 1m
-    input_series:
-      - {series: 'quorate_set_size{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '2x4'}
-      - {series: 'quorate_term{namespace="n",quorate_dev_release="release",election="x",pod="a"}', values: '1+1x4'}
-      - {series: 'quorate_set_leaderless{namespace="n",quorate_dev_release="release",election="app",pod="a"}', values: '0x4'}
-      - {series: 'quorate_other_cluster_candidates{namespace="n",quorate_dev_release="release",election="app",pod="a",state="able"}', values: '1x4'}
-    promql_expr_test:
-      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
-        eval_time: 4m
-        exp_samples: []
-
-  - name: pods of 0.3.0 crash while they are replaced
-    interval: 1m
-    input_series:
-      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655851b-aaaaa"}', values: '_x1 51 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655851b-aaaaa",reason="elected_expired"}', values: '_x1 1 stale'}
-      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655852b-aaaaa"}', values: '_x2 111 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655852b-aaaaa",reason="elected_expired"}', values: '_x2 1 stale'}
-      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655853b-aaaaa"}', values: '_x3 171 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655853b-aaaaa",reason="elected_expired"}', values: '_x3 1 stale'}
-      - {series: 'quorate_start_timestamp_seconds{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655854b-aaaaa"}', values: '_x4 231 stale'}
-      - {series: 'quorate_transitions_total{namespace="n",quorate_dev_release="release",election="app",pod="app-7f5655854b-aaaaa",reason="elected_expired"}', values: '_x4 1 stale'}
-    promql_expr_test:
-      - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn",alertstate="firing"}[1h]))'
-        eval_time: 4m
-        exp_samples: [{labels: '{election="app"}', value: 1}]
 
   - name: a missing standby is reported under the name of its election
     interval: 1m

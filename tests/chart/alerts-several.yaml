@@ -12,7 +12,7 @@ tests:
       - {series: 'quorate_set_led{namespace="n",election="l",pod="b"}', values: '32x120'}
       - {series: 'quorate_set_leaderless_seconds{namespace="n",election="l",pod="a"}', values: '0x120'}
       - {series: 'quorate_set_leaderless_seconds{namespace="n",election="l",pod="b"}', values: '0x120'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="a"}', values: '32x120'}
+      - {series: 'quorate_transitions_total{reason="elected_released",namespace="n",election="l",pod="a"}', values: '32x120'}
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 25m, exp_samples: []}
 
@@ -54,7 +54,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x200'}
-      - {series: 'quorate_elections_total{result="won",namespace="n",election="l",pod="a"}', values: '64x80 64+4x60 304x60'}
+      - {series: 'quorate_transitions_total{reason="elected_released",namespace="n",election="l",pod="a"}', values: '64x80 64+4x60 304x60'}
     alert_rule_test:
       - {eval_time: 33m, alertname: QuorateLeaseChurn}
 
@@ -81,12 +81,11 @@ tests:
               runbook: docs/reference/alerts.md#quoratemetricsabsent
 
   # Processes that restart and pods that come and go, in the form of alerts-restarts.yaml.
-  - name: the only candidate of a set restarts every minute and wins all again
+  - name: a candidate before 0.5.0 wins all elections of a set again every minute
     interval: 15s
     input_series:
       - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x30'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '64x30'}
-      - {series: 'quorate_start_timestamp_seconds{namespace="n",election="l",pod="a"}', values: '0x3 55x3 115x3 175x3 235x14'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="a",reason="elected_released"}', values: '0x3 64x3 128x3 192x3 256x14'}
     promql_expr_test:
       - expr: &fired 'group by (alertname) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[2h]))'
         eval_time: 6m
@@ -97,12 +96,12 @@ tests:
     interval: 15s
     input_series:
       - {series: 'quorate_set_size{namespace="n",election="l",pod="x"}', values: '_x8 64x20'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '64x9 stale'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="b",result="won"}', values: '32x11 stale'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '21x13 stale'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="x",result="won"}', values: '_x8 16 21x20'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="y",result="won"}', values: '_x10 16 21x20'}
-      - {series: 'quorate_elections_total{namespace="n",election="l",pod="z",result="won"}', values: '_x12 16 21x20'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="a",reason="elected_released"}', values: '64x9 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="b",reason="elected_released"}', values: '32x11 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="c",reason="elected_released"}', values: '21x13 stale'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="x",reason="elected_released"}', values: '_x8 16 21x20'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="y",reason="elected_released"}', values: '_x10 16 21x20'}
+      - {series: 'quorate_transitions_total{namespace="n",election="l",pod="z",reason="elected_released"}', values: '_x12 16 21x20'}
     promql_expr_test:
       - expr: *fired
         eval_time: 6m
