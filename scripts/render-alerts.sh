@@ -20,7 +20,7 @@ cat >"$chart/templates/alerts.yaml" <<'END'
 # Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/operate/monitoring.md).
 # scripts/render-alerts.sh renders it from charts/quorate/templates/rules, also for another threshold, window or TTL.
 #
-# Recording rules belong to the alert that follows them. The group `quorate-kubernetes` selects nothing on hosts.
+# Recording rules stand next to their alert. The group `quorate-kubernetes` selects nothing on hosts.
 # In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
 # job `quorate-sets`, that label always has the name of the set.
 groups: {{- include "quorate.plainRuleGroups" . | nindent 2 }}

@@ -1,18 +1,17 @@
 # Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/operate/monitoring.md).
-# The Helm charts fill in their own selectors, thresholds and labels. They also drop parts of some expressions at an unindented
-# `or`, `and` or `unless` (templates/_rules.tpl), so keep those lines in the charts' copy.
+# scripts/render-alerts.sh renders it from charts/quorate/templates/rules, also for another threshold, window or TTL.
 #
-# An adjustable threshold is the number at the end of its expression. Recording rules belong to the alert that follows them.
+# Recording rules stand next to their alert. The group `quorate-kubernetes` selects nothing on hosts.
 # In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
 # job `quorate-sets`, that label always has the name of the set.
 groups:
-  - name: quorate
+  - name: "quorate"
     rules:
       # An election of a set gets the label `election_set`, by which QuorateQuorumLost inhibits the alert. Paused elections and
       # spare slots are not leaderless. The last scrape stays valid for 6m, because Kubernetes waits up to 5m before it restarts
       # a crashing container.
       - alert: QuorateNoLeader
-        expr: |
+        expr: |-
           last_over_time(max by (job, namespace, election, election_set) (
               (quorate_observed_leader{job="quorate"} unless quorate_set_leaderless{job="quorate"})
                 + ignoring (election, election_set) group_left (election_set) label_replace(
@@ -24,7 +23,9 @@ groups:
           )[6m:5s]) == 0
           unless on (job, namespace, election) quorate_observed_leader{job="quorate"} == 1
         for: 1m
-        labels: {severity: critical, election_set: "{{ $labels.election_set }}"}
+        labels:
+          severity: critical
+          election_set: "{{ $labels.election_set }}"
         annotations:
           summary: Nobody leads.
           description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} has seen a leader for a minute or longer.
@@ -33,7 +34,7 @@ groups:
       # Candidates measure the time for a set, because `for` would add up the gaps of different elections. The next two parts
       # are for crash loops, with some or all elections leaderless. The last part leaves out what the rule above reports.
       - alert: QuorateNoLeader
-        expr: |
+        expr: |-
           (
             min by (job, namespace, election) (
               quorate_set_leaderless_seconds{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} == 0
@@ -60,15 +61,19 @@ groups:
             {{ $value | humanizeDuration }}.
           runbook: docs/reference/alerts.md#quoratenoleader
 
+      # Only agents export quorate_leases_held.
+      - record: quorate:agent_campaigns
+        expr: |-
+          sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_leases_held)
       # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
-      # five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+      # five minutes of campaigning, as remembered by the agent or by Prometheus.
       - alert: QuorateProgramAbsent
-        expr: |
-          sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_leases_held) == 0
+        expr: |-
+          quorate:agent_campaigns{job=~"quorate(-sets)?"} == 0
           and on (job, namespace, service) (
               quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
             or
-              count_over_time((sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"}) > 0)[6h:1m]) >= 5
+              count_over_time((quorate:agent_campaigns{job=~"quorate(-sets)?"} > 0)[6h:1m]) >= 5
           )
         for: 1m
         labels: {severity: critical}
@@ -81,7 +86,7 @@ groups:
 
       # The leader measures the time, because `for` would add up the short starts of different elections of a set.
       - alert: QuorateWorkNotReady
-        expr: |
+        expr: |-
           max by (job, namespace, election, pod, state) (
               sgn(quorate_work_state{job=~"quorate(-sets)?",state=~"starting|unready"} > 0)
             * ignoring (state) group_left ()
@@ -97,7 +102,8 @@ groups:
 
       # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial restarts the wait.
       - alert: QuorateRevisionFailed
-        expr: max by (job, namespace, election) (quorate_revision_failed{job=~"quorate(-sets)?"}) == 1
+        expr: |-
+          max by (job, namespace, election) (quorate_revision_failed{job=~"quorate(-sets)?"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -111,7 +117,7 @@ groups:
       # second after the newest leader took over, and trusts no candidate's clock. The second part finds a set that has had
       # more leaders than elections for 3m. Agents are left out there, because each agent may have different elections.
       - alert: QuorateSplitBrain
-        expr: |
+        expr: |-
           count by (job, namespace, election) (
               (timestamp(quorate_is_leader{job="quorate"}) and quorate_is_leader{job="quorate"} == 1)
             > on (job, namespace, election) group_left ()
@@ -133,21 +139,15 @@ groups:
             election.
           runbook: docs/reference/alerts.md#quoratesplitbrain
 
-      # increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
-      # events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
-      # itself, if the process is older than the window; or else 0.
+      # increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
+      # that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
       - alert: QuorateOverrun
-        expr: |
+        expr: |-
           sum by (job, namespace, election) (
-            sum_over_time((last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-                unless last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-                and last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s])
+            increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: critical}
         annotations:
@@ -157,149 +157,44 @@ groups:
             lease. Work that does not check terms may have overlapped with that of the next leader.
           runbook: docs/reference/alerts.md#quorateoverrun
 
-      # Crashes, lost leases and failed work always count as churn. Every candidate exports the times of the last ten, so one
-      # scrape shows them all. Candidates before 0.4.0 export only the failures of the work.
+      # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
+      # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
+      # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+      - record: quorate:counted_changes
+        expr: |-
+          sum without (rank) (max by (job, namespace, election, shard, rank) (
+            max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
+          ) > bool time() - 900)
+      # Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
+      # only crashes, lost leases and failed work.
       - record: quorate:unplanned_changes
-        expr: |
-          count by (job, namespace, election) (max by (job, namespace, election, rank) (
-              max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
-            or
-              max_over_time(quorate_recent_failure_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
+        expr: |-
+          count without (rank) (max by (job, namespace, election, rank) (
+            max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
           ) > time() - 900)
-      # The leases that expired also show leaders that crashed at once, and the crashes of candidates before 0.4.0.
-      - record: quorate:unplanned_changes
-        expr: |
-          sum by (job, namespace, election) (
-            sum_over_time((last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s]) - (
-              last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[1h] offset 5s)
-                <= last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-                unless ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s])
-              or last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-                and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-            ))[15m:5s]) unless ignoring (reason) (
-              max_over_time(quorate_set_size{job="quorate"}[15m]) > 1
-                and ignoring (rank) last_over_time(quorate_unplanned_change_timestamp_seconds{job="quorate"}[15m])
-            )
-          )
-        labels: {source: expiries}
-      # A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
-      # leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
-      - record: quorate:leader_changes
-        expr: |
+      # The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
+      - record: quorate:estimated_changes
+        expr: |-
           changes(max by (job, namespace, election) (
-            quorate_term{job=~"quorate(-sets)?"} > 0 and quorate_quorum{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} > 1
-          )[15m:5s])
-        labels: {source: terms}
-      # The winners' counters also show several changes between two scrapes.
-      - record: quorate:leader_changes
-        expr: |
-          sum by (job, namespace, election) (
-              last_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
-            - min_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
-          ) and on (job, namespace, election) quorate:leader_changes{job=~"quorate(-sets)?",source="terms"}
-        labels: {source: winners}
-      # For a set, each election is counted as a `shard`. A large set has no series per election, and gets the average.
-      - record: quorate:leader_changes
-        expr: |
-          changes(max by (job, namespace, election, shard) (
-              label_replace(quorate_term{job=~"quorate(-sets)?"} > 0 unless quorate_set_size{job=~"quorate(-sets)?"} == 1, "shard", "$1", "election", "(.*)")
-            * ignoring (election, shard) group_left (election)
-              sgn(topk without (election) (1, quorate_set_size{job=~"quorate(-sets)?"} > 0))
-          )[15m:5s])
-          or on (job, namespace, election)
-          sum by (job, namespace, election) (
-              increase(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m]) > 0
-            or
-              min_over_time(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m])
-                * ignoring (result) group_left () changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
-          ) / max by (job, namespace, election) (max_over_time(quorate_set_size{job=~"quorate(-sets)?"}[15m]) > 1)
-        labels: {source: set}
-      # The name of a pod shows its ReplicaSet or Job, and all but the newest of those were replaced. In other workloads, the
-      # candidates that are gone count as replaced, but no more than ran at one time.
-      - record: quorate:replaced_candidates
-        expr: |
-          count by (job, namespace, election) (
-            label_replace(
-              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
-              "replica_set", "$1", "pod", "(.+)-.+"
-            ) unless on (job, namespace, election, replica_set) topk by (job, namespace, election) (1, label_replace(
-              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
-              "replica_set", "$1", "pod", "(.+)-.+"
-            ))
+            quorate_term{job="quorate",pod!~".+-[23][0-9]{7}-.{5}"} > 0
+              unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
+          )[15m:15s])
+          or floor(
+            sum by (job, namespace, election) (increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m]))
+              / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
           )
-          or
-          min by (job, namespace, election) (
-              label_replace(
-                  count by (job, namespace, election) (last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]))
-                - count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}), "limit", "gone", "", "")
-            or
-              max_over_time(count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"})[16m:15s])
-          ) and on (job, namespace, election) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m])
-          or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
-        labels: {source: pods}
-      # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-      # The expiries of a set are not counted above, so its restarts are not excused after a lease has expired.
-      - record: quorate:replaced_candidates
-        expr: |
-          sum by (job, namespace, election) (
-              changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]) <= 3
-            or
-              (changes(quorate_transitions_total{job=~"quorate(-sets)?",reason="resigned"}[16m]) <= 3) / 2
-                and ignoring (election, kind, reason) quorate_leases_held
-          ) unless on (job, namespace, election) (
-            increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
-              unless ignoring (reason) quorate_set_size{job="quorate"} == 1
-          )
-        labels: {source: hosts}
-      # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
-      # candidate.
-      - record: quorate:unexcused_changes
-        expr: |
-          clamp_min(max by (job, namespace, election, shard) (
-              quorate:unplanned_changes{job=~"quorate(-sets)?"}
-            or
-              quorate:leader_changes{job=~"quorate(-sets)?",source!="set"} - on (job, namespace, election) group_left ()
-                sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
-            or
-              quorate:leader_changes{job=~"quorate(-sets)?",source="set"} - on (job, namespace, election) group_left () (
-                  2 * sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
-                + max_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
-                - min_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
-              )
-          ), 0)
-      # In the job `quorate`, the name of a shard becomes the label `election`.
+      # The count, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
-        expr: |
-          max by (job, namespace, election) (
-            quorate:unexcused_changes{job="quorate",shard=""} or label_replace(
-              max by (job, namespace, shard) (quorate:unexcused_changes{job="quorate",shard!=""}), "election", "$1", "shard", "(.*)")
-          )
-          or
-          quorate:unexcused_changes{job="quorate-sets"}
-      # The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
-      - record: quorate:lease_churn_threshold
-        expr: 0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
-      # A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
-      - record: quorate:lease_churn_exempt
-        expr: |
-          max_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?"}[15m]) > 0
-            and on (job, namespace, election) quantile_over_time(0.5, quorate_set_leaderless{job=~"quorate(-sets)?"}[15m]) == 0
-            unless on (job, namespace, election) max_over_time(quorate_set_led{job=~"quorate(-sets)?"}[15m]) > 0
+        expr: |-
+          max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
+          or quorate:counted_changes{job="quorate-sets"}
+          or quorate:estimated_changes{job=~"quorate(-sets)?"} >= quorate:unplanned_changes{job=~"quorate(-sets)?"}
+          or quorate:unplanned_changes{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"}
       # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
-        expr: |
-          (
-            quorate:lease_churn{job=~"quorate(-sets)?"}
-            unless on (job, namespace, election, shard)
-              max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""} >= quorate:lease_churn_threshold{job=~"quorate(-sets)?"})
-            unless on (job, namespace, election) (
-              quorate:lease_churn_exempt{job=~"quorate(-sets)?"}
-              or (last_over_time(quorate_term{job="quorate"}[15m]) unless last_over_time(quorate_set_size{job="quorate"}[15m]))
-                and ignoring (election, state) quorate:lease_churn_exempt{job="quorate"}
-            )
-          ) >= 4
+        expr: |-
+          quorate:lease_churn{job=~"quorate(-sets)?"} >= 4
+            unless max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""}) >= 4
         labels: {severity: warning}
         annotations:
           summary: Leadership changes hands too often.
@@ -307,11 +202,24 @@ groups:
             The leader of {{ with $labels.shard }}{{ . }} in {{ end }}{{ $labels.namespace }}/{{ $labels.election }} changed
             {{ $value | humanize }} times in 15 minutes, not counting rollouts.
           runbook: docs/reference/alerts.md#quorateleasechurn
+      # No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+      - record: quorate:lease_churn_threshold
+        expr: |-
+          0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
+      - record: quorate:replaced_candidates
+        expr: |-
+          sum without (rank) (max by (job, namespace, election, rank) (
+            quorate_ignored_change_timestamp_seconds{job=~"quorate(-sets)?"}
+          ) > bool time() - 900)
+      - record: quorate:leader_changes
+        expr: |-
+          quorate:counted_changes{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"}
+          or quorate:estimated_changes{job=~"quorate(-sets)?"}
 
       # The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
       # elected.
       - alert: QuorateQuorumLost
-        expr: |
+        expr: |-
           max by (job, namespace, election) (
             sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) - quorate_quorum{job=~"quorate(-sets)?"}
           ) < 0
@@ -320,7 +228,9 @@ groups:
             sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"} offset 1m) - quorate_quorum{job=~"quorate(-sets)?"} offset 1m
           ) < 0 and on (job, namespace, election) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
         for: 30s
-        labels: {severity: critical, election_set: "{{ $labels.election }}"}
+        labels:
+          severity: critical
+          election_set: "{{ $labels.election }}"
         annotations:
           summary: No candidate reaches a quorum of voters.
           description: >-
@@ -332,7 +242,7 @@ groups:
       # Alerts about voters fire once for all jobs and elections, so they set the label `job`. A single voter never has a
       # margin.
       - alert: QuorateQuorumMarginLow
-        expr: |
+        expr: |-
           max by (namespace) (
             sum without (voter) (quorate_voter_up{job=~"quorate(-sets)?"}) - quorate_quorum{job=~"quorate(-sets)?"} == 0
               and quorate_voters{job=~"quorate(-sets)?"} > 1
@@ -349,7 +259,8 @@ groups:
 
       # A drain puts voters on one node for a while.
       - alert: QuorateVotersShareNode
-        expr: max by (namespace) (quorate_voters_share_node{job=~"quorate(-sets)?"}) == 1
+        expr: |-
+          max by (namespace) (quorate_voters_share_node{job=~"quorate(-sets)?"}) == 1
         for: 15m
         labels: {severity: warning, job: quorate}
         annotations:
@@ -360,7 +271,7 @@ groups:
           runbook: docs/reference/alerts.md#quoratevoterssharenode
 
       - alert: QuorateRenewHeadroomLow
-        expr: |
+        expr: |-
           sum by (job, namespace, election) (rate(quorate_renew_headroom_ratio_bucket{job=~"quorate(-sets)?",le="0.3"}[10m]))
             /
           sum by (job, namespace, election) (rate(quorate_renew_headroom_ratio_count{job=~"quorate(-sets)?"}[10m]))
@@ -376,7 +287,7 @@ groups:
 
       # The threshold is half of a voter's timeout, which is a twentieth of the TTL.
       - alert: QuorateRenewSlow
-        expr: |
+        expr: |-
           histogram_quantile(0.99, sum by (job, namespace, election, le) (rate(quorate_renew_duration_seconds_bucket{job=~"quorate(-sets)?"}[5m])))
             > min by (job, namespace, election) (quorate_ttl_seconds{job=~"quorate(-sets)?"}) * 0.025
         for: 5m
@@ -388,42 +299,29 @@ groups:
             0.025 of the TTL.
           runbook: docs/reference/alerts.md#quoraterenewslow
 
-      # If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
       - alert: QuorateVoterAmnesia
-        expr: |
+        expr: |-
           max by (namespace, voter) (
-            sum_over_time((last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-                unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-                and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
-            or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m])
+            increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: warning, job: quorate}
         annotations:
           summary: A voter lost its data.
           description: >-
-            Voter {{ $labels.voter }}{{ with $labels.namespace }} of
-            {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed, or lost its data. It rejoins by
+            Voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed, or lost its data. It rejoins by
             itself. If a majority loses its data at once, nobody leads for a TTL.
           runbook: docs/reference/alerts.md#quoratevoteramnesia
 
       - alert: QuorateClockTrip
-        expr: |
+        expr: |-
           sum by (job, namespace, election, pod) (
-            sum_over_time((last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s])
+            increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: warning}
         annotations:
@@ -435,7 +333,7 @@ groups:
 
       # The offset is 0 until a new process has reached the voter. delta() would extrapolate the samples of a young series.
       - alert: QuorateVoterClockStep
-        expr: |
+        expr: |-
           max by (namespace, voter) (
               max_over_time((quorate_voter_clock_offset_seconds{job=~"quorate(-sets)?"} unless quorate_voter_up{job=~"quorate(-sets)?"} == 0)[5m:15s])
             -
@@ -445,17 +343,22 @@ groups:
         annotations:
           summary: A voter's clock was stepped.
           description: >-
-            The clock of voter {{ $labels.voter }}{{ with $labels.namespace }} of
-            {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} moved by {{ $value | humanizeDuration }} in 5 minutes,
+            The clock of voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} moved by {{ $value | humanizeDuration }} in 5 minutes,
             or that of the candidate did.
           runbook: docs/reference/alerts.md#quoratevoterclockstep
 
+      # This series exists while there has been a standby for 5m.
+      - record: quorate:established_standby
+        expr: |-
+          count_over_time((count by (job, namespace, election) (
+            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
+          ) > 1)[5m:1m]) >= 5
       # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
       # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
       # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
       # a standby for 5m.
       - alert: QuorateNoStandby
-        expr: |
+        expr: |-
           min_over_time((
             count by (job, namespace, election) (
               (quorate_set_size{job=~"quorate(-sets)?"}
@@ -474,10 +377,7 @@ groups:
             min_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"}[2m]) > 0
               and ignoring (state) min_over_time(quorate_set_able{job=~"quorate(-sets)?"}[2m]) > 0
           )
-          and
-          max_over_time(sum_over_time((count by (job, namespace, election) (
-            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
-          ) > bool 1)[5m:1m])[6h:1m]) >= 5
+          and on (job, namespace, election) last_over_time(quorate:established_standby{job=~"quorate(-sets)?"}[6h])
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -491,7 +391,7 @@ groups:
       # From then on, ALERTS remembers the cluster. Candidates without a quorum know nothing of other clusters. Neither a
       # restart here, nor a candidate there that stays for less than 2m, resets the alert.
       - alert: QuorateNoStandbyCluster
-        expr: |
+        expr: |-
           (
               min_over_time(max by (job, namespace, election) (quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"})[2m:15s])
             or
@@ -515,7 +415,8 @@ groups:
           runbook: docs/reference/alerts.md#quoratenostandbycluster
 
       - alert: QuorateCandidateInert
-        expr: max by (job, namespace, pod, election, reason) (quorate_inert{job=~"quorate(-sets)?"}) == 1
+        expr: |-
+          max by (job, namespace, pod, election, reason) (quorate_inert{job=~"quorate(-sets)?"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -526,7 +427,8 @@ groups:
           runbook: docs/reference/alerts.md#quoratecandidateinert
 
       - alert: QuorateGateFailing
-        expr: max by (job, namespace, pod, election, gate) (quorate_gate_failing{job=~"quorate(-sets)?"}) == 1
+        expr: |-
+          max by (job, namespace, pod, election, gate) (quorate_gate_failing{job=~"quorate(-sets)?"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -537,45 +439,49 @@ groups:
           runbook: docs/reference/alerts.md#quorategatefailing
 
       - record: quorate:epoch_resets
-        expr: |
+        expr: |-
           sum by (job, namespace, election, kind) (
-            sum_over_time((last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s]) - (
-              last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[1h] offset 5s)
-                <= last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 1800
-              or 0 * last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-            ))[30m:5s])
-          ) > 0
+            increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+            or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
+            or sgn(time() - 1800 < (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0) < time() + 60)
+          )
+      # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+      - record: quorate:last_epoch_reset
+        expr: |-
+          (
+            max by (job, namespace, election, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
+            or sum by (job, namespace, election, kind) (max_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
+          ) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
       - record: quorate:epoch_reset_time
-        expr: |
+        expr: |-
           max by (job, namespace, election) (timestamp(
-            quorate:epoch_resets{job=~"quorate(-sets)?"}
-              unless quorate:epoch_resets{job=~"quorate(-sets)?"} <= quorate:epoch_resets{job=~"quorate(-sets)?"} offset 1ms
+            quorate:last_epoch_reset{job=~"quorate(-sets)?"}
+              unless quorate:last_epoch_reset{job=~"quorate(-sets)?"} <= quorate:last_epoch_reset{job=~"quorate(-sets)?"} offset 1ms
           ))
       - record: quorate:highest_term
-        expr: |
+        expr: |-
           max by (job, namespace, election) (
             quorate_set_highest_term{job=~"quorate(-sets)?"} or ignoring (election) quorate_term{job=~"quorate(-sets)?"}
           ) > 0
       - record: quorate:term_growth_time
-        expr: timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h] offset 1ms))
+        expr: |-
+          timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s] offset 1ms))
       # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
       # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
       - record: quorate:grown_term
-        expr: |
-          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
-            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[3h]) + 90
-              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[3h])
+        expr: |-
+          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
+            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
+              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
           or
           quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms
             and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"} unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
       # An epoch reset pages only if no leader with a higher term follows.
       - alert: QuorateEpochReset
-        expr: (quorate:epoch_resets{job=~"quorate(-sets)?"} unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
+        expr: |-
+          (quorate:epoch_resets{job=~"quorate(-sets)?"} unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -586,7 +492,8 @@ groups:
           runbook: docs/reference/alerts.md#quorateepochreset
 
       - alert: QuorateEpochReset
-        expr: (quorate:epoch_resets{job=~"quorate(-sets)?"} and ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
+        expr: |-
+          (quorate:epoch_resets{job=~"quorate(-sets)?"} and ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
         labels: {severity: warning}
         annotations:
           summary: A majority of the voters lost their data.
@@ -597,7 +504,8 @@ groups:
 
       # The labels `stage` and `pod` are dropped, so that neither the next stage nor a rollout restarts the wait.
       - alert: QuorateVoterChangeUnfinished
-        expr: max by (job, namespace, election) (quorate_voter_change{job=~"quorate(-sets)?"}) == 1
+        expr: |-
+          max by (job, namespace, election) (quorate_voter_change{job=~"quorate(-sets)?"}) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -609,7 +517,8 @@ groups:
 
       # A target that does not respond has only the labels of its scrape configuration.
       - alert: QuorateMetricsAbsent
-        expr: max by (job, namespace, service) (up{job=~"quorate(-sets)?"}) == 0
+        expr: |-
+          max by (job, namespace, service) (up{job=~"quorate(-sets)?"}) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -617,14 +526,13 @@ groups:
           description: >-
             No candidate of {{ $labels.namespace }}/{{ $labels.service }} can be scraped, so no other alert can fire for it.
           runbook: docs/reference/alerts.md#quoratemetricsabsent
-
-  # These alerts select nothing on hosts.
-  - name: quorate-kubernetes
+  - name: "quorate-kubernetes"
     rules:
       # The divisor is the number of pods with a TTL of 10 s that the bundled voters carry. Half the TTL means twice the
       # requests.
       - alert: QuorateVotersNearCapacity
-        expr: sum(max by (namespace, pod) (10 / quorate_ttl_seconds{job="quorate-injected"})) / 200 > 1
+        expr: |-
+          sum(max by (namespace, pod) (10 / quorate_ttl_seconds{job="quorate-injected"})) / 200 > 1
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -635,7 +543,7 @@ groups:
 
       # Each replica of the injector counts the same pods. The alert goes to the pods' namespace.
       - alert: QuoratePodWithoutCandidate
-        expr: |
+        expr: |-
           max by (namespace, workload) (
             label_replace(quorate_injector_pods_without_candidate{job="quorate-injector"}, "namespace", "$1", "pod_namespace", "(.*)")
           ) > 0
@@ -651,7 +559,7 @@ groups:
       # kube-state-metrics decides if it is installed. Otherwise failed scrapes count, but only if a scrape has succeeded before,
       # because a firewall may keep Prometheus out. Deleted pods are not targets, so the third part remembers them for a day.
       - alert: QuorateInjectorDown
-        expr: |
+        expr: |-
           group by (namespace) (
             kube_deployment_status_replicas_available{deployment="quorate-injector"} == 0
             or up{job="quorate-injector"} == 0 and on (namespace) (max_over_time(up{job="quorate-injector"}[1d]) == 1 or ALERTS{alertname="QuorateInjectorDown"})

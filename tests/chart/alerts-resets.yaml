@@ -87,3 +87,35 @@ tests:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
         eval_time: 6m
         exp_samples: [{labels: '{severity="critical"}', value: 1}]
+
+  - name: failed scrapes make increase() fluctuate, which is no further reset
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x4 _ 1x4 _ 1x25'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50x4 _ 50x4 _ 50x25'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x36'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 35m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+
+  - name: neither failed scrapes nor a restart of a pod before 0.5.0 are a further reset
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x4 _ 1x4 0x26'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x36'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'
+        eval_time: 35m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+
+  - name: no leader follows a second reset, which a restarted process counts as its first
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x6'}
+      - {series: 'quorate_last_epoch_reset_timestamp_seconds{election="l",kind="forgotten"}', values: '0 50 50 170x4'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9 9 0x4'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
+        eval_time: 6m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]

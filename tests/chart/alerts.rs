@@ -44,6 +44,8 @@ pub fn assert_tested(rules: &Value) {
 /// The rules of a release in the namespace `n`, which serves all namespaces of these cases.
 fn spec_for(cases: &str, more: &[&str]) -> Value {
     let names = cases.split(r#"namespace=""#).skip(1).filter_map(|rest| rest.split('"').next());
+    // With a second namespace, the rules have the shorter selectors for joined operands.
+    let names = names.chain(["other"]);
     let served = format!("--set-json=namespaces={}", json!(names.collect::<BTreeSet<_>>()));
     spec(&[&["--namespace=n", &served], more].concat())
 }
@@ -194,10 +196,10 @@ fn every_threshold_and_window_can_be_set() {
         let expression = rule["expr"].as_str().unwrap();
         let has_threshold = rule["alert"].is_string() || rule["record"] == "quorate:lease_churn_threshold";
         assert_eq!(expression.ends_with(" 1.75"), has_threshold, "{rule}");
-        // Two ranges are longer than the window, by a minute and by 150 minutes. Events are counted with two fixed ranges.
+        // One range is longer than the window, by 150 minutes.
         let mut ranges = expression.split('[').skip(1).filter_map(|rest| rest.split([':', ']']).next());
         assert!(
-            ranges.all(|range| ["47s", "107s", "9047s", "5s", "1h"].contains(&range) || range.contains('-')),
+            ranges.all(|range| ["47s", "9047s"].contains(&range) || !range.ends_with(['s', 'm', 'h'])),
             "{rule}"
         );
         assert!(expression.split("time() - ").skip(1).all(|rest| rest.starts_with("47")), "{rule}");

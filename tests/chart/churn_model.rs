@@ -1,4 +1,4 @@
-//! A model of a workload, which writes the series that Prometheus would scrape from its pods.
+//! A model of a workload, which writes the series that Prometheus would scrape from pods of 0.4.0.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +11,6 @@ struct Pod {
     name: String,
     /// Tells it from an earlier pod of the same name.
     address: usize,
-    started: usize,
-    won: usize,
     won_after_expiry: usize,
     /// Until this scrape its container waits for a restart.
     down_until: usize,
@@ -30,8 +28,6 @@ pub struct Workload {
     pods: Vec<Pod>,
     /// For each election the address of its leader, and the term.
     leaders: Vec<(usize, usize)>,
-    /// When the work crashed, as the history at the voters has it.
-    failures: Vec<usize>,
     /// When the work or its candidate crashed.
     unplanned: Vec<usize>,
     made: usize,
@@ -104,7 +100,7 @@ impl Workload {
     pub fn leader_killed(mut self, times: usize) -> Self {
         for _ in 0..times {
             let Pod { name, address, .. } = self.pods.remove(self.leader());
-            self.pods.push(Pod { name, address, started: self.now(), ..Pod::default() });
+            self.pods.push(Pod { name, address, ..Pod::default() });
             self.pods[0].won_after_expiry += self.hand_over(address);
             self.unplanned.push(self.now());
             self.scrape();
@@ -129,9 +125,8 @@ impl Workload {
             let scrapes = self.scrapes;
             let count = self.pods.len();
             let pod = &mut self.pods[time % count];
-            (pod.started, pod.won, pod.down_until) = (now, 0, scrapes + 2);
+            pod.down_until = scrapes + 2;
             self.leaders[0].1 = 0;
-            self.failures.push(now);
             self.unplanned.push(now);
             self.scrape();
         }
@@ -152,7 +147,6 @@ impl Workload {
     }
 
     fn elect(&mut self, election: usize, pod: usize) {
-        self.pods[pod].won += 1;
         self.leaders[election] = (self.pods[pod].address, self.leaders[election].1 + 1);
     }
 
@@ -172,7 +166,7 @@ impl Workload {
         } else {
             format!("{}-5d4f6b7c8{}-x{:04}", self.election, self.revision + 4, self.made)
         };
-        self.pods.push(Pod { name, address: self.made, started: self.now(), ..Pod::default() });
+        self.pods.push(Pod { name, address: self.made, ..Pod::default() });
         if self.pods.len() == 1 {
             (0..self.leaders.len()).for_each(|election| self.elect(election, 0));
         } else if let Some(last) = self.shards.len().checked_sub(1) {
@@ -198,20 +192,15 @@ impl Workload {
                 let series = format!(r#"quorate_{name}{{{target},election="{election}"{more}}}"#);
                 self.series.entry(series).or_default().insert(self.scrapes, value);
             };
-            note("start_timestamp_seconds", self.election, "", pod.started);
-            note("quorum", self.election, "", 2);
             note("set_size", self.election, "", self.leaders.len());
-            note("elections_total", self.election, r#",result="won""#, pod.won);
             note("transitions_total", self.election, r#",reason="elected_expired""#, pod.won_after_expiry);
-            for (name, times) in [("recent_failure", &self.failures), ("unplanned_change", &self.unplanned)] {
-                for (rank, time) in (1..=10).zip(times.iter().rev()) {
-                    note(
-                        &format!("{name}_timestamp_seconds"),
-                        self.election,
-                        &format!(r#",rank="{rank}""#),
-                        *time,
-                    );
-                }
+            for (rank, time) in (1..=10).zip(self.unplanned.iter().rev()) {
+                note(
+                    "unplanned_change_timestamp_seconds",
+                    self.election,
+                    &format!(r#",rank="{rank}""#),
+                    *time,
+                );
             }
             for (number, (_, term)) in self.leaders.iter().enumerate() {
                 note("term", self.shards.get(number).map_or(self.election, String::as_str), "", *term);

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
-use quorate_testkit::manual::{Shown, blocks};
+use quorate_testkit::manual::{Shown, blocks, page};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
@@ -37,7 +37,8 @@ fn the_plain_rule_files_are_what_the_chart_renders() {
 fn by_the_page_one_command_renders_the_rules_for_another_window_and_ttl() {
     let commands = blocks("operate/monitoring.md", "sh");
     let command = commands.iter().find(|block| block.contains("render-alerts.sh")).unwrap();
-    let command = command.replace(">quorate-alerts.yaml", "--set prometheusRule.alerts.NoLeader.severity=page");
+    let command =
+        command.replace(">quorate-alerts.yaml", "--set prometheusRule.alerts.NoLeader.severity=page");
     let text = said(Command::new("bash").args(["-ec", &command]).current_dir(package()));
     let rules: Value = serde_yaml::from_str(&text).unwrap();
     assert_cases("tests: []", &rules);
@@ -150,7 +151,13 @@ fn by_the_page_prometheus_stores_at_most_130_series_per_pod_and_all_that_alerts_
         .iter()
         .take_while(|panel| panel["type"] != "row")
         .collect();
-    let readers = json!([rules()["groups"][0], shipped("standbys.yaml"), overview]);
+    let runbooks = page("reference/alerts.md");
+    let is_first_step = |panel: &&Value| {
+        let title = format!("*{}*", panel["title"].as_str().unwrap());
+        runbooks.split("\n## ").any(|runbook| runbook.split("\n2. ").next().unwrap().contains(&title))
+    };
+    let first_steps: Vec<_> = dashboard["panels"].as_array().unwrap().iter().filter(is_first_step).collect();
+    let readers = json!([rules()["groups"][0], shipped("standbys.yaml"), overview, first_steps]);
     let mut needed = series(&readers.to_string().replace("\\n", " "));
     needed.retain(|name| name.starts_with("quorate_"));
     needed.insert(r#"quorate_renew_headroom_ratio_bucket{le="0.3"}"#.to_owned());

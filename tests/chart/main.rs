@@ -6,6 +6,7 @@
 mod agent;
 mod alerts;
 mod alerts_churn;
+mod alerts_churn_fallback;
 mod asking;
 mod churn_model;
 mod configuration;

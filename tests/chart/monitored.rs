@@ -100,8 +100,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert_eq!(monitoring.fired(), [""; 0], "a clean rolling restart");
     assert!(monitoring.heard().is_empty());
 
-    // The threshold is four. Three replaced pods excuse three changes, of which the restart took one, and the first election does not count.
-    (0..6).for_each(|_| deployment.resign());
+    (0..4).for_each(|_| deployment.resign());
     eventually("the alert arrives", || !monitoring.heard().is_empty());
     let heard = monitoring.heard();
     assert_eq!(heard[0]["labels"]["alertname"], "QuorateLeaseChurn", "{heard:?}");
@@ -113,7 +112,6 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert!(heard[0]["annotations"]["summary"].is_string(), "{heard:?}");
     // Prometheus sends it before queries find it.
     eventually("it alone has fired", || monitoring.fired() == ["QuorateLeaseChurn"]);
-    // After a scrape that timed out, its Pod counts as replaced until the next one.
     eventually("the figure is recorded", || {
         !monitoring.query("quorate:lease_churn >= (quorate:lease_churn_threshold == 4)").is_empty()
     });
@@ -122,7 +120,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
 /// The container of a new pod restarts: the same target, whose counter of victories is never above 1.
 #[test]
 fn a_crash_loop_of_a_new_pod_is_churn() {
-    /// Four victories after the first are churn. Two processes within one step of the rule may count as one.
+    /// Four victories after the first are churn. The alert may lag behind the kills.
     const MAX_KILLS: usize = 10;
     let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let voters = Voters::experienced(3, TTL);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::{Value, json};
 
-use super::alerts::{assert_cases, spec};
+use super::alerts::{SEVERAL, assert_cases, spec};
 use super::harness::{
     BUNDLED_VOTERS, HELMS, chart, in_the_box, object, objects, package, rendered, template, validate,
 };
@@ -119,6 +119,39 @@ fn an_election_of_the_same_name_elsewhere_neither_hides_an_outage_nor_pages() {
         json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]})
     });
     assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": cases}).to_string(), &spec(&[LISTED]));
+}
+
+/// Only some selectors of a rule have the list of namespaces. The cases of the alerts are all in other namespaces.
+#[test]
+fn no_rule_has_a_result_for_a_namespace_that_is_not_served() {
+    let results = r#"{__name__=~"ALERTS|quorate:.+",alertname!="QuorateMetricsAbsent"}"#;
+    let leak = json!({"record": "leak", "expr": format!("count({results})")});
+    for (file, more) in [
+        (include_str!("alerts.yaml"), &[][..]),
+        (include_str!("alerts-clusters.yaml"), &[]),
+        (include_str!("alerts-several.yaml"), &SEVERAL),
+        (include_str!("alerts-injected.yaml"), &["--set=prometheusRule.injected=true"]),
+    ] {
+        let mut rules = spec(&[&[LISTED], more].concat());
+        rules["groups"].as_array_mut().unwrap().push(json!({"name": "leak", "rules": [leak]}));
+        let mut cases: Value = serde_yaml::from_str(file).unwrap();
+        cases["evaluation_interval"] = json!("2m");
+        for case in cases["tests"].as_array_mut().unwrap() {
+            case["alert_rule_test"] = json!([]);
+            case["promql_expr_test"] = json!([{"expr": "last_over_time(leak[1h])", "eval_time": "14m"}]);
+        }
+        assert_cases(&cases.to_string(), &rules);
+    }
+}
+
+/// `kubectl apply` keeps the object's JSON in an annotation, and all annotations may have 256 KiB.
+#[test]
+fn the_rules_for_84_namespaces_fit_into_an_annotation() {
+    let names: Vec<_> = (0..84).map(|number| format!("team-{number:03}-production")).collect();
+    let listed = format!("--set-json=namespaces={}", json!(names));
+    let all = in_the_box("helm-4", &[&listed, "--set=prometheusRule.enabled=true,injector.enabled=true"]);
+    let size = object(&all, "PrometheusRule", "").to_string().len();
+    assert!(size < 254 * 1024, "{size} bytes");
 }
 
 #[test]

@@ -32,11 +32,15 @@ const WAYS: [(&str, Way); 5] = [
     ("`agent`", Way::Agent),
 ];
 
+/// In these rows, `QuorateLeaseChurn` may fire for candidates before 0.5.0.
+const ROLLOUTS: [&str; 2] = ["You deploy twice, and restart everything.", "Kubernetes rolls out four times."];
+
 struct Cell {
     situation: String,
     way: Way,
     /// Each alert, and the minutes within which it fires.
     alerts: Vec<(String, usize)>,
+    may_count_rollout: bool,
 }
 
 fn cells() -> Vec<Cell> {
@@ -52,7 +56,7 @@ fn cells() -> Vec<Cell> {
         assert_eq!(row.len(), 1 + WAYS.len(), "{row:?}");
         for (text, (_, way)) in row[1..].iter().zip(WAYS).filter(|(text, _)| **text != "–") {
             let alerts = text.split(", ").filter(|part| *part != "none").map(alert).collect();
-            cells.push(Cell { situation: row[0].to_owned(), way, alerts });
+            cells.push(Cell { situation: row[0].to_owned(), way, alerts, may_count_rollout: false });
         }
     }
     cells
@@ -87,11 +91,7 @@ fn applicable(rules: &Value, input: &Value) -> Value {
     let has_any = |needed: Vec<&str>| needed.is_empty() || needed.iter().any(|one| input.contains(one));
     let is_applicable = |rule: &Value| {
         let expression = rule["expr"].as_str().unwrap();
-        let names = series(expression);
-        let counters = names.iter().map(String::as_str).filter(|name| name.ends_with("_total"));
-        let is_part_of_churn = rule["labels"]["source"].as_str().is_some_and(|source| source != "expiries");
         has_any(MATCHERS.into_iter().filter(|matcher| expression.contains(matcher)).collect())
-            && (is_part_of_churn || has_any(counters.collect()))
     };
     let mut rules = rules.clone();
     for group in rules["groups"].as_array_mut().unwrap() {
@@ -116,7 +116,9 @@ fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
             "exp_samples": names.iter().map(sample).collect::<Vec<_>>(),
         })
     };
-    let ever = r#"count_over_time(ALERTS{alertstate="firing"}[1h])"#;
+    let allowed = if cell.may_count_rollout { "QuorateLeaseChurn" } else { "" };
+    let all = format!(r#"ALERTS{{alertstate="firing",alertname!="{allowed}"}}"#);
+    let ever = &format!("count_over_time({all}[1h])");
     let names: Vec<_> = cell.alerts.iter().map(|(name, _)| name.as_str()).collect();
     let in_time = cell.alerts.iter().map(|(name, minutes)| {
         let firing = format!(r#"ALERTS{{alertstate="firing",alertname="{name}"}}"#);
@@ -125,7 +127,7 @@ fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
     let whole = [
         check(ever, timeline.quiet_minutes, &[]),
         check(ever, timeline.minutes(), &names),
-        check(r#"ALERTS{alertstate="firing"}"#, timeline.minutes(), &names),
+        check(&all, timeline.minutes(), &names),
     ];
     in_time.chain(whole).collect()
 }
@@ -153,8 +155,8 @@ fn each_cell_of_the_table_holds_for_the_metrics_of_real_processes() {
 
 #[test]
 #[ignore = "takes long"]
-fn each_cell_of_the_table_holds_for_processes_of_0_3_0() {
-    let built = Command::new(package().join("scripts/released.sh")).arg("00119d87").output().unwrap();
+fn each_cell_of_the_table_holds_for_processes_of_0_4_0() {
+    let built = Command::new(package().join("scripts/released.sh")).arg("a3c748b4").output().unwrap();
     if built.status.code() == Some(3) {
         quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));
         return;
@@ -166,7 +168,8 @@ fn each_cell_of_the_table_holds_for_processes_of_0_3_0() {
 fn assert_table(released: Option<&'static Path>) {
     let mut rules = chart_rules();
     rules.extend(WAYS.map(|(_, way)| (way, Place::Hosts, hosts::rules())));
-    let errors = |cell: Cell| {
+    let errors = |mut cell: Cell| {
+        cell.may_count_rollout = released.is_some() && ROLLOUTS.contains(&cell.situation.as_str());
         let timeline = stories::play(&cell.situation, Setup { way: cell.way, released });
         let errors = rules.iter().filter(|(way, ..)| *way == cell.way).filter_map(|(way, place, rules)| {
             let error = evaluate(&cell, &timeline, *place, rules).err()?;

@@ -1,7 +1,7 @@
 # Quorate's alerts, for single elections, sets and agents. Prometheus loads this file as it stands (docs/operate/monitoring.md).
 # scripts/render-alerts.sh renders it from charts/quorate/templates/rules, also for another threshold, window or TTL.
 #
-# Recording rules belong to the alert that follows them. The group `quorate-kubernetes` selects nothing on hosts.
+# Recording rules stand next to their alert. The group `quorate-kubernetes` selects nothing on hosts.
 # In the job `quorate`, an alert about one election of a set has the election's name in the label `election`. In the optional
 # job `quorate-sets`, that label always has the name of the set.
 groups:
@@ -61,15 +61,19 @@ groups:
             {{ $value | humanizeDuration }}.
           runbook: docs/reference/alerts.md#quoratenoleader
 
+      # Only agents export quorate_leases_held.
+      - record: quorate:agent_campaigns
+        expr: |-
+          sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_leases_held)
       # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
-      # five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+      # five minutes of campaigning, as remembered by the agent or by Prometheus.
       - alert: QuorateProgramAbsent
         expr: |-
-          sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_leases_held) == 0
+          quorate:agent_campaigns{job=~"quorate(-sets)?"} == 0
           and on (job, namespace, service) (
               quorate_set_size{job=~"quorate(-sets)?"} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
             or
-              count_over_time((sum by (job, namespace, service) (quorate_set_size{job=~"quorate(-sets)?"}) > 0)[6h:1m]) >= 5
+              count_over_time((quorate:agent_campaigns{job=~"quorate(-sets)?"} > 0)[6h:1m]) >= 5
           )
         for: 1m
         labels: {severity: critical}
@@ -135,21 +139,15 @@ groups:
             election.
           runbook: docs/reference/alerts.md#quoratesplitbrain
 
-      # increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
-      # events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
-      # itself, if the process is older than the window; or else 0.
+      # increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
+      # that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
       - alert: QuorateOverrun
         expr: |-
           sum by (job, namespace, election) (
-            sum_over_time((last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-                unless last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-                and last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s])
+            increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: critical}
         annotations:
@@ -159,150 +157,44 @@ groups:
             lease. Work that does not check terms may have overlapped with that of the next leader.
           runbook: docs/reference/alerts.md#quorateoverrun
 
-      # Crashes, lost leases and failed work always count as churn. Every candidate exports the times of the last ten, so one
-      # scrape shows them all. Candidates before 0.4.0 export only the failures of the work.
+      # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
+      # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
+      # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+      - record: quorate:counted_changes
+        expr: |-
+          sum without (rank) (max by (job, namespace, election, shard, rank) (
+            max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
+          ) > bool time() - 900)
+      # Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
+      # only crashes, lost leases and failed work.
       - record: quorate:unplanned_changes
         expr: |-
-          count by (job, namespace, election) (max by (job, namespace, election, rank) (
-              max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
-            or
-              max_over_time(quorate_recent_failure_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
+          count without (rank) (max by (job, namespace, election, rank) (
+            max_over_time(quorate_unplanned_change_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0
           ) > time() - 900)
-      # The leases that expired also show leaders that crashed at once, and the crashes of candidates before 0.4.0.
-      - record: quorate:unplanned_changes
-        expr: |-
-          sum by (job, namespace, election) (
-            sum_over_time((last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s]) - (
-              last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[1h] offset 5s)
-                <= last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-                unless ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s])
-              or last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-                and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{job="quorate"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_transitions_total{job="quorate",reason="elected_expired"}[5s])
-            ))[15m:5s]) unless ignoring (reason) (
-              max_over_time(quorate_set_size{job="quorate"}[15m]) > 1
-                and ignoring (rank) last_over_time(quorate_unplanned_change_timestamp_seconds{job="quorate"}[15m])
-            )
-          )
-        labels: {source: expiries}
-      # A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
-      # leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
-      - record: quorate:leader_changes
+      # The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
+      - record: quorate:estimated_changes
         expr: |-
           changes(max by (job, namespace, election) (
-            quorate_term{job=~"quorate(-sets)?"} > 0 and quorate_quorum{job=~"quorate(-sets)?"} unless quorate_set_size{job=~"quorate(-sets)?"} > 1
-          )[15m:5s])
-        labels: {source: terms}
-      # The winners' counters also show several changes between two scrapes.
-      - record: quorate:leader_changes
-        expr: |-
-          sum by (job, namespace, election) (
-              last_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
-            - min_over_time(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_(released|expired)"}[15m])
-          ) and on (job, namespace, election) quorate:leader_changes{job=~"quorate(-sets)?",source="terms"}
-        labels: {source: winners}
-      # For a set, each election is counted as a `shard`. A large set has no series per election, and gets the average.
-      - record: quorate:leader_changes
-        expr: |-
-          changes(max by (job, namespace, election, shard) (
-              label_replace(quorate_term{job=~"quorate(-sets)?"} > 0 unless quorate_set_size{job=~"quorate(-sets)?"} == 1, "shard", "$1", "election", "(.*)")
-            * ignoring (election, shard) group_left (election)
-              sgn(topk without (election) (1, quorate_set_size{job=~"quorate(-sets)?"} > 0))
-          )[15m:5s])
-          or on (job, namespace, election)
-          sum by (job, namespace, election) (
-              increase(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m]) > 0
-            or
-              min_over_time(quorate_elections_total{job=~"quorate(-sets)?",result="won"}[15m])
-                * ignoring (result) group_left () changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
-          ) / max by (job, namespace, election) (max_over_time(quorate_set_size{job=~"quorate(-sets)?"}[15m]) > 1)
-        labels: {source: set}
-      # The name of a pod shows its ReplicaSet or Job, and all but the newest of those were replaced. In other workloads, the
-      # candidates that are gone count as replaced, but no more than ran at one time.
-      - record: quorate:replaced_candidates
-        expr: |-
-          count by (job, namespace, election) (
-            label_replace(
-              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
-              "replica_set", "$1", "pod", "(.+)-.+"
-            ) unless on (job, namespace, election, replica_set) topk by (job, namespace, election) (1, label_replace(
-              last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m]),
-              "replica_set", "$1", "pod", "(.+)-.+"
-            ))
+            quorate_term{job="quorate",pod!~".+-[23][0-9]{7}-.{5}"} > 0
+              unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
+          )[15m:15s])
+          or floor(
+            sum by (job, namespace, election) (increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m]))
+              / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
           )
-          or
-          min by (job, namespace, election) (
-              label_replace(
-                  count by (job, namespace, election) (last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]))
-                - count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}), "limit", "gone", "", "")
-            or
-              max_over_time(count by (job, namespace, election) (quorate_start_timestamp_seconds{job=~"quorate(-sets)?"})[16m:15s])
-          ) and on (job, namespace, election) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?",pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[16m])
-          or 0 * group by (job, namespace, election) (quorate:leader_changes{job=~"quorate(-sets)?"})
-        labels: {source: pods}
-      # On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-      # The expiries of a set are not counted above, so its restarts are not excused after a lease has expired.
-      - record: quorate:replaced_candidates
-        expr: |-
-          sum by (job, namespace, election) (
-              changes(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[16m]) <= 3
-            or
-              (changes(quorate_transitions_total{job=~"quorate(-sets)?",reason="resigned"}[16m]) <= 3) / 2
-                and ignoring (election, kind, reason) quorate_leases_held
-          ) unless on (job, namespace, election) (
-            increase(quorate_transitions_total{job=~"quorate(-sets)?",reason="elected_expired"}[16m]) > 0
-              unless ignoring (reason) quorate_set_size{job="quorate"} == 1
-          )
-        labels: {source: hosts}
-      # The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
-      # candidate.
-      - record: quorate:unexcused_changes
-        expr: |-
-          clamp_min(max by (job, namespace, election, shard) (
-              quorate:unplanned_changes{job=~"quorate(-sets)?"}
-            or
-              quorate:leader_changes{job=~"quorate(-sets)?",source!="set"} - on (job, namespace, election) group_left ()
-                sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
-            or
-              quorate:leader_changes{job=~"quorate(-sets)?",source="set"} - on (job, namespace, election) group_left () (
-                  2 * sum by (job, namespace, election) (quorate:replaced_candidates{job=~"quorate(-sets)?"})
-                + max_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
-                - min_over_time(count by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"})[16m:15s])
-              )
-          ), 0)
-      # In the job `quorate`, the name of a shard becomes the label `election`.
+      # The count, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
         expr: |-
-          max by (job, namespace, election) (
-            quorate:unexcused_changes{job="quorate",shard=""} or label_replace(
-              max by (job, namespace, shard) (quorate:unexcused_changes{job="quorate",shard!=""}), "election", "$1", "shard", "(.*)")
-          )
-          or
-          quorate:unexcused_changes{job="quorate-sets"}
-      # The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
-      - record: quorate:lease_churn_threshold
-        expr: |-
-          0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
-      # A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
-      - record: quorate:lease_churn_exempt
-        expr: |-
-          max_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?"}[15m]) > 0
-            and on (job, namespace, election) quantile_over_time(0.5, quorate_set_leaderless{job=~"quorate(-sets)?"}[15m]) == 0
-            unless on (job, namespace, election) max_over_time(quorate_set_led{job=~"quorate(-sets)?"}[15m]) > 0
+          max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
+          or quorate:counted_changes{job="quorate-sets"}
+          or quorate:estimated_changes{job=~"quorate(-sets)?"} >= quorate:unplanned_changes{job=~"quorate(-sets)?"}
+          or quorate:unplanned_changes{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"}
       # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
         expr: |-
-          (
-            quorate:lease_churn{job=~"quorate(-sets)?"}
-            unless on (job, namespace, election, shard)
-              max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""} >= quorate:lease_churn_threshold{job=~"quorate(-sets)?"})
-            unless on (job, namespace, election) (
-              quorate:lease_churn_exempt{job=~"quorate(-sets)?"}
-              or (last_over_time(quorate_term{job="quorate"}[15m]) unless last_over_time(quorate_set_size{job="quorate"}[15m]))
-                and ignoring (election, state) quorate:lease_churn_exempt{job="quorate"}
-            )
-          ) >= 4
+          quorate:lease_churn{job=~"quorate(-sets)?"} >= 4
+            unless max without (shard) (quorate:lease_churn{job=~"quorate(-sets)?",shard!=""}) >= 4
         labels: {severity: warning}
         annotations:
           summary: Leadership changes hands too often.
@@ -310,6 +202,19 @@ groups:
             The leader of {{ with $labels.shard }}{{ . }} in {{ end }}{{ $labels.namespace }}/{{ $labels.election }} changed
             {{ $value | humanize }} times in 15 minutes, not counting rollouts.
           runbook: docs/reference/alerts.md#quorateleasechurn
+      # No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+      - record: quorate:lease_churn_threshold
+        expr: |-
+          0 * quorate:lease_churn{job=~"quorate(-sets)?"} + 4
+      - record: quorate:replaced_candidates
+        expr: |-
+          sum without (rank) (max by (job, namespace, election, rank) (
+            quorate_ignored_change_timestamp_seconds{job=~"quorate(-sets)?"}
+          ) > bool time() - 900)
+      - record: quorate:leader_changes
+        expr: |-
+          quorate:counted_changes{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"}
+          or quorate:estimated_changes{job=~"quorate(-sets)?"}
 
       # The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
       # elected.
@@ -394,20 +299,13 @@ groups:
             0.025 of the TTL.
           runbook: docs/reference/alerts.md#quoraterenewslow
 
-      # If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
       - alert: QuorateVoterAmnesia
         expr: |-
           max by (namespace, voter) (
-            sum_over_time((last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-                unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-                and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
-            or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m])
+            increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: warning, job: quorate}
         annotations:
@@ -420,15 +318,10 @@ groups:
       - alert: QuorateClockTrip
         expr: |-
           sum by (job, namespace, election, pod) (
-            sum_over_time((last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s]) - (
-              last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[1h] offset 5s)
-                <= last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 900
-              or 0 * last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[5s])
-            ))[15m:5s])
+            increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+            or sgn(time() - 900 < (max_over_time(quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
           ) >= 1
         labels: {severity: warning}
         annotations:
@@ -454,6 +347,12 @@ groups:
             or that of the candidate did.
           runbook: docs/reference/alerts.md#quoratevoterclockstep
 
+      # This series exists while there has been a standby for 5m.
+      - record: quorate:established_standby
+        expr: |-
+          count_over_time((count by (job, namespace, election) (
+            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
+          ) > 1)[5m:1m]) >= 5
       # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
       # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
       # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
@@ -478,10 +377,7 @@ groups:
             min_over_time(quorate_other_cluster_candidates{job=~"quorate(-sets)?",state="able"}[2m]) > 0
               and ignoring (state) min_over_time(quorate_set_able{job=~"quorate(-sets)?"}[2m]) > 0
           )
-          and
-          max_over_time(sum_over_time((count by (job, namespace, election) (
-            quorate_set_size{job=~"quorate(-sets)?"} > 0 or quorate_is_leader{job="quorate"}
-          ) > bool 1)[5m:1m])[6h:1m]) >= 5
+          and on (job, namespace, election) last_over_time(quorate:established_standby{job=~"quorate(-sets)?"}[6h])
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -545,22 +441,24 @@ groups:
       - record: quorate:epoch_resets
         expr: |-
           sum by (job, namespace, election, kind) (
-            sum_over_time((last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s]) - (
-              last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[1h] offset 5s)
-                <= last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-                unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[1h] offset 5s)
-                  != last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s])
-              or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-                and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[5s]) < time() - 1800
-              or 0 * last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[5s])
-            ))[30m:5s])
-          ) > 0
+            increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+            or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+              and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
+            or sgn(time() - 1800 < (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0) < time() + 60)
+          )
+      # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+      - record: quorate:last_epoch_reset
+        expr: |-
+          (
+            max by (job, namespace, election, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
+            or sum by (job, namespace, election, kind) (max_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
+          ) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
       - record: quorate:epoch_reset_time
         expr: |-
           max by (job, namespace, election) (timestamp(
-            quorate:epoch_resets{job=~"quorate(-sets)?"}
-              unless quorate:epoch_resets{job=~"quorate(-sets)?"} <= quorate:epoch_resets{job=~"quorate(-sets)?"} offset 1ms
+            quorate:last_epoch_reset{job=~"quorate(-sets)?"}
+              unless quorate:last_epoch_reset{job=~"quorate(-sets)?"} <= quorate:last_epoch_reset{job=~"quorate(-sets)?"} offset 1ms
           ))
       - record: quorate:highest_term
         expr: |-
@@ -569,14 +467,14 @@ groups:
           ) > 0
       - record: quorate:term_growth_time
         expr: |-
-          timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h] offset 1ms))
+          timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s] offset 1ms))
       # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
       # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
       - record: quorate:grown_term
         expr: |-
-          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[3h])
-            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[3h]) + 90
-              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[3h])
+          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
+            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
+              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
           or
           quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms
             and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"} unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}

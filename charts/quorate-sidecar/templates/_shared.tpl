@@ -847,7 +847,9 @@ data:
 {{/* Renders one alert. Its template `quorate.rules.NAME` gets the fields of its group (_groups.tpl), and these:
 
   pods, named            the group's selectors, in braces
-  podsWith, namedWith    the same, open for further matchers: `up{{ .podsWith }}pod="a"}`
+  joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
+                         list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
+  podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
   scope, by              the labels that tell apart namespaces, and elections
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
   failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
@@ -915,10 +917,7 @@ data:
 {{- $number := regexFind "[0-9]+" $window -}}
 {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
 {{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
-{{- $named := default .group.matchers .group.namedMatchers -}}
 {{- $context := merge (dict
-      "pods" (printf "{%s}" .group.matchers) "podsWith" (printf "{%s," .group.matchers)
-      "named" (printf "{%s}" $named) "namedWith" (printf "{%s," $named)
       "scope" $scope "by" (print $scope ", election")
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate-sidecar.milliseconds" $window) 1000)
@@ -927,7 +926,7 @@ data:
       "own" .own "userLabels" $userLabels
       "election" "{{ $labels.namespace }}/{{ $labels.election }}"
       "ofElection" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}"
-    ) .group -}}
+    ) .group (default dict .group.selectors) -}}
 {{- $text := include (print "quorate-sidecar.rules." .alert.name) $context | trim -}}
 
 {{- $rules := fromYamlArray $text -}}
@@ -958,6 +957,14 @@ data:
 {{/* Alerts about candidates that are missing or impaired. _alert.tpl describes the context of these templates. */}}
 
 {{- define "quorate-sidecar.rules.NoStandby" }}
+{{- if not .replicas }}
+# This series exists while there has been a standby for 5m.
+- record: quorate:established_standby
+  expr: |-
+    count_over_time((count by ({{ .by }}) (
+      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
+    ) > 1)[5m:1m]) >= 5
+{{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
 # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
 # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
@@ -967,26 +974,23 @@ data:
     min_over_time((
       count by ({{ .by }}) (
         (quorate_set_size{{ .pods }}
-          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .named }} == 0)
-          unless quorate_set_able{{ .pods }} == 0
-          unless quorate_set_size{{ .pods }} == 0
-          unless ignoring (reason) quorate_inert{{ .pods }} == 1
-          unless sum without (voter) (quorate_voter_up{{ .pods }}) < quorate_quorum{{ .pods }}
+          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
+          unless quorate_set_able{{ .joined }} == 0
+          unless quorate_set_size{{ .joined }} == 0
+          unless ignoring (reason) quorate_inert{{ .joined }} == 1
+          unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
       )
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0
-          and quorate_set_size{{ .pods }} > 0 and quorate_paused{{ .pods }} == 0
+          and quorate_set_size{{ .joined }} > 0 and quorate_paused{{ .joined }} == 0
       )
     )[2m:15s]) < 2
     unless on ({{ .by }}) (
-      min_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[2m]) > 0
-        and ignoring (state) min_over_time(quorate_set_able{{ .pods }}[2m]) > 0
+      min_over_time(quorate_other_cluster_candidates{{ .joinedWith }}state="able"}[2m]) > 0
+        and ignoring (state) min_over_time(quorate_set_able{{ .joined }}[2m]) > 0
     )
     {{- if not .replicas }}
-    and
-    max_over_time(sum_over_time((count by ({{ .by }}) (
-      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
-    ) > bool 1)[5m:1m])[6h:1m]) >= 5
+    and on ({{ .by }}) last_over_time(quorate:established_standby{{ .joined }}[6h])
     {{- end }}
   for: 10m
   labels: {severity: warning}
@@ -1005,15 +1009,15 @@ data:
 - alert: QuorateNoStandbyCluster
   expr: |-
     (
-        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .podsWith }}state="able"})[2m:15s])
+        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joinedWith }}state="able"})[2m:15s])
       or
-        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[6m]))
+        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .joinedWith }}state="able"}[6m]))
     ) == 0
     and on ({{ .by }})
     max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
     and on ({{ .by }})
     (
-        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .pods }}) > 0)[5m:1m])[1h:1m]) >= 5
+        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joined }}) > 0)[5m:1m])[1h:1m]) >= 5
       or
         last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
     )
@@ -1058,161 +1062,33 @@ data:
 {{/* The alert about frequent changes of leader. _alert.tpl describes the context of these templates. */}}
 
 {{- define "quorate-sidecar.rules.LeaseChurn" }}
-{{- $longer := empty .own.window | ternary "16m" (printf "%ds" (add .seconds 60)) }}
-# Crashes, lost leases and failed work always count as churn. Every candidate exports the times of the last ten, so one
-# scrape shows them all. Candidates before 0.4.0 export only the failures of the work.
-- record: quorate:unplanned_changes
+# Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
+# rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
+# window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+- record: quorate:counted_changes
   expr: |-
-    count by ({{ .by }}) (max by ({{ .by }}, rank) (
-        max_over_time(quorate_unplanned_change_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
-      or
-        max_over_time(quorate_recent_failure_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
-    ) > time() - {{ .seconds }})
-{{- if .hasNamed }}
-# The leases that expired also show leaders that crashed at once, and the crashes of candidates before 0.4.0.
-- record: quorate:unplanned_changes
-  expr: |-
-    sum by ({{ .by }}) (
-      sum_over_time((last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s]) - (
-        last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[1h] offset 5s)
-          <= last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
-          unless ignoring (reason) last_over_time(quorate_start_timestamp_seconds{{ .named }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .named }}[5s])
-        or last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
-          and ignoring (reason) last_over_time(quorate_start_timestamp_seconds{{ .named }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_transitions_total{{ .namedWith }}reason="elected_expired"}[5s])
-      ))[{{ .window }}:5s]) unless ignoring (reason) (
-        max_over_time(quorate_set_size{{ .named }}[{{ .window }}]) > 1
-          and ignoring (rank) last_over_time(quorate_unplanned_change_timestamp_seconds{{ .named }}[{{ .window }}])
-      )
-    )
-  labels: {source: expiries}
-{{- end }}
-# A candidate cannot tell a rollout from a loop of evictions or restarts. So Prometheus also counts all changes of
-# leader, and subtracts the candidates that rollouts replaced. For a single election, the terms show the changes.
-- record: quorate:leader_changes
-  expr: |-
-    changes(max by ({{ .by }}) (
-      quorate_term{{ .pods }} > 0 and quorate_quorum{{ .pods }} unless quorate_set_size{{ .pods }} > 1
-    )[{{ .window }}:5s])
-  labels: {source: terms}
-# The winners' counters also show several changes between two scrapes.
-- record: quorate:leader_changes
-  expr: |-
-    sum by ({{ .by }}) (
-        last_over_time(quorate_transitions_total{{ .podsWith }}reason=~"elected_(released|expired)"}[{{ .window }}])
-      - min_over_time(quorate_transitions_total{{ .podsWith }}reason=~"elected_(released|expired)"}[{{ .window }}])
-    ) and on ({{ .by }}) quorate:leader_changes{{ .podsWith }}source="terms"}
-  labels: {source: winners}
-# For a set, each election is counted as a `shard`. A large set has no series per election, and gets the average.
-- record: quorate:leader_changes
-  expr: |-
-    changes(max by ({{ .by }}, shard) (
-        label_replace(quorate_term{{ if .hasNamed }}{{ .pods }}{{ end }} > 0 unless quorate_set_size{{ .pods }} == 1, "shard", "$1", "election", "(.*)")
-      * ignoring (election, shard) group_left (election)
-        sgn(topk without (election) (1, quorate_set_size{{ .pods }} > 0))
-    )[{{ .window }}:5s])
-    or on ({{ .by }})
-    sum by ({{ .by }}) (
-        increase(quorate_elections_total{{ .podsWith }}result="won"}[{{ .window }}]) > 0
-      or
-        min_over_time(quorate_elections_total{{ .podsWith }}result="won"}[{{ .window }}])
-          * ignoring (result) group_left () changes(quorate_start_timestamp_seconds{{ .pods }}[{{ .window }}])
-    ) / max by ({{ .by }}) (max_over_time(quorate_set_size{{ .pods }}[{{ .window }}]) > 1)
-  labels: {source: set}
-# The name of a pod shows its ReplicaSet or Job, and all but the newest of those were replaced. In other workloads, the
-# candidates that are gone count as replaced, but no more than ran at one time.
-- record: quorate:replaced_candidates
-  expr: |-
-    count by ({{ .by }}) (
-      label_replace(
-        last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}]),
-        "replica_set", "$1", "pod", "(.+)-.+"
-      ) unless on ({{ .by }}, replica_set) topk by ({{ .by }}) (1, label_replace(
-        last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}]),
-        "replica_set", "$1", "pod", "(.+)-.+"
-      ))
-    )
-    or
-    min by ({{ .by }}) (
-        label_replace(
-            count by ({{ .by }}) (last_over_time(quorate_start_timestamp_seconds{{ .pods }}[{{ $longer }}]))
-          - count by ({{ .by }}) (quorate_start_timestamp_seconds{{ .pods }}), "limit", "gone", "", "")
-      or
-        max_over_time(count by ({{ .by }}) (quorate_start_timestamp_seconds{{ .pods }})[{{ $longer }}:15s])
-    ) and on ({{ .by }}) last_over_time(quorate_start_timestamp_seconds{{ .podsWith }}pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[{{ $longer }}])
-    or 0 * group by ({{ .by }}) (quorate:leader_changes{{ .pods }})
-  labels: {source: pods}
-{{- if .isPlain }}
-# On hosts, a rollout restarts a candidate, or the program behind an agent. More than three restarts are a loop.
-# The expiries of a set are not counted above, so its restarts are not excused after a lease has expired.
-- record: quorate:replaced_candidates
-  expr: |-
-    sum by ({{ .by }}) (
-        changes(quorate_start_timestamp_seconds{{ .pods }}[{{ $longer }}]) <= 3
-      or
-        (changes(quorate_transitions_total{{ .podsWith }}reason="resigned"}[{{ $longer }}]) <= 3) / 2
-          and ignoring (election, kind, reason) quorate_leases_held
-    ) unless on ({{ .by }}) (
-      increase(quorate_transitions_total{{ .podsWith }}reason="elected_expired"}[{{ $longer }}]) > 0
-        unless ignoring (reason) quorate_set_size{{ .named }} == 1
-    )
-  labels: {source: hosts}
-{{- end }}
-# The highest count wins. A shard may move twice for each replaced candidate, and once for each added or removed
-# candidate.
-- record: quorate:unexcused_changes
-  expr: |-
-    clamp_min(max by ({{ .by }}, shard) (
-        quorate:unplanned_changes{{ .pods }}
-      or
-        quorate:leader_changes{{ .podsWith }}source!="set"} - on ({{ .by }}) group_left ()
-          sum by ({{ .by }}) (quorate:replaced_candidates{{ .pods }})
-      or
-        quorate:leader_changes{{ .podsWith }}source="set"} - on ({{ .by }}) group_left () (
-            2 * sum by ({{ .by }}) (quorate:replaced_candidates{{ .pods }})
-          + max_over_time(count by ({{ .by }}) (quorate_set_size{{ .pods }})[{{ $longer }}:15s])
-          - min_over_time(count by ({{ .by }}) (quorate_set_size{{ .pods }})[{{ $longer }}:15s])
-        )
-    ), 0)
-# In the job `quorate`, the name of a shard becomes the label `election`.
+    sum without (rank) (max by ({{ .by }}, shard, rank) (
+      max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
+    ) > bool time() - {{ .seconds }})
+{{- include "quorate-sidecar.churnFallback" . }}
+# The count, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
   expr: |-
     {{- if .hasNamed }}
-    max by ({{ .by }}) (
-      quorate:unexcused_changes{{ .namedWith }}shard=""} or label_replace(
-        max by ({{ .scope }}, shard) (quorate:unexcused_changes{{ .namedWith }}shard!=""}), "election", "$1", "shard", "(.*)")
-    )
+    max without (shard) (label_replace(quorate:counted_changes{{ .named }}, "election", "$1", "shard", "(.+)"))
     {{- else }}
-    quorate:unexcused_changes{{ .pods }}
+    quorate:counted_changes{{ .pods }}
     {{- end }}
     {{- if .isPlain }}
-    or
-    quorate:unexcused_changes{job="quorate-sets"}
+    or quorate:counted_changes{job="quorate-sets"}
     {{- end }}
-# The dashboard and the alert read this series. Keep the number equal to the threshold of the alert.
-- record: quorate:lease_churn_threshold
-  expr: |-
-    0 * quorate:lease_churn{{ .pods }} + {{ .threshold }}
-# A passive cluster does not see the rollouts of the active cluster, and so leaves the alert to that cluster.
-- record: quorate:lease_churn_exempt
-  expr: |-
-    max_over_time(quorate_other_cluster_candidates{{ .pods }}[{{ .window }}]) > 0
-      and on ({{ .by }}) quantile_over_time(0.5, quorate_set_leaderless{{ .pods }}[{{ .window }}]) == 0
-      unless on ({{ .by }}) max_over_time(quorate_set_led{{ .pods }}[{{ .window }}]) > 0
+    or quorate:estimated_changes{{ .pods }} >= quorate:unplanned_changes{{ .joined }}
+    or quorate:unplanned_changes{{ .pods }} or quorate:estimated_changes{{ .pods }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
-    (
-      quorate:lease_churn{{ .pods }}
-      unless on ({{ .by }}, shard)
-        max without (shard) (quorate:lease_churn{{ .podsWith }}shard!=""} >= quorate:lease_churn_threshold{{ .pods }})
-      unless on ({{ .by }}) (
-        quorate:lease_churn_exempt{{ .pods }}
-        or (last_over_time(quorate_term{{ .named }}[{{ .window }}]) unless last_over_time(quorate_set_size{{ .named }}[{{ .window }}]))
-          and ignoring (election, state) quorate:lease_churn_exempt{{ .named }}
-      )
-    ) >= {{ .threshold }}
+    quorate:lease_churn{{ .pods }} >= {{ .threshold }}
+      unless max without (shard) (quorate:lease_churn{{ .joinedWith }}shard!=""}) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
     summary: Leadership changes hands too often.
@@ -1220,6 +1096,46 @@ data:
       The leader of {{`{{ with $labels.shard }}{{ . }} in {{ end }}`}}{{ .election }} changed
       {{`{{ $value | humanize }}`}} times in {{ .windowInWords }}, not counting rollouts.
     runbook: docs/reference/alerts.md#quorateleasechurn
+{{- include "quorate-sidecar.churnFigures" . }}
+{{- end }}
+
+{{- define "quorate-sidecar.churnFallback" }}
+# Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
+# only crashes, lost leases and failed work.
+- record: quorate:unplanned_changes
+  expr: |-
+    count without (rank) (max by ({{ .by }}, rank) (
+      max_over_time(quorate_unplanned_change_timestamp_seconds{{ .pods }}[{{ .window }}]) > 0
+    ) > time() - {{ .seconds }})
+# The second includes rollouts. Each leader has a new term, but so has each pod of a CronJob. A set gets its average.
+- record: quorate:estimated_changes
+  expr: |-
+    changes(max by ({{ .by }}) (
+      quorate_term{{ .namedWith }}pod!~".+-[23][0-9]{7}-.{5}"} > 0
+        unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
+    )[{{ .window }}:15s])
+    {{- if .hasSets }}
+    or floor(
+      sum by ({{ .by }}) (increase(quorate_transitions_total{{ .podsWith }}reason=~"elected_released|elected_expired"}[{{ .window }}]))
+        / max by ({{ .by }}) (quorate_set_size{{ .joined }} > 0)
+    )
+    {{- end }}
+{{- end }}
+
+{{- define "quorate-sidecar.churnFigures" }}
+# No alert reads the next three series: the threshold, the changes that do not count as churn, and all changes.
+- record: quorate:lease_churn_threshold
+  expr: |-
+    0 * quorate:lease_churn{{ .pods }} + {{ .threshold }}
+- record: quorate:replaced_candidates
+  expr: |-
+    sum without (rank) (max by ({{ .by }}, rank) (
+      quorate_ignored_change_timestamp_seconds{{ .pods }}
+    ) > bool time() - {{ .seconds }})
+- record: quorate:leader_changes
+  expr: |-
+    quorate:counted_changes{{ .pods }} + quorate:replaced_candidates{{ .joined }}
+    or quorate:estimated_changes{{ .pods }}
 {{- end }}
 
 {{/* The `metricRelabelings` that drop the series which no alert and no panel of the dashboard's overview reads. */}}
@@ -1234,22 +1150,21 @@ data:
 
 {{/* Alerts that count rare events. _alert.tpl describes the context of these templates. */}}
 
+{{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
+{{- define "quorate-sidecar.eventsInWindow" -}}
+increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+or last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+  and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
+{{- end }}
+
 {{- define "quorate-sidecar.rules.Overrun" }}
-# increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
-# events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
-# itself, if the process is older than the window; or else 0.
+# increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
+# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
 - alert: QuorateOverrun
   expr: |-
     sum by ({{ .by }}) (
-      sum_over_time((last_over_time(quorate_overruns_total{{ .pods }}[5s]) - (
-        last_over_time(quorate_overruns_total{{ .pods }}[1h] offset 5s)
-          <= last_over_time(quorate_overruns_total{{ .pods }}[5s])
-          unless last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_overruns_total{{ .pods }}[5s])
-          and last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_overruns_total{{ .pods }}[5s])
-      ))[{{ .window }}:5s])
+      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_overruns_total" "time" "quorate_last_overrun_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: critical}
   annotations:
@@ -1264,15 +1179,7 @@ data:
 - alert: QuorateClockTrip
   expr: |-
     sum by ({{ .by }}, pod) (
-      sum_over_time((last_over_time(quorate_clock_trips_total{{ .pods }}[5s]) - (
-        last_over_time(quorate_clock_trips_total{{ .pods }}[1h] offset 5s)
-          <= last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-      ))[{{ .window }}:5s])
+      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_clock_trips_total" "time" "quorate_last_clock_trip_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
@@ -1284,24 +1191,14 @@ data:
 {{- end }}
 
 {{- define "quorate-sidecar.rules.VoterAmnesia" }}
-# If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
 - alert: QuorateVoterAmnesia
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ append $.voters.by "voter" | join ", " }}) (
-      sum_over_time((last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s]) - (
-        last_over_time(quorate_voter_amnesia_total{{ $pods }}[1h] offset 5s)
-          <= last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-          unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s])
-        or last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-          and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s]) < time() - {{ $.seconds }}
-        or 0 * last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-      ))[{{ $.window }}:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[{{ $.window }}])
-      or increase(quorate_voter_amnesia_total{{ $pods }}[{{ $.window }}])
+      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_voter_amnesia_total" "time" "quorate_last_voter_amnesia_timestamp_seconds") . $) | nindent 6 }}
     ) >= {{ $.threshold }}
     {{- end }}
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -1314,29 +1211,30 @@ data:
 {{- end }}
 
 {{- define "quorate-sidecar.rules.EpochReset" }}
-{{- $longer := empty .own.window | ternary "3h" (printf "%ds" (add .seconds 9000)) }}
+{{- /* Terms are compared with those of the 150 minutes before the window. */}}
+{{- $longer := printf "%ds" (add .seconds 9000) }}
 {{- /* With a configured severity, one rule reports every reset at once. */}}
 {{- $isGraded := not .userLabels.severity }}
+{{- $resets := print .podsWith `kind!="first"}` }}
 - record: quorate:epoch_resets
   expr: |-
     sum by ({{ .by }}, kind) (
-      sum_over_time((last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s]) - (
-        last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[1h] offset 5s)
-          <= last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-      ))[{{ .window }}:5s])
-    ) > 0
+      {{- include "quorate-sidecar.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds" "pods" $resets) .) | nindent 6 }}
+    )
 {{- if $isGraded }}
+# This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+- record: quorate:last_epoch_reset
+  expr: |-
+    (
+      max by ({{ .by }}, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+      or sum by ({{ .by }}, kind) (max_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+    ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
   expr: |-
     max by ({{ .by }}) (timestamp(
-      quorate:epoch_resets{{ .pods }}
-        unless quorate:epoch_resets{{ .pods }} <= quorate:epoch_resets{{ .pods }} offset 1ms
+      quorate:last_epoch_reset{{ .pods }}
+        unless quorate:last_epoch_reset{{ .joined }} <= quorate:last_epoch_reset{{ .joined }} offset 1ms
     ))
 - record: quorate:highest_term
   expr: |-
@@ -1345,22 +1243,22 @@ data:
     ) > 0
 - record: quorate:term_growth_time
   expr: |-
-    timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}] offset 1ms))
+    timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}] offset 1ms))
 # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
 # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
 - record: quorate:grown_term
   expr: |-
-    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}])
-      and last_over_time(quorate:term_growth_time{{ .pods }}[{{ $longer }}]) + 90
-        > last_over_time(quorate:epoch_reset_time{{ .pods }}[{{ $longer }}])
+    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
+      and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
+        > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
     or
     quorate:grown_term{{ .pods }} offset 1ms
-      and ignoring (kind) quorate:epoch_resets{{ .pods }} unless quorate:epoch_reset_time{{ .pods }}
+      and ignoring (kind) quorate:epoch_resets{{ .joined }} unless quorate:epoch_reset_time{{ .joined }}
 # An epoch reset pages only if no leader with a higher term follows.
 {{- end }}
 - alert: QuorateEpochReset
   expr: |-
-    (quorate:epoch_resets{{ .pods }}{{ if $isGraded }} unless ignoring (kind) quorate:grown_term{{ .pods }}{{ end }}) >= {{ .threshold }}
+    (quorate:epoch_resets{{ .pods }}{{ if $isGraded }} unless ignoring (kind) quorate:grown_term{{ .joined }}{{ end }}) >= {{ .threshold }}
   {{- /* A reset must not leave a short window before the wait is over. */}}
   {{- if and $isGraded (or (not .own.window) (gt .seconds (mul 2 .failoverSeconds))) }}
   for: {{ .failover }}
@@ -1376,7 +1274,7 @@ data:
 
 - alert: QuorateEpochReset
   expr: |-
-    (quorate:epoch_resets{{ .pods }} and ignoring (kind) quorate:grown_term{{ .pods }}) >= {{ .threshold }}
+    (quorate:epoch_resets{{ .pods }} and ignoring (kind) quorate:grown_term{{ .joined }}) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
     summary: A majority of the voters lost their data.
@@ -1394,8 +1292,8 @@ data:
   voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
   capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
   offByDefault           the alerts that it has only on request
-  matchers               select its candidates
-  hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
+  selectors              select its candidates (_alert.tpl)
+  hasNamed               whether it reports elections under their own names; the selector `named` may limit that to some candidates
   hasSets                whether its candidates may have many elections
   namespace              where the alert goes if the group selects no series at all
   replicas               the number of its candidates, if that is known
@@ -1410,24 +1308,25 @@ data:
 {{- $replicas := include "quorate-sidecar.replicas" . -}}
 {{- $served := include "quorate-sidecar.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- /* Another namespace may have an election of the same name. The empty alternative is for scrapes that set no `namespace`. */ -}}
-{{- $own := printf `namespace=~"%s|",election=%q` (join "|" $served) $election -}}
-{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "namespace" .Release.Namespace "isPlain" false
+{{- /* Another namespace may have an election of the same name. The empty name is for scrapes that set no `namespace`. */ -}}
+{{- $own := include "quorate-sidecar.selectors" (dict "namespaces" (append $served "") "matchers" (printf "election=%q" $election)) | fromJson -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "selectors" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}
+      "voters" (dict "selectors" (list $own) "by" (list "namespace" "election")) -}}
 {{- $groups := list $release -}}
 
 {{- $labels := dict "quorate_dev_release" .Release.Name -}}
 {{- $coverage := dig "injected" "auto" .Values.prometheusRule | toString -}}
 {{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
 {{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
-  {{- $matchers := printf "namespace%s%q,quorate_dev_release=%q,election!=%q" (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $election -}}
-  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "matchers" $matchers "isPlain" false "isInjected" true
+  {{- $matchers := printf "quorate_dev_release=%q,election!=%q" .Release.Name $election -}}
+  {{- $selectors := include "quorate-sidecar.selectors" (dict "namespaces" $served "matchers" $matchers) | fromJson -}}
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "selectors" $selectors "isPlain" false "isInjected" true
         "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate-sidecar.bundledCapacity" . | int) -}}
   {{- /* Only one group has the alerts about the voters. */ -}}
   {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors (printf "{%s}" $matchers)) "by" list) -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" list) -}}
     {{- $_ := unset $release "voters" -}}
   {{- end -}}
   {{- $groups = append $groups $injected -}}
@@ -1450,14 +1349,31 @@ data:
 
 {{/* The groups of the plain rule file, which scripts/render-alerts.sh writes. */}}
 {{- define "quorate-sidecar.plainRuleGroups" -}}
-{{- $matchers := `job=~"quorate(-sets)?"` -}}
-{{- $candidates := dict "name" "quorate" "isPlain" true "matchers" $matchers "namedMatchers" `job="quorate"`
+{{- $selectors := include "quorate-sidecar.selectors" (dict "matchers" `job=~"quorate(-sets)?"` "named" `job="quorate"`) | fromJson -}}
+{{- $candidates := dict "name" "quorate" "isPlain" true "selectors" $selectors
       "candidates" true "agents" true "hasNamed" true "hasSets" true
-      "voters" (dict "selectors" (list (printf "{%s}" $matchers)) "by" (list "namespace")) -}}
-{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "matchers" `job="quorate-injected"` "capacity" 200
+      "voters" (dict "selectors" (list $selectors) "by" (list "namespace")) -}}
+{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "selectors" (dict "pods" `{job="quorate-injected"}`) "capacity" 200
       "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
         "deployment" `{deployment="quorate-injector"}`) -}}
 {{- include "quorate-sidecar.renderGroups" (list . (list $candidates $kubernetes)) -}}
+{{- end -}}
+
+{{/* The selectors of a group, as JSON. Takes `matchers`, and either `namespaces` or narrower matchers for `named`. */}}
+{{- define "quorate-sidecar.selectors" -}}
+{{- $pods := .matchers -}}
+{{- $joined := .matchers -}}
+{{- with .namespaces -}}
+  {{- $pods = printf "namespace%s%q,%s" (eq (len .) 1 | ternary "=" "=~") (join "|" .) $pods -}}
+  {{- /* One namespace is short, and saves reading the series of all releases that have the same name. */ -}}
+  {{- if eq (len (compact .)) 1 }}{{ $joined = $pods }}{{ end -}}
+{{- end -}}
+{{- $selectors := dict -}}
+{{- range $key, $matchers := dict "pods" $pods "joined" $joined "named" (default $pods .named) "namedJoined" (default $joined .named) -}}
+  {{- $_ := set $selectors $key (printf "{%s}" $matchers) -}}
+  {{- $_ := set $selectors (print $key "With") (printf "{%s," $matchers) -}}
+{{- end -}}
+{{- toJson $selectors -}}
 {{- end -}}
 
 {{/* The groups that have any rules, as a YAML list. Takes the root and the groups. */}}
@@ -1552,15 +1468,15 @@ data:
 - alert: QuorateNoLeader
   expr: |-
     last_over_time(max by ({{ .by }}, election_set) (
-        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .named }})
+        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .namedJoined }})
           + ignoring (election, election_set) group_left (election_set) label_replace(
-            topk without (election) (1, quorate_set_leaderless{{ .named }}) == bool 0, "election_set", "$1", "election", "(.*)")
+            topk without (election) (1, quorate_set_leaderless{{ .namedJoined }}) == bool 0, "election_set", "$1", "election", "(.*)")
       or ignoring (election_set) (
-        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .named }} == bool 0)
+        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .namedJoined }} == bool 0)
           or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
       )
     )[6m:5s]) == 0
-    unless on ({{ .by }}) quorate_observed_leader{{ .named }} == 1
+    unless on ({{ .by }}) quorate_observed_leader{{ .namedJoined }} == 1
   for: {{ .failover }}
   labels:
     severity: critical
@@ -1580,22 +1496,22 @@ data:
   expr: |-
     (
       min by ({{ .by }}) (
-        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .pods }} == 0
+        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .joined }} == 0
       ) > {{ $wait }}
       or
       {{ $backoff }} * sgn(min by ({{ .by }}) (min_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s]))) > 0
-        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s] offset {{ $backoff }}s)
+        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .joined }}[{{ $backoff }}s] offset {{ $backoff }}s)
       or
       {{ $wait }} * last_over_time(min by ({{ .by }}) (
-        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .joined }}, 1)
       )[6m:5s] offset {{ $wait }}s) > 0 unless min_over_time(min by ({{ .by }}) (
-        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+        quorate_set_leaderless{{ .joined }} >= bool clamp_min(quorate_set_size{{ .joined }}, 1)
       )[{{ $wait }}s:5s]) == 0
     )
     {{- if .hasNamed }}
     unless on ({{ .by }}) (
-      max_over_time(quorate_set_leaderless{{ .named }}[{{ add $backoff 120 }}s]) > 0
-        and ignoring (election) last_over_time(quorate_observed_leader{{ .named }}[{{ add $backoff 120 }}s])
+      max_over_time(quorate_set_leaderless{{ .namedJoined }}[{{ add $backoff 120 }}s]) > 0
+        and ignoring (election) last_over_time(quorate_observed_leader{{ .namedJoined }}[{{ add $backoff 120 }}s])
     )
     {{- end }}
   labels: {severity: critical}
@@ -1610,15 +1526,19 @@ data:
 
 {{- define "quorate-sidecar.rules.ProgramAbsent" }}
 {{- $service := ternary "service" "election" .isPlain }}
+# Only agents export quorate_leases_held.
+- record: quorate:agent_campaigns
+  expr: |-
+    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held)
 # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
-# five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+# five minutes of campaigning, as remembered by the agent or by Prometheus.
 - alert: QuorateProgramAbsent
   expr: |-
-    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held) == 0
+    quorate:agent_campaigns{{ .pods }} == 0
     and on ({{ .scope }}, {{ $service }}) (
-        quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+        quorate_set_size{{ .joined }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
       or
-        count_over_time((sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }}) > 0)[6h:1m]) >= 5
+        count_over_time((quorate:agent_campaigns{{ .joined }} > 0)[6h:1m]) >= 5
     )
   for: {{ .failover }}
   labels: {severity: critical}
@@ -1637,7 +1557,7 @@ data:
     max by ({{ .by }}, pod, state) (
         sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
       * ignoring (state) group_left ()
-        quorate_work_not_ready_seconds{{ .pods }}
+        quorate_work_not_ready_seconds{{ .joined }}
     ) > {{ .threshold }}
   labels: {severity: critical}
   annotations:
@@ -1670,18 +1590,18 @@ data:
 - alert: QuorateSplitBrain
   expr: |-
     count by ({{ .by }}) (
-        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .named }} == 1)
+        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1)
       > on ({{ .by }}) group_left ()
         1 + max by ({{ .by }}) (
-          timestamp(quorate_leader_tenure_seconds{{ .named }}) - quorate_leader_tenure_seconds{{ .named }}
-            and quorate_is_leader{{ .named }} == 1
+          timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
+            and quorate_is_leader{{ .namedJoined }} == 1
         )
     ) > 1
     or
     sum by ({{ .by }}) (
       min_over_time(quorate_set_led{{ .pods }}[3m])
-        and quorate_set_led{{ .pods }} and quorate_set_led{{ .pods }} offset 3m
-    ) > max by ({{ .by }}) (quorate_set_size{{ .pods }} unless ignoring (election, kind) quorate_leases_held)
+        and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m
+    ) > max by ({{ .by }}) (quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held)
   labels: {severity: critical}
   annotations:
     summary: More than one candidate leads.
@@ -1727,11 +1647,11 @@ data:
 - alert: QuorateQuorumLost
   expr: |-
     max by ({{ .by }}) (
-      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .pods }}
+      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .joined }}
     ) < 0
     or
     max by ({{ .by }}) (
-      sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .pods }} offset 1m
+      sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .joined }} offset 1m
     ) < 0 and on ({{ .by }}) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
   for: 30s
   labels:
@@ -1753,13 +1673,13 @@ data:
 # margin.
 - alert: QuorateQuorumMarginLow
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ join ", " $.voters.by }}) (
-      sum without (voter) (quorate_voter_up{{ $pods }}) - quorate_quorum{{ $pods }} == 0
-        and quorate_voters{{ $pods }} > 1
+      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .joined }} == 0
+        and quorate_voters{{ .joined }} > 1
     )
     {{- end }}
   for: 5m
@@ -1777,11 +1697,11 @@ data:
 # A drain puts voters on one node for a while.
 - alert: QuorateVotersShareNode
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
-    max by ({{ join ", " $.voters.by }}) (quorate_voters_share_node{{ $pods }}) == 1
+    max by ({{ join ", " $.voters.by }}) (quorate_voters_share_node{{ .pods }}) == 1
     {{- end }}
   for: 15m
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -1797,14 +1717,14 @@ data:
 # The offset is 0 until a new process has reached the voter. delta() would extrapolate the samples of a young series.
 - alert: QuorateVoterClockStep
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ append $.voters.by "voter" | join ", " }}) (
-        max_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+        max_over_time((quorate_voter_clock_offset_seconds{{ .pods }} unless quorate_voter_up{{ .joined }} == 0)[{{ $.window }}:15s])
       -
-        min_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+        min_over_time((quorate_voter_clock_offset_seconds{{ .joined }} unless quorate_voter_up{{ .joined }} == 0)[{{ $.window }}:15s])
     ) > {{ $.threshold }}
     {{- end }}
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -1836,7 +1756,7 @@ data:
   expr: |-
     sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_bucket{{ .podsWith }}le="0.3"}[{{ .window }}]))
       /
-    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_count{{ .pods }}[{{ .window }}]))
+    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_count{{ .joined }}[{{ .window }}]))
       > {{ .threshold }}
   for: 5m
   labels: {severity: warning}
@@ -1853,7 +1773,7 @@ data:
 - alert: QuorateRenewSlow
   expr: |-
     histogram_quantile(0.99, sum by ({{ .by }}, le) (rate(quorate_renew_duration_seconds_bucket{{ .pods }}[{{ .window }}])))
-      > min by ({{ .by }}) (quorate_ttl_seconds{{ .pods }}) * {{ .threshold }}
+      > min by ({{ .by }}) (quorate_ttl_seconds{{ .joined }}) * {{ .threshold }}
   for: 5m
   labels: {severity: warning}
   annotations:

@@ -63,6 +63,7 @@ struct Machine {
 pub struct Service {
     pub way: Way,
     released: Option<&'static Path>,
+    has_pods: bool,
     machines: [Machine; 2],
     /// The candidate of another service on the same voters.
     pub neighbour: Option<Agent>,
@@ -85,7 +86,16 @@ impl Way {
 
 impl Service {
     /// Machine 0 leads.
-    pub fn new(Setup { way, released }: Setup, ttl: Duration) -> Self {
+    pub fn new(setup: Setup, ttl: Duration) -> Self {
+        Self::started(setup, ttl, false)
+    }
+
+    /// A service whose candidates are told their revision, as pods are.
+    pub fn of_pods(setup: Setup, ttl: Duration) -> Self {
+        Self::started(setup, ttl, true)
+    }
+
+    fn started(Setup { way, released }: Setup, ttl: Duration, has_pods: bool) -> Self {
         let machine = || Machine {
             program: None,
             process: None,
@@ -96,6 +106,7 @@ impl Service {
         let mut service = Self {
             way,
             released,
+            has_pods,
             machines: [machine(), machine()],
             neighbour: None,
             links: Vec::new(),
@@ -136,6 +147,9 @@ impl Service {
                 Launch::agent(&name, urls.clone(), self.ttl).flag("--socket", socket.to_str().unwrap())
             }
         };
+        if self.has_pods {
+            launch = launch.environment("POD_REVISION", &machine.revision.to_string());
+        }
         if let Some(program) = self.released {
             launch = launch.by(program);
         }
@@ -223,6 +237,11 @@ impl Service {
             && scrapes.iter().all(is_settled)
     }
 
+    /// Whether a candidate has counted so many changes as churn, which takes a moment. Earlier releases count nothing.
+    pub fn has_counted(&self, scrapes: &[&Scrape], changes: u32) -> bool {
+        self.released.is_some() || scrapes.iter().any(|scrape| scrape.has_churn(changes))
+    }
+
     /// Returns the targets once a condition holds for the running processes, in two scrapes in a row.
     #[track_caller]
     pub fn wait(&self, what: &str, condition: impl Fn(&Self, &[&Scrape]) -> bool) -> Vec<Target> {
@@ -239,7 +258,7 @@ impl Service {
             found.is_some()
         });
         let (earlier, later) = found.unwrap();
-        // The guide of 0.3.0 had a second job for sets.
+        // An earlier installation may have the optional job for sets.
         let job = if self.released.is_none() || matches!(self.way, Way::Run | Way::Exec) {
             "quorate"
         } else {

@@ -9,20 +9,21 @@ use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::{quorate, said};
 
 use super::service::{Service, Setup};
-use super::timeline::{Scrape, Timeline};
+use super::timeline::{Scrape, Target, Timeline};
 
 /// For rows that wait until a lease has expired. It is long enough for a machine that is busy with other tests.
 const SHORT_TTL: Duration = Duration::from_secs(4);
 /// After so many minutes, the rules expect the standby and the program that they have seen.
 const ESTABLISHED: usize = 5;
-/// After so many minutes, the installation has left the window of the churn alert, and excuses no change.
-const PAST_INSTALLATION: usize = 16;
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {
     let story: fn(Setup) -> Timeline = match situation {
         "Everything works." => |setup| begin(&Service::new(setup, TTL), 0),
         "The work is paused." => paused,
         "You deploy twice, and restart everything." => deployed_twice,
+        "Kubernetes rolls out four times." => rolled_out_four_times,
+        "After a rollout, the leader's pod is evicted every minute." => evicted_after_rollout,
+        "The leader restarts cleanly twice a minute." => restart_loop,
         "The leader crashes once." => |setup| crashes(setup, 1),
         "The leader crashes every minute." => |setup| crashes(setup, 4),
         "The command fails every minute." => failing_command,
@@ -59,6 +60,19 @@ fn begin(service: &Service, quiet_minutes: usize) -> Timeline {
     Timeline::new(quiet_minutes, service.wait("all is well", is_healthy))
 }
 
+fn counted(service: &Service, changes: u32) -> Vec<Target> {
+    let what = format!("change {changes} is counted");
+    service.wait(&what, |service, all| is_healthy(service, all) && service.has_counted(all, changes))
+}
+
+/// Stops a machine cleanly, and starts it again once the other one has taken over.
+fn replace(service: &mut Service, machine: usize, start: fn(&mut Service, usize)) -> Vec<Target> {
+    service.stop(machine);
+    service.wait("the other one works", Service::works);
+    start(service, machine);
+    service.wait("the new one has joined", is_healthy)
+}
+
 fn paused(setup: Setup) -> Timeline {
     let service = Service::new(setup, TTL);
     let mut timeline = begin(&service, ESTABLISHED);
@@ -76,32 +90,66 @@ fn paused(setup: Setup) -> Timeline {
 /// The leader is restarted first, so that each restart moves the work.
 fn deployed_twice(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, PAST_INSTALLATION);
+    let mut timeline = begin(&service, 0);
     for (seconds, machine) in [(0, 0), (60, 1), (120, 0), (180, 1)] {
-        service.stop(machine);
-        service.wait("the other one works", Service::works);
-        service.start_next_revision(machine);
-        timeline.push(seconds, service.wait("the new one has joined", is_healthy));
+        timeline.push(seconds, replace(&mut service, machine, Service::start_next_revision));
     }
+    timeline
+}
+
+/// Each identity stops four times, which would be a loop without revisions.
+fn rolled_out_four_times(setup: Setup) -> Timeline {
+    let mut service = Service::of_pods(setup, TTL);
+    let mut timeline = begin(&service, 0);
+    for (step, machine) in (0..8).zip([0, 1].into_iter().cycle()) {
+        timeline.push(30 * step, replace(&mut service, machine, Service::start_next_revision));
+    }
+    timeline
+}
+
+/// The rollout takes the first minute.
+fn evicted_after_rollout(setup: Setup) -> Timeline {
+    let mut service = Service::of_pods(setup, TTL);
+    let mut timeline = begin(&service, 0);
+    for (seconds, machine) in [(0, 1), (30, 0)] {
+        timeline.push(seconds, replace(&mut service, machine, Service::start_next_revision));
+    }
+    for minute in 1..=4 {
+        let leader = service.leader();
+        replace(&mut service, leader, Service::start);
+        timeline.push(60 * minute, counted(&service, minute));
+    }
+    timeline
+}
+
+/// Of seven restarts, at least four are of the same identity.
+fn restart_loop(setup: Setup) -> Timeline {
+    let mut service = Service::new(setup, TTL);
+    let mut timeline = begin(&service, 0);
+    for step in 0..7 {
+        let leader = service.leader();
+        timeline.push(30 * step, replace(&mut service, leader, Service::start));
+    }
+    timeline.push(195, counted(&service, 4));
     timeline
 }
 
 fn crashes(setup: Setup, times: u32) -> Timeline {
     let mut service = Service::new(setup, SHORT_TTL);
-    let mut timeline = begin(&service, PAST_INSTALLATION);
+    let mut timeline = begin(&service, 0);
     for minute in 0..times {
         let leader = service.leader();
         service.crash(leader);
         service.wait("the lease has expired", Service::works);
         service.start(leader);
-        timeline.push(60 * minute, service.wait("the crashed one is back", is_healthy));
+        timeline.push(60 * minute, counted(&service, minute + 1));
     }
     timeline
 }
 
 fn failing_command(setup: Setup) -> Timeline {
     let service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, PAST_INSTALLATION);
+    let mut timeline = begin(&service, 0);
     let series = format!(r#"term{{election="{}"}}"#, setup.way.elections()[0]);
     for minute in 0..4 {
         let before = service.wait("it works", Service::works);
@@ -110,7 +158,8 @@ fn failing_command(setup: Setup) -> Timeline {
         let is_next = |service: &Service, all: &[&Scrape]| {
             is_healthy(service, all) && all.iter().all(|one| one.sum(&series) > term)
         };
-        timeline.push(60 * minute, service.wait("the command runs again", is_next));
+        service.wait("the command runs again", is_next);
+        timeline.push(60 * minute, counted(&service, minute + 1));
     }
     timeline
 }

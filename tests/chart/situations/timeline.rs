@@ -53,6 +53,13 @@ impl Scrape {
         Self(samples.map(|(series, value)| (series.to_owned(), value.parse().unwrap())).collect())
     }
 
+    /// Whether at least so many changes have counted as churn.
+    pub fn has_churn(&self, changes: u32) -> bool {
+        let rank = format!(r#"rank="{changes}""#);
+        let mut times = self.0.iter().filter(|(series, _)| series.starts_with("quorate_churn_"));
+        times.any(|(series, time)| series.contains(&rank) && *time > 0.0)
+    }
+
     /// The sum of the series that begin like this after `quorate_`.
     pub fn sum(&self, start: &str) -> u64 {
         let start = format!("quorate_{start}");

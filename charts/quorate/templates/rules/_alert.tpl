@@ -1,7 +1,9 @@
 {{/* Renders one alert. Its template `quorate.rules.NAME` gets the fields of its group (_groups.tpl), and these:
 
   pods, named            the group's selectors, in braces
-  podsWith, namedWith    the same, open for further matchers: `up{{ .podsWith }}pod="a"}`
+  joined, namedJoined    the same without a list of namespaces, for an operand that is matched by `namespace` with one that has the
+                         list, as after `and` or `unless`. Each copy of the list counts towards the 256 KiB of `kubectl apply`
+  podsWith, …With        each of these, open for further matchers: `up{{ .podsWith }}pod="a"}`
   scope, by              the labels that tell apart namespaces, and elections
   threshold, window      from the values, or the defaults; the window also as `seconds` and `windowInWords`
   failover               a wait that outlasts an ordinary failover; also as `failoverSeconds`
@@ -69,10 +71,7 @@
 {{- $number := regexFind "[0-9]+" $window -}}
 {{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number $window) -}}
 {{- $scope := ternary "job, namespace" "namespace" .group.isPlain -}}
-{{- $named := default .group.matchers .group.namedMatchers -}}
 {{- $context := merge (dict
-      "pods" (printf "{%s}" .group.matchers) "podsWith" (printf "{%s," .group.matchers)
-      "named" (printf "{%s}" $named) "namedWith" (printf "{%s," $named)
       "scope" $scope "by" (print $scope ", election")
       "threshold" (default .alert.threshold .own.threshold)
       "window" $window "seconds" (div (include "quorate.milliseconds" $window) 1000)
@@ -81,7 +80,7 @@
       "own" .own "userLabels" $userLabels
       "election" "{{ $labels.namespace }}/{{ $labels.election }}"
       "ofElection" "{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }}"
-    ) .group -}}
+    ) .group (default dict .group.selectors) -}}
 {{- $text := include (print "quorate.rules." .alert.name) $context | trim -}}
 
 {{- $rules := fromYamlArray $text -}}

@@ -1,6 +1,14 @@
 {{/* Alerts about candidates that are missing or impaired. _alert.tpl describes the context of these templates. */}}
 
 {{- define "quorate.rules.NoStandby" }}
+{{- if not .replicas }}
+# This series exists while there has been a standby for 5m.
+- record: quorate:established_standby
+  expr: |-
+    count_over_time((count by ({{ .by }}) (
+      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
+    ) > 1)[5m:1m]) >= 5
+{{- end }}
 # The first part counts the candidates that could lead, or gives 0 if only a leader elsewhere is seen. A standby has to
 # stay for 2m. Candidates before 0.3.0 lack quorate_set_able, and show some of its causes in the other series. The
 # second part accepts a standby in another cluster. One replica may be intended, so the last part demands that there was
@@ -10,26 +18,23 @@
     min_over_time((
       count by ({{ .by }}) (
         (quorate_set_size{{ .pods }}
-          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .named }} == 0)
-          unless quorate_set_able{{ .pods }} == 0
-          unless quorate_set_size{{ .pods }} == 0
-          unless ignoring (reason) quorate_inert{{ .pods }} == 1
-          unless sum without (voter) (quorate_voter_up{{ .pods }}) < quorate_quorum{{ .pods }}
+          or quorate_is_leader{{ .named }} unless ignoring (election) quorate_set_able{{ .namedJoined }} == 0)
+          unless quorate_set_able{{ .joined }} == 0
+          unless quorate_set_size{{ .joined }} == 0
+          unless ignoring (reason) quorate_inert{{ .joined }} == 1
+          unless sum without (voter) (quorate_voter_up{{ .joined }}) < quorate_quorum{{ .joined }}
       )
       or max by ({{ .by }}) (
         quorate_set_leaderless{{ .pods }} == 0
-          and quorate_set_size{{ .pods }} > 0 and quorate_paused{{ .pods }} == 0
+          and quorate_set_size{{ .joined }} > 0 and quorate_paused{{ .joined }} == 0
       )
     )[2m:15s]) < 2
     unless on ({{ .by }}) (
-      min_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[2m]) > 0
-        and ignoring (state) min_over_time(quorate_set_able{{ .pods }}[2m]) > 0
+      min_over_time(quorate_other_cluster_candidates{{ .joinedWith }}state="able"}[2m]) > 0
+        and ignoring (state) min_over_time(quorate_set_able{{ .joined }}[2m]) > 0
     )
     {{- if not .replicas }}
-    and
-    max_over_time(sum_over_time((count by ({{ .by }}) (
-      quorate_set_size{{ .pods }} > 0 or quorate_is_leader{{ .named }}
-    ) > bool 1)[5m:1m])[6h:1m]) >= 5
+    and on ({{ .by }}) last_over_time(quorate:established_standby{{ .joined }}[6h])
     {{- end }}
   for: 10m
   labels: {severity: warning}
@@ -48,15 +53,15 @@
 - alert: QuorateNoStandbyCluster
   expr: |-
     (
-        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .podsWith }}state="able"})[2m:15s])
+        min_over_time(max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joinedWith }}state="able"})[2m:15s])
       or
-        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .podsWith }}state="able"}[6m]))
+        max by ({{ .by }}) (last_over_time(quorate_other_cluster_candidates{{ .joinedWith }}state="able"}[6m]))
     ) == 0
     and on ({{ .by }})
     max_over_time(quorate_set_able{{ .pods }}[6m]) > 0
     and on ({{ .by }})
     (
-        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .pods }}) > 0)[5m:1m])[1h:1m]) >= 5
+        max_over_time(count_over_time((max by ({{ .by }}) (quorate_other_cluster_candidates{{ .joined }}) > 0)[5m:1m])[1h:1m]) >= 5
       or
         last_over_time(ALERTS{alertname="QuorateNoStandbyCluster"}[1h])
     )

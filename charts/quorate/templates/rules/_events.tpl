@@ -1,21 +1,20 @@
 {{/* Alerts that count rare events. _alert.tpl describes the context of these templates. */}}
 
+{{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
+{{- define "quorate.eventsInWindow" -}}
+increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+or last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+  and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
+{{- end }}
+
 {{- define "quorate.rules.Overrun" }}
-# increase() misses events before the first scrape, in a gap between scrapes, and across restarts. So all rules that count
-# events add up steps of 5s. From each sample they subtract the previous sample of the same process; or else the sample
-# itself, if the process is older than the window; or else 0.
+# increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
+# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
 - alert: QuorateOverrun
   expr: |-
     sum by ({{ .by }}) (
-      sum_over_time((last_over_time(quorate_overruns_total{{ .pods }}[5s]) - (
-        last_over_time(quorate_overruns_total{{ .pods }}[1h] offset 5s)
-          <= last_over_time(quorate_overruns_total{{ .pods }}[5s])
-          unless last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_overruns_total{{ .pods }}[5s])
-          and last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_overruns_total{{ .pods }}[5s])
-      ))[{{ .window }}:5s])
+      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_overruns_total" "time" "quorate_last_overrun_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: critical}
   annotations:
@@ -30,15 +29,7 @@
 - alert: QuorateClockTrip
   expr: |-
     sum by ({{ .by }}, pod) (
-      sum_over_time((last_over_time(quorate_clock_trips_total{{ .pods }}[5s]) - (
-        last_over_time(quorate_clock_trips_total{{ .pods }}[1h] offset 5s)
-          <= last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_clock_trips_total{{ .pods }}[5s])
-      ))[{{ .window }}:5s])
+      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_clock_trips_total" "time" "quorate_last_clock_trip_timestamp_seconds") .) | nindent 6 }}
     ) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
@@ -50,24 +41,14 @@
 {{- end }}
 
 {{- define "quorate.rules.VoterAmnesia" }}
-# If a candidate exports no start time, its first sample may count the first start of the voters, which is not a loss.
 - alert: QuorateVoterAmnesia
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ append $.voters.by "voter" | join ", " }}) (
-      sum_over_time((last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s]) - (
-        last_over_time(quorate_voter_amnesia_total{{ $pods }}[1h] offset 5s)
-          <= last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-          unless ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s])
-        or last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-          and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[5s]) < time() - {{ $.seconds }}
-        or 0 * last_over_time(quorate_voter_amnesia_total{{ $pods }}[5s])
-      ))[{{ $.window }}:5s]) and ignoring (voter) last_over_time(quorate_start_timestamp_seconds{{ $pods }}[{{ $.window }}])
-      or increase(quorate_voter_amnesia_total{{ $pods }}[{{ $.window }}])
+      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_voter_amnesia_total" "time" "quorate_last_voter_amnesia_timestamp_seconds") . $) | nindent 6 }}
     ) >= {{ $.threshold }}
     {{- end }}
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -80,29 +61,30 @@
 {{- end }}
 
 {{- define "quorate.rules.EpochReset" }}
-{{- $longer := empty .own.window | ternary "3h" (printf "%ds" (add .seconds 9000)) }}
+{{- /* Terms are compared with those of the 150 minutes before the window. */}}
+{{- $longer := printf "%ds" (add .seconds 9000) }}
 {{- /* With a configured severity, one rule reports every reset at once. */}}
 {{- $isGraded := not .userLabels.severity }}
+{{- $resets := print .podsWith `kind!="first"}` }}
 - record: quorate:epoch_resets
   expr: |-
     sum by ({{ .by }}, kind) (
-      sum_over_time((last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s]) - (
-        last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[1h] offset 5s)
-          <= last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-          unless ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[1h] offset 5s)
-            != last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s])
-        or last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-          and ignoring (kind) last_over_time(quorate_start_timestamp_seconds{{ .pods }}[5s]) < time() - {{ .seconds }}
-        or 0 * last_over_time(quorate_epoch_resets_total{{ .podsWith }}kind!="first"}[5s])
-      ))[{{ .window }}:5s])
-    ) > 0
+      {{- include "quorate.eventsInWindow" (merge (dict "counter" "quorate_epoch_resets_total" "time" "quorate_last_epoch_reset_timestamp_seconds" "pods" $resets) .) | nindent 6 }}
+    )
 {{- if $isGraded }}
+# This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
+- record: quorate:last_epoch_reset
+  expr: |-
+    (
+      max by ({{ .by }}, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+      or sum by ({{ .by }}, kind) (max_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+    ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
   expr: |-
     max by ({{ .by }}) (timestamp(
-      quorate:epoch_resets{{ .pods }}
-        unless quorate:epoch_resets{{ .pods }} <= quorate:epoch_resets{{ .pods }} offset 1ms
+      quorate:last_epoch_reset{{ .pods }}
+        unless quorate:last_epoch_reset{{ .joined }} <= quorate:last_epoch_reset{{ .joined }} offset 1ms
     ))
 - record: quorate:highest_term
   expr: |-
@@ -111,22 +93,22 @@
     ) > 0
 - record: quorate:term_growth_time
   expr: |-
-    timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}] offset 1ms))
+    timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}] offset 1ms))
 # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
 # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
 - record: quorate:grown_term
   expr: |-
-    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .pods }}[{{ $longer }}])
-      and last_over_time(quorate:term_growth_time{{ .pods }}[{{ $longer }}]) + 90
-        > last_over_time(quorate:epoch_reset_time{{ .pods }}[{{ $longer }}])
+    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
+      and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
+        > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
     or
     quorate:grown_term{{ .pods }} offset 1ms
-      and ignoring (kind) quorate:epoch_resets{{ .pods }} unless quorate:epoch_reset_time{{ .pods }}
+      and ignoring (kind) quorate:epoch_resets{{ .joined }} unless quorate:epoch_reset_time{{ .joined }}
 # An epoch reset pages only if no leader with a higher term follows.
 {{- end }}
 - alert: QuorateEpochReset
   expr: |-
-    (quorate:epoch_resets{{ .pods }}{{ if $isGraded }} unless ignoring (kind) quorate:grown_term{{ .pods }}{{ end }}) >= {{ .threshold }}
+    (quorate:epoch_resets{{ .pods }}{{ if $isGraded }} unless ignoring (kind) quorate:grown_term{{ .joined }}{{ end }}) >= {{ .threshold }}
   {{- /* A reset must not leave a short window before the wait is over. */}}
   {{- if and $isGraded (or (not .own.window) (gt .seconds (mul 2 .failoverSeconds))) }}
   for: {{ .failover }}
@@ -142,7 +124,7 @@
 
 - alert: QuorateEpochReset
   expr: |-
-    (quorate:epoch_resets{{ .pods }} and ignoring (kind) quorate:grown_term{{ .pods }}) >= {{ .threshold }}
+    (quorate:epoch_resets{{ .pods }} and ignoring (kind) quorate:grown_term{{ .joined }}) >= {{ .threshold }}
   labels: {severity: warning}
   annotations:
     summary: A majority of the voters lost their data.

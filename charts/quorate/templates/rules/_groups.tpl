@@ -5,8 +5,8 @@
   voters                 for the alerts about voters: their `selectors`, and the labels `by` which they fire
   capacity, injector     for the alerts about these: the number of pods that the voters carry, and the injector's selectors
   offByDefault           the alerts that it has only on request
-  matchers               select its candidates
-  hasNamed               whether it reports elections under their own names; `namedMatchers` may limit that to some candidates
+  selectors              select its candidates (_alert.tpl)
+  hasNamed               whether it reports elections under their own names; the selector `named` may limit that to some candidates
   hasSets                whether its candidates may have many elections
   namespace              where the alert goes if the group selects no series at all
   replicas               the number of its candidates, if that is known
@@ -21,24 +21,25 @@
 {{- $replicas := include "quorate.replicas" . -}}
 {{- $served := include "quorate.namespaces" . | fromJsonArray -}}
 {{- $isShared := gt (len $served) 1 -}}
-{{- /* Another namespace may have an election of the same name. The empty alternative is for scrapes that set no `namespace`. */ -}}
-{{- $own := printf `namespace=~"%s|",election=%q` (join "|" $served) $election -}}
-{{- $release := dict "name" (printf "quorate.%s" $election) "matchers" $own "namespace" .Release.Namespace "isPlain" false
+{{- /* Another namespace may have an election of the same name. The empty name is for scrapes that set no `namespace`. */ -}}
+{{- $own := include "quorate.selectors" (dict "namespaces" (append $served "") "matchers" (printf "election=%q" $election)) | fromJson -}}
+{{- $release := dict "name" (printf "quorate.%s" $election) "selectors" $own "namespace" .Release.Namespace "isPlain" false
       "candidates" true "agents" $isAgent "hasNamed" (not $isSet) "hasSets" $isSet "replicas" $replicas
       "offByDefault" (get (dict "0" (list "MetricsAbsent" "NoStandby") "1" (list "NoStandby")) $replicas)
-      "voters" (dict "selectors" (list (printf "{%s}" $own)) "by" (list "namespace" "election")) -}}
+      "voters" (dict "selectors" (list $own) "by" (list "namespace" "election")) -}}
 {{- $groups := list $release -}}
 
 {{- $labels := dict "quorate_dev_release" .Release.Name -}}
 {{- $coverage := dig "injected" "auto" .Values.prometheusRule | toString -}}
 {{- /* The library chart has no bundled voters, and serves no injected pods. */ -}}
 {{- if and (ne $coverage "false") (hasKey .Values "bundledVoters") -}}
-  {{- $matchers := printf "namespace%s%q,quorate_dev_release=%q,election!=%q" (ternary "=~" "=" $isShared) (join "|" $served) .Release.Name $election -}}
-  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "matchers" $matchers "isPlain" false "isInjected" true
+  {{- $matchers := printf "quorate_dev_release=%q,election!=%q" .Release.Name $election -}}
+  {{- $selectors := include "quorate.selectors" (dict "namespaces" $served "matchers" $matchers) | fromJson -}}
+  {{- $injected := dict "name" (printf "quorate-injected.%s" .Release.Name) "labels" $labels "selectors" $selectors "isPlain" false "isInjected" true
         "candidates" true "agents" true "hasNamed" true "hasSets" true "capacity" (include "quorate.bundledCapacity" . | int) -}}
   {{- /* Only one group has the alerts about the voters. */ -}}
   {{- if or (eq $coverage "true") (eq $replicas "0") $isShared (.Values.injector).enabled -}}
-    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors (printf "{%s}" $matchers)) "by" list) -}}
+    {{- $_ := set $injected "voters" (dict "selectors" (append $release.voters.selectors $selectors) "by" list) -}}
     {{- $_ := unset $release "voters" -}}
   {{- end -}}
   {{- $groups = append $groups $injected -}}
@@ -61,14 +62,31 @@
 
 {{/* The groups of the plain rule file, which scripts/render-alerts.sh writes. */}}
 {{- define "quorate.plainRuleGroups" -}}
-{{- $matchers := `job=~"quorate(-sets)?"` -}}
-{{- $candidates := dict "name" "quorate" "isPlain" true "matchers" $matchers "namedMatchers" `job="quorate"`
+{{- $selectors := include "quorate.selectors" (dict "matchers" `job=~"quorate(-sets)?"` "named" `job="quorate"`) | fromJson -}}
+{{- $candidates := dict "name" "quorate" "isPlain" true "selectors" $selectors
       "candidates" true "agents" true "hasNamed" true "hasSets" true
-      "voters" (dict "selectors" (list (printf "{%s}" $matchers)) "by" (list "namespace")) -}}
-{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "matchers" `job="quorate-injected"` "capacity" 200
+      "voters" (dict "selectors" (list $selectors) "by" (list "namespace")) -}}
+{{- $kubernetes := dict "name" "quorate-kubernetes" "isPlain" true "selectors" (dict "pods" `{job="quorate-injected"}`) "capacity" 200
       "injector" (dict "isReachable" true "isMonitored" true "pods" `{job="quorate-injector"}` "reports" `{job="quorate-injector"}`
         "deployment" `{deployment="quorate-injector"}`) -}}
 {{- include "quorate.renderGroups" (list . (list $candidates $kubernetes)) -}}
+{{- end -}}
+
+{{/* The selectors of a group, as JSON. Takes `matchers`, and either `namespaces` or narrower matchers for `named`. */}}
+{{- define "quorate.selectors" -}}
+{{- $pods := .matchers -}}
+{{- $joined := .matchers -}}
+{{- with .namespaces -}}
+  {{- $pods = printf "namespace%s%q,%s" (eq (len .) 1 | ternary "=" "=~") (join "|" .) $pods -}}
+  {{- /* One namespace is short, and saves reading the series of all releases that have the same name. */ -}}
+  {{- if eq (len (compact .)) 1 }}{{ $joined = $pods }}{{ end -}}
+{{- end -}}
+{{- $selectors := dict -}}
+{{- range $key, $matchers := dict "pods" $pods "joined" $joined "named" (default $pods .named) "namedJoined" (default $joined .named) -}}
+  {{- $_ := set $selectors $key (printf "{%s}" $matchers) -}}
+  {{- $_ := set $selectors (print $key "With") (printf "{%s," $matchers) -}}
+{{- end -}}
+{{- toJson $selectors -}}
 {{- end -}}
 
 {{/* The groups that have any rules, as a YAML list. Takes the root and the groups. */}}

@@ -10,15 +10,15 @@
 - alert: QuorateNoLeader
   expr: |-
     last_over_time(max by ({{ .by }}, election_set) (
-        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .named }})
+        (quorate_observed_leader{{ .named }} unless quorate_set_leaderless{{ .namedJoined }})
           + ignoring (election, election_set) group_left (election_set) label_replace(
-            topk without (election) (1, quorate_set_leaderless{{ .named }}) == bool 0, "election_set", "$1", "election", "(.*)")
+            topk without (election) (1, quorate_set_leaderless{{ .namedJoined }}) == bool 0, "election_set", "$1", "election", "(.*)")
       or ignoring (election_set) (
-        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .named }} == bool 0)
+        quorate_observed_leader{{ .named }} + (quorate_set_leaderless{{ .namedJoined }} == bool 0)
           or quorate_paused{{ .named }} == 1 or quorate_observed_leader{{ .named }}
       )
     )[6m:5s]) == 0
-    unless on ({{ .by }}) quorate_observed_leader{{ .named }} == 1
+    unless on ({{ .by }}) quorate_observed_leader{{ .namedJoined }} == 1
   for: {{ .failover }}
   labels:
     severity: critical
@@ -38,22 +38,22 @@
   expr: |-
     (
       min by ({{ .by }}) (
-        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .pods }} == 0
+        quorate_set_leaderless_seconds{{ .pods }} unless quorate_set_size{{ .joined }} == 0
       ) > {{ $wait }}
       or
       {{ $backoff }} * sgn(min by ({{ .by }}) (min_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s]))) > 0
-        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .pods }}[{{ $backoff }}s] offset {{ $backoff }}s)
+        and on ({{ .by }}) last_over_time(quorate_set_leaderless{{ .joined }}[{{ $backoff }}s] offset {{ $backoff }}s)
       or
       {{ $wait }} * last_over_time(min by ({{ .by }}) (
-        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .joined }}, 1)
       )[6m:5s] offset {{ $wait }}s) > 0 unless min_over_time(min by ({{ .by }}) (
-        quorate_set_leaderless{{ .pods }} >= bool clamp_min(quorate_set_size{{ .pods }}, 1)
+        quorate_set_leaderless{{ .joined }} >= bool clamp_min(quorate_set_size{{ .joined }}, 1)
       )[{{ $wait }}s:5s]) == 0
     )
     {{- if .hasNamed }}
     unless on ({{ .by }}) (
-      max_over_time(quorate_set_leaderless{{ .named }}[{{ add $backoff 120 }}s]) > 0
-        and ignoring (election) last_over_time(quorate_observed_leader{{ .named }}[{{ add $backoff 120 }}s])
+      max_over_time(quorate_set_leaderless{{ .namedJoined }}[{{ add $backoff 120 }}s]) > 0
+        and ignoring (election) last_over_time(quorate_observed_leader{{ .namedJoined }}[{{ add $backoff 120 }}s])
     )
     {{- end }}
   labels: {severity: critical}
@@ -68,15 +68,19 @@
 
 {{- define "quorate.rules.ProgramAbsent" }}
 {{- $service := ternary "service" "election" .isPlain }}
+# Only agents export quorate_leases_held.
+- record: quorate:agent_campaigns
+  expr: |-
+    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held)
 # An agent knows an election only while a program campaigns, so QuorateNoLeader cannot fire. A program is expected after
-# five minutes of campaigning, as remembered by the agent or by Prometheus. Only agents export quorate_leases_held.
+# five minutes of campaigning, as remembered by the agent or by Prometheus.
 - alert: QuorateProgramAbsent
   expr: |-
-    sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_leases_held) == 0
+    quorate:agent_campaigns{{ .pods }} == 0
     and on ({{ .scope }}, {{ $service }}) (
-        quorate_set_size{{ .pods }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
+        quorate_set_size{{ .joined }} and ignoring (election, kind) quorate_lease_hold_seconds_sum{kind="campaign"} >= 300
       or
-        count_over_time((sum by ({{ .scope }}, {{ $service }}) (quorate_set_size{{ .pods }}) > 0)[6h:1m]) >= 5
+        count_over_time((quorate:agent_campaigns{{ .joined }} > 0)[6h:1m]) >= 5
     )
   for: {{ .failover }}
   labels: {severity: critical}
@@ -95,7 +99,7 @@
     max by ({{ .by }}, pod, state) (
         sgn(quorate_work_state{{ .podsWith }}state=~"starting|unready"} > 0)
       * ignoring (state) group_left ()
-        quorate_work_not_ready_seconds{{ .pods }}
+        quorate_work_not_ready_seconds{{ .joined }}
     ) > {{ .threshold }}
   labels: {severity: critical}
   annotations:
@@ -128,18 +132,18 @@
 - alert: QuorateSplitBrain
   expr: |-
     count by ({{ .by }}) (
-        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .named }} == 1)
+        (timestamp(quorate_is_leader{{ .named }}) and quorate_is_leader{{ .namedJoined }} == 1)
       > on ({{ .by }}) group_left ()
         1 + max by ({{ .by }}) (
-          timestamp(quorate_leader_tenure_seconds{{ .named }}) - quorate_leader_tenure_seconds{{ .named }}
-            and quorate_is_leader{{ .named }} == 1
+          timestamp(quorate_leader_tenure_seconds{{ .namedJoined }}) - quorate_leader_tenure_seconds{{ .namedJoined }}
+            and quorate_is_leader{{ .namedJoined }} == 1
         )
     ) > 1
     or
     sum by ({{ .by }}) (
       min_over_time(quorate_set_led{{ .pods }}[3m])
-        and quorate_set_led{{ .pods }} and quorate_set_led{{ .pods }} offset 3m
-    ) > max by ({{ .by }}) (quorate_set_size{{ .pods }} unless ignoring (election, kind) quorate_leases_held)
+        and quorate_set_led{{ .joined }} and quorate_set_led{{ .joined }} offset 3m
+    ) > max by ({{ .by }}) (quorate_set_size{{ .joined }} unless ignoring (election, kind) quorate_leases_held)
   labels: {severity: critical}
   annotations:
     summary: More than one candidate leads.

@@ -6,11 +6,11 @@
 - alert: QuorateQuorumLost
   expr: |-
     max by ({{ .by }}) (
-      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .pods }}
+      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .joined }}
     ) < 0
     or
     max by ({{ .by }}) (
-      sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .pods }} offset 1m
+      sum without (voter) (quorate_voter_up{{ .pods }} offset 1m) - quorate_quorum{{ .joined }} offset 1m
     ) < 0 and on ({{ .by }}) ALERTS{alertname="QuorateQuorumLost",alertstate="firing"}
   for: 30s
   labels:
@@ -32,13 +32,13 @@
 # margin.
 - alert: QuorateQuorumMarginLow
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ join ", " $.voters.by }}) (
-      sum without (voter) (quorate_voter_up{{ $pods }}) - quorate_quorum{{ $pods }} == 0
-        and quorate_voters{{ $pods }} > 1
+      sum without (voter) (quorate_voter_up{{ .pods }}) - quorate_quorum{{ .joined }} == 0
+        and quorate_voters{{ .joined }} > 1
     )
     {{- end }}
   for: 5m
@@ -56,11 +56,11 @@
 # A drain puts voters on one node for a while.
 - alert: QuorateVotersShareNode
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
-    max by ({{ join ", " $.voters.by }}) (quorate_voters_share_node{{ $pods }}) == 1
+    max by ({{ join ", " $.voters.by }}) (quorate_voters_share_node{{ .pods }}) == 1
     {{- end }}
   for: 15m
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -76,14 +76,14 @@
 # The offset is 0 until a new process has reached the voter. delta() would extrapolate the samples of a young series.
 - alert: QuorateVoterClockStep
   expr: |-
-    {{- range $index, $pods := .voters.selectors }}
+    {{- range $index, $_ := .voters.selectors }}
     {{- if $index }}
     or
     {{- end }}
     max by ({{ append $.voters.by "voter" | join ", " }}) (
-        max_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+        max_over_time((quorate_voter_clock_offset_seconds{{ .pods }} unless quorate_voter_up{{ .joined }} == 0)[{{ $.window }}:15s])
       -
-        min_over_time((quorate_voter_clock_offset_seconds{{ $pods }} unless quorate_voter_up{{ $pods }} == 0)[{{ $.window }}:15s])
+        min_over_time((quorate_voter_clock_offset_seconds{{ .joined }} unless quorate_voter_up{{ .joined }} == 0)[{{ $.window }}:15s])
     ) > {{ $.threshold }}
     {{- end }}
   labels: {severity: warning{{ if .isPlain }}, job: quorate{{ end }}}
@@ -115,7 +115,7 @@
   expr: |-
     sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_bucket{{ .podsWith }}le="0.3"}[{{ .window }}]))
       /
-    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_count{{ .pods }}[{{ .window }}]))
+    sum by ({{ .by }}) (rate(quorate_renew_headroom_ratio_count{{ .joined }}[{{ .window }}]))
       > {{ .threshold }}
   for: 5m
   labels: {severity: warning}
@@ -132,7 +132,7 @@
 - alert: QuorateRenewSlow
   expr: |-
     histogram_quantile(0.99, sum by ({{ .by }}, le) (rate(quorate_renew_duration_seconds_bucket{{ .pods }}[{{ .window }}])))
-      > min by ({{ .by }}) (quorate_ttl_seconds{{ .pods }}) * {{ .threshold }}
+      > min by ({{ .by }}) (quorate_ttl_seconds{{ .joined }}) * {{ .threshold }}
   for: 5m
   labels: {severity: warning}
   annotations:

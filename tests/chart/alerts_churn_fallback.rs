@@ -1,0 +1,151 @@
+//! Which histories of pods before 0.5.0 fire the churn alert. A model writes the series that Prometheus would scrape, and promtool
+//! runs the rendered rules on them. `situations` has real processes of the last release.
+
+use serde_json::{Value, json};
+
+use super::alerts::{INJECTED, SEVERAL, assert_cases, spec};
+use super::churn_model::{SCRAPE_SECONDS, Workload};
+
+/// The alert has fired with these labels, and with no others, until `quiet` scrapes after the last event.
+fn case(name: &str, workloads: Vec<Workload>, quiet: usize, fired: &[&str]) -> Value {
+    let end = workloads.iter().map(|workload| workload.scrapes).max().unwrap() + quiet;
+    let expression =
+        r#"group by (election, shard) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))"#;
+    let samples: Vec<_> = fired.iter().map(|labels| json!({"labels": labels, "value": 1})).collect();
+    json!({
+        "name": name,
+        "interval": format!("{SCRAPE_SECONDS}s"),
+        "input_series": workloads.into_iter().flat_map(|workload| workload.input(end)).collect::<Vec<_>>(),
+        "promql_expr_test": [{"expr": expression, "eval_time": format!("{}s", end * SCRAPE_SECONDS), "exp_samples": samples}],
+    })
+}
+
+fn quiet(name: &str, workload: Workload) -> Value {
+    case(name, vec![workload], 2, &[])
+}
+
+fn fires(name: &str, workload: Workload) -> Value {
+    case(name, vec![workload], 2, &[r#"{election="l"}"#])
+}
+
+/// Runs only the rules about churn.
+fn assert_all(values: &[&str], cases: &[Value]) {
+    let mut rules = spec(&[&["--namespace=n"], values].concat());
+    for group in rules["groups"].as_array_mut().unwrap() {
+        group["rules"]
+            .as_array_mut()
+            .unwrap()
+            .retain(|rule| ["lease_churn", "_changes"].iter().any(|name| rule.to_string().contains(name)));
+    }
+    let file = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "15s", "tests": cases});
+    assert_cases(&file.to_string(), &rules);
+}
+
+fn of(replicas: usize) -> Workload {
+    Workload::deployment("l").installed(replicas)
+}
+
+#[test]
+fn an_installation_is_not_churn_even_for_the_lowest_threshold() {
+    assert_all(
+        &["--set=prometheusRule.alerts.LeaseChurn.threshold=1"],
+        &[quiet("ten replicas", of(10)), fires("one crash", of(3).leader_killed(1))],
+    );
+}
+
+#[test]
+fn a_leader_that_is_killed_in_a_loop_is_churn_and_so_is_a_long_rollout() {
+    assert_all(
+        &[],
+        &[
+            quiet("a rollout of three", of(3).rolled_out()),
+            fires("a rollout that moves the work ten times", of(10).rolled_out()),
+            quiet("three crashes", of(10).leader_killed(3)),
+            fires("four crashes", of(10).leader_killed(4)),
+            quiet("three deletions", of(10).leader_deleted(3)),
+            fires("four deletions", of(10).leader_deleted(4)),
+            fires("each process is scraped once", of(1).leader_killed(4)),
+            fires("each pod is scraped once", of(1).leader_deleted(4)),
+            fires("deletions after a rollout", of(3).rolled_out().leader_deleted(4)),
+            fires("deletions in a StatefulSet", Workload::stateful_set().installed(3).leader_deleted(4)),
+            fires("crashes after a rollout of standbys", {
+                let mut workload = of(10);
+                workload.revision += 1;
+                workload.add(0);
+                workload.leader_killed(4)
+            }),
+        ],
+    );
+}
+
+#[test]
+fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
+    assert_all(
+        &["--set=prometheusRule.alerts.LeaseChurn.window=3m"],
+        &[
+            quiet("two crashes", of(3).crashing(2)),
+            quiet("three crashes", of(1).crashing(3)),
+            fires("four crashes of one replica", of(1).crashing(4)),
+            fires("four crashes of three replicas", of(3).crashing(4)),
+            fires("crashes after a rollout", of(3).rolled_out().crashing(4)),
+            quiet("a rollout after two crashes", of(3).crashing(2).idle(2).rolled_out()),
+            quiet("crashes further apart than the window", of(1).crashing(2).idle(12).crashing(2)),
+        ],
+    );
+}
+
+#[test]
+fn a_threshold_may_exceed_the_ten_changes_that_candidates_export() {
+    assert_all(
+        &["--set=prometheusRule.alerts.LeaseChurn.threshold=12"],
+        &[quiet("eleven crashes", of(2).leader_killed(11)), fires("twelve crashes", of(2).leader_killed(12))],
+    );
+}
+
+#[test]
+fn pods_that_export_no_unplanned_changes_still_show_churn() {
+    let of_earlier_release = |mut case: Value| {
+        case["input_series"]
+            .as_array_mut()
+            .unwrap()
+            .retain(|one| !one["series"].to_string().contains("unplanned"));
+        case
+    };
+    let cases = [fires("killed", of(3).leader_killed(4)), fires("deleted", of(3).leader_deleted(4))];
+    assert_all(&[], &cases.map(of_earlier_release));
+}
+
+#[test]
+fn the_alert_of_a_set_names_only_the_set() {
+    let set = |replicas| Workload::set(4).installed(replicas);
+    assert_all(
+        &SEVERAL,
+        &[
+            quiet("three failures of a shard", set(3).failing(1, 3)),
+            fires("four failures of a shard", set(3).failing(1, 4)),
+            fires("the leader is killed in a loop", set(2).leader_killed(4)),
+        ],
+    );
+}
+
+#[test]
+fn each_injected_deployment_churns_by_itself() {
+    let of = |election| Workload::deployment(election).installed(3);
+    let workloads = vec![
+        of("billing").leader_deleted(4),
+        of("import").crashing(4),
+        of("mail").rolled_out(),
+        of("reports").leader_killed(2),
+        of("search").leader_killed(2),
+        Workload::deployment("cleanup").scheduled(8),
+    ];
+    assert_all(
+        &INJECTED,
+        &[case(
+            "five Deployments and a CronJob",
+            workloads,
+            2,
+            &[r#"{election="billing"}"#, r#"{election="import"}"#],
+        )],
+    );
+}
