@@ -6,6 +6,7 @@
 
 mod acts;
 mod agent;
+mod churn;
 mod compared;
 mod documented;
 mod faults;

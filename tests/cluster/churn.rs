@@ -1,0 +1,75 @@
+//! The churn alert for the chart's default pods, with a real Deployment controller and a real Prometheus.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use serde_json::json;
+
+use super::acts::until_old_pods_are_gone;
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name};
+use super::prometheus::{self, Prometheus};
+use super::release::Release;
+use super::watch::CANDIDATES;
+
+const CHURN: &str = "QuorateLeaseChurn";
+const OBJECT: &str = "elector-quorate";
+
+fn value(prometheus: &Prometheus, expression: &str) -> Option<u32> {
+    prometheus.query(expression).first()?["value"][1].as_str()?.parse().ok()
+}
+
+/// Waits until three pods are Ready and scraped, and one of them leads. Returns that pod.
+fn settled(release: &Release, prometheus: &Prometheus) -> String {
+    until_old_pods_are_gone(release.space, CANDIDATES);
+    let mut leader = None;
+    eventually("three pods are scraped, and one leads", TEST_TIMEOUT, || {
+        prometheus.discover();
+        let pods: BTreeSet<_> = release.candidates().iter().filter(|pod| is_ready(pod)).map(name).collect();
+        let series = prometheus.query("quorate_is_leader");
+        let scraped = series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned());
+        leader = release.leader().filter(|leader| pods.contains(leader));
+        pods.len() == 3 && pods == scraped.collect() && leader.is_some()
+    });
+    leader.unwrap()
+}
+
+/// Asks until the disruption budget allows the eviction, as `kubectl drain` does.
+fn evict(space: &Space, pod: &str) {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let metadata = json!({"name": pod, "namespace": space.name});
+    let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata});
+    fs::write(&file, eviction.to_string()).unwrap();
+    let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction", space.name);
+    eventually("the pod is evicted", TEST_TIMEOUT, || {
+        space.kubectl(&["create", "--raw", &path, "-f"]).arg(file.path()).status().unwrap().success()
+    });
+}
+
+#[test]
+fn a_rollout_is_silent_and_four_evictions_after_it_fire() {
+    let space = Space::new("churn");
+    prometheus::define_kinds(&space);
+    let values = ["--set=election=orders,podMonitor.enabled=true,prometheusRule.enabled=true"];
+    let release = Release::install(&space, "helm-4", &values);
+    let prometheus = Prometheus::start(&space, OBJECT, OBJECT);
+    settled(&release, &prometheus);
+
+    space.said(&["rollout", "restart", "deployment", OBJECT]);
+    space.said(&["rollout", "status", "deployment", OBJECT, "--timeout=5m"]);
+    let mut leader = settled(&release, &prometheus);
+    eventually("the rules have seen the rollout", TEST_TIMEOUT, || {
+        value(&prometheus, "quorate:leader_changes") > Some(0)
+    });
+
+    let count = || value(&prometheus, "quorate:lease_churn");
+    let history = || space.said(&["exec", &format!("deploy/{OBJECT}"), "--", "/quorate", "history"]);
+    for evictions in 0..4 {
+        assert_eq!(count(), Some(evictions), "only evictions count:\n{}", history());
+        assert_eq!(prometheus.firing(CHURN), [""; 0]);
+        evict(&space, &leader);
+        leader = settled(&release, &prometheus);
+        eventually("the eviction is counted", TEST_TIMEOUT, || count() > Some(evictions));
+    }
+    eventually("the alert fires", TEST_TIMEOUT, || prometheus.firing(CHURN) == ["orders"]);
+    assert_eq!(count(), Some(4), "{}", history());
+}
