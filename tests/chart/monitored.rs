@@ -25,12 +25,13 @@ struct Deployment {
     voters: Voters,
     pods: Vec<Agent>,
     made: usize,
+    revision: usize,
 }
 
 impl Deployment {
     fn new() -> Self {
         // Voters that never heard of the election: a first install.
-        let mut deployment = Self { voters: Voters::new(3), pods: Vec::new(), made: 0 };
+        let mut deployment = Self { voters: Voters::new(3), pods: Vec::new(), made: 0, revision: 1 };
         (0..3).for_each(|_| deployment.add());
         deployment
     }
@@ -38,7 +39,8 @@ impl Deployment {
     fn add(&mut self) {
         self.made += 1;
         let name = format!("orders-{}", self.made);
-        self.pods.push(Launch::new(&name, self.voters.urls(), TTL).start());
+        let launch = Launch::new(&name, self.voters.urls(), TTL);
+        self.pods.push(launch.environment("POD_REVISION", &self.revision.to_string()).start());
     }
 
     fn leader(&self) -> Option<usize> {
@@ -52,6 +54,7 @@ impl Deployment {
 
     /// The standbys first and the leader last, each after another one is ready.
     fn restarted(&mut self, monitoring: &Monitoring) {
+        self.revision += 1;
         for olds in (1..=3).rev() {
             self.add();
             self.scraped_by(monitoring);
@@ -68,16 +71,16 @@ impl Deployment {
         }
     }
 
-    /// If the others stall for a second, the next term is the same Pod's. That counts as a change, too.
-    fn resign(&self) {
-        let mut led = None;
+    /// Replaces the leader with a pod of the same revision.
+    fn evict_leader(&mut self, monitoring: &Monitoring) {
+        let mut leader = None;
         eventually("somebody leads", || {
-            led = self.pods.iter().find_map(|pod| Some((pod, pod.term()?)));
-            led.is_some()
+            leader = self.leader();
+            leader.is_some()
         });
-        let (leader, term) = led.unwrap();
-        leader.resign(&["--for=1s"]);
-        eventually("the next term is led", || self.pods.iter().any(|pod| pod.term() > Some(term)));
+        assert_eq!(self.pods.remove(leader.unwrap()).end().0, Some(0));
+        self.add();
+        self.scraped_by(monitoring);
     }
 }
 
@@ -100,7 +103,11 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert_eq!(monitoring.fired(), [""; 0], "a clean rolling restart");
     assert!(monitoring.heard().is_empty());
 
-    (0..4).for_each(|_| deployment.resign());
+    for evictions in 1..=4 {
+        deployment.evict_leader(&monitoring);
+        let counted = format!("quorate:lease_churn == {evictions}");
+        eventually(&counted, || !monitoring.query(&counted).is_empty());
+    }
     eventually("the alert arrives", || !monitoring.heard().is_empty());
     let heard = monitoring.heard();
     assert_eq!(heard[0]["labels"]["alertname"], "QuorateLeaseChurn", "{heard:?}");
