@@ -33,7 +33,11 @@ pub fn alert<'a>(spec: &'a Value, name: &str) -> &'a Value {
 
 /// The names of the series that the rules record.
 pub fn recorded() -> BTreeSet<String> {
-    rules(&spec(&[])).iter().filter_map(|rule| rule["record"].as_str()).map(str::to_owned).collect()
+    recorded_by(&spec(&[]))
+}
+
+fn recorded_by(spec: &Value) -> BTreeSet<String> {
+    rules(spec).iter().filter_map(|rule| rule["record"].as_str()).map(str::to_owned).collect()
 }
 
 /// promtool takes these groups of rules, and every case comes out as it should.
@@ -332,12 +336,15 @@ fn names_of(agent: &Agent) -> BTreeSet<String> {
 fn every_series_of_a_rule_exists() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
-    let exported = &(&exported() | &names_of(&agent)) | &recorded();
+    let exported = &exported() | &names_of(&agent);
     let of_candidates = json!({"groups": [hosts::rules()["groups"][0]]});
-    for alert in [spec(&[]), spec(&SEVERAL), of_candidates].iter().flat_map(rules) {
-        let named = series(alert["expr"].as_str().unwrap());
-        assert!(!named.is_empty() || alert["alert"] == "QuorateMetricsAbsent", "{alert}");
-        let absent: Vec<_> = named.difference(&exported).collect();
-        assert!(absent.is_empty(), "{alert}: {absent:?}");
+    for spec in [spec(&[]), spec(&SEVERAL), of_candidates] {
+        let known = &exported | &recorded_by(&spec);
+        for alert in rules(&spec) {
+            let named = series(alert["expr"].as_str().unwrap());
+            assert!(!named.is_empty() || alert["alert"] == "QuorateMetricsAbsent", "{alert}");
+            let absent: Vec<_> = named.difference(&known).collect();
+            assert!(absent.is_empty(), "{alert}: {absent:?}");
+        }
     }
 }
