@@ -1111,7 +1111,7 @@ data:
 - record: quorate:estimated_changes
   expr: |-
     changes(max by ({{ .by }}) (
-      quorate_term{{ .namedWith }}pod!~".+-[23][0-9]{7}-.{5}"} > 0
+      quorate_term{{ .podsWith }}pod!~".+-[23][0-9]{7}-.{5}"} > 0
         unless ignoring (election, rank) quorate_churn_timestamp_seconds{{ .joinedWith }}shard="",rank="1"}
     )[{{ .window }}:15s])
     {{- if .hasSets }}

@@ -176,7 +176,7 @@ groups:
       - record: quorate:estimated_changes
         expr: |-
           changes(max by (job, namespace, election) (
-            quorate_term{job="quorate",pod!~".+-[23][0-9]{7}-.{5}"} > 0
+            quorate_term{job=~"quorate(-sets)?",pod!~".+-[23][0-9]{7}-.{5}"} > 0
               unless ignoring (election, rank) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?",shard="",rank="1"}
           )[15m:15s])
           or floor(
