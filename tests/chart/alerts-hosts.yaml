@@ -100,7 +100,7 @@ tests:
         eval_time: 4m
         exp_samples: [{labels: '{alertname="QuorateNoLeader", election="waiting"}', value: 1}]
 
-  - name: two deployments of the programs behind two agents are not churn, and a loop of clean restarts is
+  - name: before 0.5.0, a loop of restarts is churn, and so are two deployments behind agents
     interval: 1m
     input_series:
       - {series: 'quorate_set_size{job="quorate-sets", namespace="n", service="deployed", pod="a", election="deployed"}', values: 1x25}
@@ -116,4 +116,4 @@ tests:
     promql_expr_test:
       - expr: 'group by (election) (count_over_time(ALERTS{alertname="QuorateLeaseChurn"}[1h]))'
         eval_time: 23m
-        exp_samples: [{labels: '{election="looping"}', value: 1}]
+        exp_samples: [{labels: '{election="looping"}', value: 1}, {labels: '{election="work"}', value: 1}]
