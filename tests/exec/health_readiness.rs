@@ -73,6 +73,7 @@ fn a_probe_or_a_promotion_does_not_replace_the_health_check() {
         let agent = stage.exec("one", &[&check(&stage), ONLY_EARLY, PATIENT, first, second], WORK);
         agent.logged(message);
         throughout(Duration::from_millis(200), || assert!(is_starting(&agent), "{first}"));
+        assert_eq!(agent.code("/readyz"), 503, "{first}");
         recover(&stage, &agent);
         agent.end();
         fs::remove_file(stage.path("well")).unwrap();
@@ -87,7 +88,7 @@ fn a_health_check_does_not_replace_a_probe() {
     let options = [&check(&stage), "--health-interval=100ms", PATIENT, "--readiness-probe", &probe];
     let agent = stage.exec("one", &options, WORK);
     eventually("checks have passed", || stage.text("checks").lines().count() > 2);
-    assert!(is_starting(&agent));
+    assert!(is_starting(&agent) && agent.metric("quorate_work_not_ready_seconds") > 0.0);
     fs::write(stage.path("ready"), "").unwrap();
     eventually("it serves", || serves(&agent));
 }
@@ -122,6 +123,7 @@ fn a_restart_waits_for_the_check_unless_the_last_run_ended_without_a_pass() {
     restart(2);
     eventually("it waits", || is_starting(&agent));
     throughout(Duration::from_millis(200), || assert!(is_starting(&agent)));
+    assert_eq!(agent.code("/readyz"), 200, "a restart makes the candidate unready");
     restart(3);
     eventually("it serves", || serves(&agent));
 }

@@ -40,8 +40,10 @@ const MAX_UNREADY_DOUBLINGS: u32 = 4;
 pub struct WorkPolicy {
     /// The revision of this candidate; `None`: there are no trials.
     pub revision: Option<Revision>,
-    /// Whether the work has a probe, hook or health check that says when it is ready. Other work is ready as soon as it runs.
+    /// Whether the work has a probe or hook that says when it is ready.
     pub has_readiness: bool,
+    /// Whether the work has to pass a health check before it is ready.
+    pub has_health_check: bool,
     /// How long work on trial may take to get ready, while a proven candidate can take over.
     pub trial_timeout: TrialTimeout,
     /// How long work may stay unready, while a proven candidate can take over. `None`: for ever.
@@ -186,7 +188,7 @@ impl Rollout {
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
     fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let trial_timeout = self.trial_timeout();
-        let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
+        let WorkPolicy { has_readiness, has_health_check, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
         // After a failover, allow the work at least as much time to start as in a trial.
         let start_timeout = unready_timeout
@@ -206,7 +208,7 @@ impl Rollout {
                     // A failed revision that has won an election only stands in until a proven candidate is back.
                     return work.led_for >= trial_timeout || is_exhausted && !work.is_chosen;
                 }
-                Some(WorkState::Starting) if has_readiness => start_timeout,
+                Some(WorkState::Starting) if has_readiness || has_health_check => start_timeout,
                 Some(WorkState::Unready) => unready_timeout,
                 _ => return false,
             };

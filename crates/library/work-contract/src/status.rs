@@ -209,7 +209,8 @@ impl WorkStatus {
         Some((state, now.observer_elapsed(since)))
     }
 
-    /// How long the command's health check allows it to take for a start. Zero without a health check.
+    /// How long the command's health check allows it to take for a start. Zero without a health check, and
+    /// once the check has passed.
     #[must_use]
     pub fn start_allowance(&self) -> Duration {
         self.command.map_or(Duration::ZERO, |command| command.start_allowance)

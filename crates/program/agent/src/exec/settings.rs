@@ -181,7 +181,8 @@ impl ExecSettings {
         let allowance = (lifecycle.start_allowance() + TRIAL_MARGIN).max(min_timeout);
         WorkPolicy {
             revision,
-            has_readiness: lifecycle.has_readiness() || health.is_some(),
+            has_readiness: lifecycle.has_readiness(),
+            has_health_check: health.is_some(),
             trial_timeout: match rollout.trial_timeout {
                 Some(time) => TrialTimeout::Explicit(time.max(min_timeout)),
                 None if lifecycle.startup.is_some() => TrialTimeout::Probed(allowance),

@@ -33,7 +33,8 @@ pub(super) async fn readyz(
     let revision = endpoints.directory.revision().borrow().clone();
     let reason = probe.reason(Startup {
         unready_work: probe.unready_work(),
-        has_probe: endpoints.directory.work_policy().is_some_and(|policy| policy.has_readiness),
+        has_probe: endpoints.directory.work_policy().is_some_and(|policy| policy.has_readiness)
+            || probe.awaits_first_health_check(),
         is_command_untried: probe.is_true_of_each(ElectionHandle::has_untried_work),
         revision: revision.as_ref(),
     });
@@ -64,6 +65,16 @@ impl<'a> Probe<'a> {
     /// The status code that `/readyz` would return if it ignored the work's startup and the revision's trial.
     pub(super) fn status_code_without_startup(&self) -> StatusCode {
         status_code(self.reason(Startup::default()))
+    }
+
+    /// Whether a term's work has yet to pass its health check. Restarts within the term do not count, or the
+    /// readiness of a candidate with short runs would flap.
+    fn awaits_first_health_check(&self) -> bool {
+        self.handles().any(|handle| {
+            let work = handle.work();
+            !work.start_allowance().is_zero()
+                && handle.term(self.now).is_some_and(|term| work.ready_at(term).is_none())
+        })
     }
 
     fn reason<'r>(&self, startup: Startup<'r>) -> Reason<'r> {

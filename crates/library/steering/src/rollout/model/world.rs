@@ -279,6 +279,7 @@ impl World {
         let policy = WorkPolicy {
             revision: Some(revision),
             has_readiness: true,
+            has_health_check: false,
             trial_timeout: self.options.trial_timeout,
             unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,

@@ -2,6 +2,8 @@
 //!
 //! Probes, hooks and promotions report their results regardless of the health check. [`HealthWait`] holds those back.
 
+use std::time::Duration;
+
 use quorate_proto::Term;
 use quorate_work_contract::WorkState;
 
@@ -38,11 +40,15 @@ impl HealthWait {
         if is_withheld { Report::Work(term, WorkState::Starting) } else { report }
     }
 
-    /// Ends the wait, and returns the report that was held back.
-    pub(super) fn end(&mut self, evidence: HealthEvidence) -> Option<Report> {
+    /// Ends the wait, and returns the reports to send. After a pass, the check no longer excuses a slow start.
+    pub(super) fn end(&mut self, evidence: HealthEvidence) -> impl Iterator<Item = Report> + use<> {
+        let is_first_pass = !self.has_passed && evidence == HealthEvidence::PassedCheck;
         self.is_waiting = false;
-        self.has_passed |= evidence == HealthEvidence::PassedCheck;
-        self.withheld.take()
+        self.has_passed |= is_first_pass;
+        self.withheld
+            .take()
+            .into_iter()
+            .chain(is_first_pass.then_some(Report::StartAllowance(Duration::ZERO)))
     }
 }
 

@@ -100,8 +100,8 @@ impl ElectionLink {
 
     /// Lets the current run of the command be ready.
     pub(super) fn record_healthy(&self, evidence: HealthEvidence) {
-        let withheld = self.health_wait.borrow_mut().end(evidence);
-        if let Some(report) = withheld {
+        let reports = self.health_wait.borrow_mut().end(evidence);
+        for report in reports {
             self.election.report(report);
         }
     }

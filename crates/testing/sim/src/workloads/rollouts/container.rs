@@ -55,6 +55,7 @@ impl Template {
                 in_cluster: None,
             }),
             has_readiness: !matches!(self.behavior, Behavior::CrashesAfter(_)),
+            has_health_check: false,
             trial_timeout: TrialTimeout::Guessed(TRIAL_TIMEOUT),
             unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,
