@@ -23,17 +23,20 @@ pub(crate) fn check(command: &[Value], args: &[Value], report: &mut Report) -> R
     let line = command.iter().chain(args).filter_map(Value::as_str);
     let words: Vec<&str> = line.flat_map(str::split_whitespace).collect();
     for start in (0..words.len()).filter(|start| is_exec(&words[*start..])) {
-        let mut flags = words[start..].iter().take_while(|word| **word != "--");
-        if flags.any(|flag| flag.starts_with("--election") || flag.starts_with("--config")) {
+        let flags = || words[start..].iter().take_while(|word| **word != "--");
+        let has = |names: &[&str]| flags().any(|flag| names.iter().any(|name| flag.starts_with(name)));
+        let has_own_election = has(&["--election", "--config", "-c"]);
+        // A job takes a free port, but a service fails on the candidate's.
+        if has_own_election && has(&["--once", "--acquire-timeout", "--on-exit", "--listen"]) {
             continue;
         }
-        if start == 0 {
+        if start == 0 && !has_own_election {
             return Err(format!(
                 "its command is `quorate exec` already, and the worker would never run: {REMEDY}"
             ));
         }
         report.warn(format!(
-            "its command has a `quorate exec`, which never leads if it inherits the election: {REMEDY}"
+            "its command has a `quorate exec`, which never leads if it inherits the election or the port: {REMEDY}"
         ));
         break;
     }

@@ -164,7 +164,7 @@ fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
 }
 
 #[test]
-fn another_quorate_exec_is_refused_or_warned_of_unless_it_names_its_election() {
+fn another_quorate_exec_is_refused_or_warned_of_unless_it_is_a_second_lock() {
     let original = deployment(&json!({"command": null, "args": null}));
     let starting = |words: &[&str]| having("work:1", Ok(image(words, &[], None)));
     assert!(
@@ -172,6 +172,7 @@ fn another_quorate_exec_is_refused_or_warned_of_unless_it_names_its_election() {
     );
     for (words, warns) in [
         (&["sh", "-c", "exec quorate exec -- serve"][..], true),
+        (&["quorate", "exec", "--election", "billing", "--", "serve"], true),
         (&["env", "QUORATE_ELECTION=a", "quorate", "exec", "--", "serve"], true),
         (&["sh", "-c", "quorate exec --once --election migrate -- migrate; serve"], false),
     ] {
