@@ -58,7 +58,7 @@ fn job_does_not_write_the_status_file_of_another_election() {
         let work = ["test", "-e", &stage.file("status")];
         let job = Launch::exec("job", stage.voters.urls(), STEADY, &["--once", "--hold-at-least=0"], &work);
         let job = job.election(election).environment("QUORATE_CONFIG", &stage.file("config"));
-        assert_eq!(job.start().ended().0, Some(code));
+        assert_eq!(job.environment("QUORATE_ELECTION", "orders").start().ended().0, Some(code));
     }
 }
 

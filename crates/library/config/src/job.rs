@@ -11,9 +11,10 @@ pub(super) fn drop_publishers_of_service(flags: &Flags, values: &mut Values) {
     let configured = values.get(ELECTION).or(values.get("electionFile"));
     let Some(service) = configured.filter(|service| service.value != *election).cloned() else { return };
     let is_file = |origin: &Origin| matches!(origin, Origin::File { .. });
+    let is_file_of_service = flags.file.is_none() || is_file(&service.origin);
     values.entries.retain(|path, entry| match *path {
         // A variable may have been set for the job.
-        "statusFile" => !(is_file(&service.origin) && is_file(&entry.origin)),
+        "statusFile" => !(is_file_of_service && is_file(&entry.origin)),
         _ => !path.starts_with("gates."),
     });
 }

@@ -28,8 +28,8 @@ impl Limit {
         Self::at(now.plus(timeout))
     }
 
-    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, because `timing.stopGrace`
-    /// grows with the TTL, and may exceed the whole drain.
+    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, or its last [`MIN_LAST_CALL`],
+    /// because `timing.stopGrace` grows with the TTL, and may exceed the whole drain.
     pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
         let kill_at = now.plus(timeout);
         Self { kill_at, drains_until: kill_at.minus(MIN_LAST_CALL.max(timeout / 10)) }
