@@ -127,7 +127,7 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
 /// Or the work would begin at one of them for a moment.
 #[test]
 #[ignore = "tier 2: slow"]
-fn a_leader_lets_go_only_when_all_standbys_know_of_the_pause() {
+fn standby_that_hears_of_a_pause_late_does_not_lead() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(3, TTL);
     let leader = candidate("near", &voters, TTL);
@@ -145,26 +145,18 @@ fn a_leader_lets_go_only_when_all_standbys_know_of_the_pause() {
     assert_eq!(count(&far.log(), "elected"), 0);
 }
 
-/// It waits for what a candidate that has crashed, or hears nothing, would need.
 #[test]
-#[ignore = "tier 2: slow"]
-fn a_leader_shows_a_pause_while_it_waits_and_does_not_stop_for_the_rest_of_a_short_one() {
-    const TTL: Duration = Duration::from_secs(6);
+fn short_pause_stops_the_work_although_a_standby_is_silent() {
+    const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(3, TTL);
-    let [leader, deaf] = led_by(&voters, TTL, ["leader", "deaf"]);
-    knows(&voters, "deaf");
-    let term = leader.term();
-    deaf.signal(Signal::SIGSTOP);
-    // Less than two ttls: it would stop for the last seconds.
-    let pause = line("pause", &voters, &["--for=9s"]);
-    let paused = std::thread::spawn(|| done(pause));
-    eventually("it shows the pause", || !leader.status()["pause"].is_null());
-    assert!(leader.leads(), "it waits");
-    let paused = paused.join().unwrap();
-    assert!(paused.code == Some(75) && paused.err.contains("the pause was over before"), "{paused:?}");
-    eventually("the pause is over", || leader.status()["pause"].is_null());
-    deaf.signal(Signal::SIGCONT);
-    leader.still_leads(term);
+    let [leader, silent] = led_by(&voters, TTL, ["leader", "silent"]);
+    knows(&voters, "silent");
+    silent.signal(Signal::SIGSTOP);
+    let paused = quorate("pause", &voters, &["--for=20s"]);
+    assert!(paused.code == Some(0) && !leader.leads(), "{paused:?}");
+    silent.signal(Signal::SIGCONT);
+    eventually("the standby knows", || silent.status()["phase"] == "paused");
+    assert_eq!(count(&silent.log(), "elected"), 0);
 }
 
 #[test]

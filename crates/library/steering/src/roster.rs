@@ -139,6 +139,11 @@ impl CandidateStatus {
         Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: lasts }
     }
 
+    /// Whether the candidate reads the pauses in each attempt to be elected, as Quorate does from 0.3.0 on.
+    pub(crate) fn checks_pause_when_elected(&self) -> bool {
+        self.notes_version > 0
+    }
+
     /// Whether the candidate has updated its status since `heartbeat`. True for versions of Quorate without a heartbeat.
     pub(crate) fn has_responded_since(&self, heartbeat: u64) -> bool {
         self.heartbeat == 0 || self.heartbeat > heartbeat

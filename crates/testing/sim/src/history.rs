@@ -238,7 +238,7 @@ pub(crate) struct Command {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum CommandKind {
-    Pause { lasts: Duration },
+    Pause,
     Resume,
     Switchover { to_host: usize },
     ChangeVoters,

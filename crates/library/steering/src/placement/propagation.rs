@@ -31,22 +31,25 @@ impl Propagation {
     }
 
     /// How long the wait for the other candidates took; `None` until it is over. No work may begin during a
-    /// pause, so the wait for a pause lasts until all other candidates have read it.
+    /// pause, so the wait for a pause lasts until each candidate has read it, or is sure to read it before it
+    /// leads. A full list may hide older candidates, so then all that it shows have to respond.
     pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
         let DecisionInputs { now, me, roster, has_unlisted, max_propagation, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);
         if reason != HandoverReason::Pause {
             return (waited >= MIN_PROPAGATION).then_some(waited);
         }
-        let have_all_read = |before: &Roster| {
-            let has_read = |one: &CandidateStatus| {
-                one.id == me.id || before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
+        let all_obey = |before: &Roster| {
+            let obeys = |one: &CandidateStatus| {
+                one.id == me.id
+                    || one.checks_pause_when_elected() && !roster.is_full()
+                    || before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
             };
-            roster.present(now).all(has_read)
+            roster.present(now).all(obeys)
         };
         let is_over = self.took.get().is_some()
             || waited >= max_propagation
-            || waited >= MIN_PROPAGATION && !has_unlisted && self.before.as_ref().is_some_and(have_all_read);
+            || waited >= MIN_PROPAGATION && !has_unlisted && self.before.as_ref().is_some_and(all_obey);
         is_over.then(|| *self.took.get_or_init(|| waited))
     }
 }

@@ -84,13 +84,16 @@ async fn a_leader_whose_list_is_refused_does_not_shorten_the_propagation_of_a_pa
     assert!(!handle.is_handed_over(TERM));
 }
 
-/// A leader and one other candidate, without voters. Times count from the election, in shortest propagations.
+/// A leader and other candidates, without voters. Times count from the election, in shortest propagations.
 struct Leader {
     elected: Now,
     handle: SteeringHandle,
     entries: SteeringEntries,
     requests: KnownRequests,
     is_roster_current: bool,
+    has_unlisted: bool,
+    others: usize,
+    notes_version: u8,
 }
 
 impl Leader {
@@ -104,7 +107,16 @@ impl Leader {
         let mut entries = SteeringEntries::default();
         let id = EntryId { election: "orders".to_owned(), number: 0 };
         entries.add(id, handle.clone(), CandidateControl::detached(), false);
-        Self { elected, handle, entries, requests: KnownRequests::default(), is_roster_current: true }
+        Self {
+            elected,
+            handle,
+            entries,
+            requests: KnownRequests::default(),
+            is_roster_current: true,
+            has_unlisted: false,
+            others: 1,
+            notes_version: 0,
+        }
     }
 
     fn learn(&mut self, request: Note) {
@@ -114,9 +126,15 @@ impl Leader {
     /// Decides at this time, when the other candidate has written so many notes.
     fn hands_over(&mut self, time: u32, heartbeat: u64) -> bool {
         let now = self.elected.at.plus(MIN_PROPAGATION * time);
-        let other = CandidateStatus { id: "other".to_owned(), heartbeat, ..CandidateStatus::default() };
+        let notes_version = self.notes_version;
+        let other = |number| CandidateStatus {
+            id: format!("other-{number}"),
+            heartbeat,
+            notes_version,
+            ..CandidateStatus::default()
+        };
         let mut roster = Roster::default();
-        roster.learn(now, &[vec![other.note(TTL)]]);
+        roster.learn(now, &[(0..self.others).map(|number| other(number).note(TTL)).collect()]);
         let inputs = DecisionInputs {
             is_election_set: false,
             now,
@@ -127,7 +145,7 @@ impl Leader {
             awaits_roster: false,
             is_informed: true,
             min_defer: Duration::ZERO,
-            has_unlisted: false,
+            has_unlisted: self.has_unlisted,
             max_propagation: MIN_PROPAGATION * Self::MAX_PROPAGATION,
             holds_back: false,
             keeps_trial: false,
@@ -140,7 +158,7 @@ impl Leader {
 #[test]
 fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause() {
     let mut leader = Leader::new();
-    let to = "other".to_owned();
+    let to = "other-0".to_owned();
     let switchover = Switchover { identity: to.clone(), to, term: TERM, by: "bob".to_owned(), cause: None };
     leader.learn(OperatorRequests::default().to_switch(leader.elected, "orders", &switchover, TTL));
     assert!(!leader.hands_over(0, 1));
@@ -171,4 +189,29 @@ fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
         assert_eq!(RequestStore(&note_store).publish(&overtaken).await.len(), 3);
         assert!(RequestStore(&note_store).publish(&end()).await.is_empty());
     });
+}
+
+#[test]
+fn pause_waits_for_a_silent_candidate_only_if_an_old_version_may_run() {
+    let recent = || Leader { notes_version: 1, ..Leader::new() };
+    for (case, mut leader, waits) in [
+        ("recent version", recent(), false),
+        ("old version", Leader::new(), true),
+        ("unlisted member", Leader { has_unlisted: true, ..recent() }, true),
+        ("unread roster", Leader { is_roster_current: false, ..recent() }, true),
+        ("full roster", Leader { others: quorate_redis::MAX_NOTES, ..recent() }, true),
+    ] {
+        leader.learn(pause(leader.elected));
+        assert!(!leader.hands_over(0, 1), "{case}");
+        assert_eq!(leader.hands_over(2, 1), !waits, "{case}");
+    }
+}
+
+#[test]
+fn leader_keeps_working_if_the_rest_of_a_pause_is_shorter_than_its_wait() {
+    let mut leader = Leader::new();
+    leader.learn(pause(leader.elected));
+    let length = u32::try_from(TTL.as_millis() / MIN_PROPAGATION.as_millis()).unwrap();
+    assert!(!leader.hands_over(0, 1));
+    assert!(!leader.hands_over(length - 1, 2) && leader.handle.is_paused());
 }

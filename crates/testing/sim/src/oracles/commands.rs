@@ -5,17 +5,12 @@ use std::time::Duration;
 
 use super::health::{self, Health};
 use super::{Oracle, Verdict};
-use crate::faults::Fault;
 use crate::history::{Command, CommandKind, History};
-use crate::time::{Span, TTL, length, overlap};
+use crate::time::{Span, TTL, overlap};
 use crate::workloads::NAME;
 
 /// The candidates read a request within 11.5 s, even without a notification. Then a dead holder's lease may have to expire.
 const STEERING: Duration = Duration::from_secs(25);
-/// A slow read of the requests: three voter timeouts.
-const SLOW_READ: Duration = Duration::from_millis(1500);
-/// The round trips and polls of a command, at any TTL.
-const COMMAND_LAG: Duration = Duration::from_secs(1);
 /// New voters join, and then the leases of the former list end.
 const VOTER_CHANGE: Duration = Duration::from_secs(35);
 /// A new candidate has written its note after this time.
@@ -31,8 +26,7 @@ pub(super) fn succeed(history: &History, verdict: &mut Verdict) {
         let span = command.span.start..command.span.end.min(due);
         if span.end <= history.ended && must_succeed(history, command, &span) {
             let is_kept = command.outcome == Some(Ok(())) && command.span.end <= due;
-            verdict
-                .check(oracle, is_kept || was_pause_too_short(history, command), || format!("{command:?}"));
+            verdict.check(oracle, is_kept, || format!("{command:?}"));
         }
     }
 }
@@ -43,28 +37,9 @@ fn must_succeed(history: &History, command: &Command, span: &Span) -> bool {
         // A change needs all voters, and no candidate.
         CommandKind::ChangeVoters => operator.is_calm(span),
         CommandKind::Resume => operator.is_healthy(span),
-        CommandKind::Pause { .. } => Health::of_all(history).is_healthy(span),
+        CommandKind::Pause => Health::of_all(history).is_healthy(span),
         CommandKind::Switchover { to_host } => can_switch_over(history, to_host, span),
     }
-}
-
-/// A leader waits for a candidate whose note has outlived it. It then stops only if as much of the pause is left.
-fn was_pause_too_short(history: &History, command: &Command) -> bool {
-    let (CommandKind::Pause { lasts }, Some(Err(error))) = (command.kind, &command.outcome) else {
-        return false;
-    };
-    let read_interval = history.ttl.min(TTL);
-    let outlived = command.span.start.saturating_sub(3 * read_interval)..command.span.end;
-    let health = Health::of_all(history);
-    let leaves_note = |fault| match fault {
-        Fault::Kill(_) => true,
-        Fault::Shutdown(_) => !health.is_calm(&outlived),
-        _ => false,
-    };
-    error.starts_with("the pause was over before the work had stopped")
-        && lasts < 2 * (read_interval + history.scaled(SLOW_READ)) + COMMAND_LAG
-        && length(&command.span) <= lasts + COMMAND_LAG
-        && health.felt_in(&outlived).any(leaves_note)
 }
 
 /// Whether there is a leader and a candidate to take over from it, and nothing disturbs them.

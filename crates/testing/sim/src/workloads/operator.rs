@@ -48,7 +48,7 @@ pub async fn pause(process: Arc<Process>, lasts: Duration) {
     let began = time::now();
     let index = world.history().pauses.len();
     world.history().pauses.push(Pause { name: NAME.to_owned(), possible: began..NEVER, guaranteed: None });
-    let running = Running::begin(&process, CommandKind::Pause { lasts });
+    let running = Running::begin(&process, CommandKind::Pause);
     let result = pause::pause(&config(&process), ONE_ELECTION, lasts, None, |_| Ok(())).await.map(drop);
     running.end(&result);
     let clock_error = world.scaled(CLOCK_ERROR);

@@ -394,17 +394,13 @@ fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
 }
 
 #[test]
-fn after_the_crash_of_a_standby_only_a_pause_of_twice_the_wait_for_it_stops_the_work() {
-    for (lasts, stops) in [(21 * SECOND, false), (24 * SECOND, true)] {
-        let history = run(async |world| {
-            leader_and_standbys(world, 1).await;
-            Fault::Kill(1).inject(world, MS);
-            command(world, |process| operator::pause(process, lasts)).await;
-        });
-        assert_eq!(history.tenures[0].span.end != NEVER, stops);
-        assert_eq!(history.pauses[0].guaranteed.is_some(), stops);
-        let verdict = Verdict::of(&history);
-        assert!(verdict.violations.is_empty(), "{verdict:?}");
-        assert!(verdict.applied.contains_key(&Oracle::Command));
-    }
+fn crashed_standby_does_not_delay_a_pause() {
+    let history = run(async |world| {
+        leader_and_standbys(world, 1).await;
+        Fault::Kill(1).inject(world, MS);
+        assert!(command(world, |process| operator::pause(process, 10 * SECOND)).await < SECOND);
+    });
+    assert!(history.tenures[0].span.end != NEVER && history.pauses[0].guaranteed.is_some());
+    let verdict = Verdict::of(&history);
+    assert!(verdict.violations.is_empty() && verdict.applied.contains_key(&Oracle::Command), "{verdict:?}");
 }
