@@ -161,3 +161,15 @@ fn any_candidate_takes_a_switchover_over_http() {
     let (code, response) = post(&several, "/switchover?to=b");
     assert!(code == 400 && response.contains("name one, by ?election=NAME"), "{response}");
 }
+
+#[test]
+fn switchover_ignores_the_status_of_a_crashed_namesake() {
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [_leader, crashed] = led_by(&voters, LONG_TTL, ["a", "b"]);
+    knows(&voters, "b");
+    crashed.signal(Signal::SIGKILL);
+    let restarted = candidate("b", &voters, LONG_TTL);
+    eventually("it sees the leader", || restarted.sees("a"));
+    let switched = quorate("switchover", &voters, &["--to=b"]);
+    assert!(switched.code == Some(0) && restarted.leads(), "{switched:?}");
+}

@@ -69,7 +69,12 @@ pub(crate) fn interval(ttl: Duration) -> Duration {
 
 /// After this time every running candidate has read a new operator request, even if it gets no notifications.
 pub(crate) fn all_have_read_after(ttl: Duration, voter_timeout: Duration) -> Duration {
-    interval(ttl) + voter_timeout * SLOW_READ_TIMEOUTS
+    interval(ttl) + slow_read(voter_timeout)
+}
+
+/// After this time a candidate that was notified has read from the voters, even if some of them are silent.
+pub(crate) fn slow_read(voter_timeout: Duration) -> Duration {
+    voter_timeout * SLOW_READ_TIMEOUTS
 }
 
 /// How long a new candidate waits to read the pauses, from its first request on.

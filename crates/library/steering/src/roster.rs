@@ -55,6 +55,9 @@ pub struct CandidateStatus {
     /// The candidate is unable to lead only because of a handover. Up to Quorate 0.2.0, only `unable` says so.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handing_over: bool,
+    /// Whether the candidate held the lease when it wrote this status. `None` with several elections, and up to Quorate 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) leads: Option<bool>,
     /// The candidate's renewals are late, so it could not keep further elections of its set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_overloaded: bool,
@@ -125,7 +128,8 @@ impl CandidateStatus {
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
     pub(crate) fn note(&self, lasts: Duration) -> Note {
-        let shorten: [fn(&mut Self); 9] = [
+        let shorten: [fn(&mut Self); 10] = [
+            |status| status.leads = None,
             |status| status.pod = None,
             |status| status.owner = None,
             |status| status.revision.iter_mut().for_each(|note| note.keep_reports(1)),

@@ -2,13 +2,13 @@
 
 pub(crate) mod queue;
 pub(crate) mod refusal;
+mod target;
 pub(crate) mod work_wait;
 
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_redis::Audience;
 use quorate_runtime::{Leader, Tenure};
 
 use self::refusal::SwitchoverError;
@@ -17,7 +17,6 @@ use crate::history::gap_text;
 use crate::notes::store::NoteStore;
 use crate::operator_requests::store::RequestStore;
 use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
-use crate::pacing::all_have_read_after;
 use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster};
 
@@ -28,8 +27,6 @@ const _: () = assert!(
     REQUEST_TTL.as_secs() <= TOMBSTONE_TTL.as_secs(),
     "or a voter that was away could bring one back"
 );
-/// Interval of checks for the response of a candidate.
-const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// How long the first read waits for the voters beyond a quorum.
 const LATE_VOTER_GRACE: Duration = Duration::from_millis(200);
 
@@ -180,10 +177,11 @@ pub(crate) async fn prepare(
         return Err(SwitchoverError::TooMany);
     }
     let candidates: Vec<_> = roster.present(now).collect();
-    let mut plan = plan(&candidates, leader, &order.to)?;
-    plan.to =
-        able(response(roster_store, &plan.to, all_have_read_after(ttl, roster_store.notes.timeout())).await)?;
-    Ok((plan, requests))
+    let from = leader.ok_or(SwitchoverError::NoLeader)?;
+    target::check_names(&candidates, &from, &order.to)?;
+    let namesakes = target::call(roster_store, roster, &order.to, ttl).await;
+    let to = namesakes.choose(&from, &order.to)?;
+    Ok((SwitchoverPlan { from, to }, requests))
 }
 
 /// Writes the request to the voters, unless it is a dry run.
@@ -211,62 +209,6 @@ pub(crate) async fn publish(
     Ok(plan)
 }
 
-/// Asks a candidate to write its status again, and returns the new status. `before` may be stale, or left by a crash.
-async fn response(
-    roster_store: &RosterStore,
-    before: &CandidateStatus,
-    timeout: Duration,
-) -> CandidateStatus {
-    let called = clock::now().at;
-    let mut notify = Some(Audience::Prefix);
-    while clock::now().at.observer_elapsed(called) < timeout {
-        let mut roster = Roster::default();
-        let mut reading = roster_store.announce(None, notify.take());
-        roster.learn(called, reading.quorum().await.candidates(0));
-        let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
-        if let Some(candidate) = roster.present(called).find(later) {
-            return candidate.clone();
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-    let unable = "it does not respond: it has crashed, or does not reach the voters";
-    CandidateStatus { unable: Some(unable.to_owned()), is_handing_over: false, ..before.clone() }
-}
-
-fn able(candidate: CandidateStatus) -> Result<CandidateStatus, SwitchoverError> {
-    match candidate.unable {
-        Some(why) => Err(SwitchoverError::Unable { identity: candidate.identity, why }),
-        None => Ok(candidate),
-    }
-}
-
-fn plan(
-    candidates: &[&CandidateStatus],
-    leader: Option<Leader>,
-    to: &str,
-) -> Result<SwitchoverPlan, SwitchoverError> {
-    let from = leader.ok_or(SwitchoverError::NoLeader)?;
-    let is_called = |name: &str| candidates.iter().filter(|one| one.identity == name).count();
-    let leads = from.identity.as_deref().unwrap_or_default();
-    let target = match is_called(to) {
-        0 | 1 if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
-        0 if candidates.is_empty() => return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned())),
-        0 => {
-            let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
-            names.sort_unstable();
-            let known = format!("there are {}", names.join(", "));
-            return Err(SwitchoverError::Unknown { wanted: to.to_owned(), known });
-        }
-        1 => candidates.iter().find(|one| one.identity == to),
-        several => return Err(SwitchoverError::Several(several, to.to_owned())),
-    };
-    if is_called(leads) == 0 {
-        return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned()));
-    }
-    let Some(&target) = target else { return Err(SwitchoverError::NoLeader) };
-    Ok(SwitchoverPlan { from, to: able(target.clone())? })
-}
-
 /// How long nobody had led before this term, as `quorate history` shows it. `history` may be in any order.
 #[must_use]
 pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64> {
@@ -278,11 +220,10 @@ pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64>
 
 #[cfg(test)]
 mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
     use crate::tests::tenure;
 
-    fn candidate(identity: &str, unable: Option<&str>) -> CandidateStatus {
+    pub(super) fn candidate(identity: &str, unable: Option<&str>) -> CandidateStatus {
         let identity = identity.to_owned();
         CandidateStatus {
             id: identity.clone(),
@@ -292,7 +233,7 @@ mod tests {
         }
     }
 
-    fn leader(identity: &str) -> Leader {
+    pub(super) fn leader(identity: &str) -> Leader {
         let identity = Some(identity.to_owned());
         quorate_runtime::HolderInfo { identity, ..Default::default() }.leading(7)
     }
@@ -330,22 +271,5 @@ mod tests {
         assert_eq!(shown(&c, Some(&c), &history), (false, brief.to_owned()));
         assert!(shown(&b, None, &[]).1.ends_with("already: nobody leads now"));
         assert!(shown(&c, Some(&c), &history[1..]).1.starts_with("b did not take over in time: c leads"));
-    }
-
-    #[test]
-    fn only_a_candidate_that_is_there_once_and_able_is_a_target() {
-        let all = [("a", None), ("b", None), ("c", Some("it is ill")), ("d", None), ("d", None)];
-        let all = all.map(|(identity, unable)| candidate(identity, unable));
-        let all: Vec<_> = all.iter().collect();
-        let refused =
-            |from: Option<&str>, to: &str| plan(&all, from.map(leader), to).unwrap_err().to_string();
-        assert_eq!(plan(&all, Some(leader("a")), "b").unwrap().to.identity, "b");
-        assert!(refused(None, "b").starts_with("nobody leads"));
-        assert_eq!(refused(Some("a"), "a"), "a leads already");
-        assert_eq!(refused(Some("a"), "x"), "no candidate is called x; there are a, b, c, d, d");
-        assert_eq!(refused(Some("a"), "c"), "c cannot lead now: it is ill");
-        assert_eq!(refused(Some("a"), "d"), "2 candidates are called d; give each its own identity");
-        assert_eq!(refused(Some("d"), "d"), refused(Some("a"), "d"));
-        assert!(refused(Some("old"), "b").contains("knows no switchover"));
     }
 }

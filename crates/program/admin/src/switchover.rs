@@ -110,7 +110,10 @@ pub async fn switch_over(
         (Err(SwitchoverError::NoQuorum), _) => {
             return Err(SwitchoverFailure::NoQuorum(client.explain_no_quorum().await));
         }
-        (Err(already @ SwitchoverError::LeadsAlready(_)), Some(leader)) => {
+        (Err(already @ SwitchoverError::LeadsAlready(_)), Some(before)) => {
+            // A restarted candidate may have taken over from its crashed namesake meanwhile.
+            let leader =
+                leader(&client.poll().await).filter(|now| now.identity == before.identity).unwrap_or(before);
             return Ok(confirm_leader(&client, leader, &already.to_string(), options, &mut progress).await);
         }
         (Err(refusal), _) => return Err(SwitchoverFailure::Refused(refusal)),

@@ -120,9 +120,10 @@ impl LocalCandidate {
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // Checking the first election is enough, because all elections have the same voters.
             .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
+        self.candidate.leads = only.map(|entry| entry.handle.holds(now));
         // A leader's published status outlives a crash. If it said `wants_back`, the crashed leader would get
         // the lease back.
-        let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
+        let is_ready = unable.is_none() && self.candidate.leads != Some(true);
         self.able_since = if is_ready { self.able_since.or(Some(now)) } else { None };
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);

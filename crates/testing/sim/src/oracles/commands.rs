@@ -57,14 +57,12 @@ pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) ->
             waits.filter(|wait| history.while_alive(wait.process, &wait.span).contains(&span.start));
         present.map(|wait| &wait.name).collect()
     };
-    // Notes are written once in each TTL, and that of a killed process lasts for three.
+    // Notes are written once in each TTL.
     let noted = span.start.saturating_sub(history.ttl.min(TTL))..span.end;
-    let outlived = span.start.saturating_sub(3 * history.ttl.min(TTL))..span.end;
-    !health::ends_a_process(history, &listed, |host| host == leader.host)
+    !health::ends_a_process(history, &listed, |host| host == leader.host || host == to_host)
         && history.waiters(NAME, &listed).any(|wait| wait.host == to_host)
         && names_of(leader.host) == names_of(to_host)
         && !history.name_changes.iter().any(|at| listed.contains(at))
-        && !health::ends_a_process(history, &outlived, |host| host == to_host)
         && !history.pauses.iter().any(|pause| overlap(&pause.possible, &noted))
         && Health::of_all(history).is_healthy(&noted)
         // Else no majority shows the leader.

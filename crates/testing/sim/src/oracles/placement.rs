@@ -111,9 +111,8 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
         let Some(next) = history.tenures_of(NAME).find(|tenure| tenure.term > term) else {
             continue;
         };
-        let around = switchover.span.start.saturating_sub(2 * history.ttl)..switchover.span.end;
         if Health::of_all(history).is_healthy(&switchover.span)
-            && !health::ends_a_process(history, &around, |_| true)
+            && !health::ends_a_process(history, &switchover.span, |_| true)
         {
             verdict.check(Oracle::Switchover, next.host == to_host, || {
                 format!("{switchover:?} led to {next:?}")

@@ -22,3 +22,47 @@ fn a_failed_attempt_of_the_chosen_candidate_is_not_taken_for_its_leadership() {
         assert!(report.is_done && report.message.starts_with(&expected), "{report:?}");
     });
 }
+
+/// Switches over to the host, and returns the message of success or failure.
+async fn switch_to(world: &Arc<World>, host: usize) -> String {
+    result_of(world, OPERATOR, async move |process| {
+        let options =
+            SwitchoverOptions { to: &format!("host-{host}"), is_dry_run: false, ready_timeout: TTL };
+        let result = switch_over(&config(&process), options, |_| {}).await;
+        result.map_or_else(|failure| failure.to_string(), |report| report.message)
+    })
+    .await
+}
+
+#[test]
+fn switchover_reaches_a_host_that_has_restarted_after_a_crash() {
+    // Host 0 leads. Host 1 is back before the command, or while the command waits for it.
+    for (host, down_for) in [(0, SECOND), (1, SECOND), (1, 3 * SECOND)] {
+        run(async |world| {
+            leader_and_standbys(world, 2).await;
+            Fault::Kill(host).inject(world, MS);
+            let restarting = async {
+                sleep(down_for).await;
+                candidate(world, host);
+            };
+            let switching = async {
+                sleep(2 * SECOND).await;
+                switch_to(world, host).await
+            };
+            let (message, ()) = tokio::join!(switching, restarting);
+            assert!(message.starts_with(&format!("host-{host} leads term")), "{message}");
+            assert_eq!(switch_to(world, host).await, format!("host-{host} leads already"));
+            assert_eq!(holders(world), [0, host]);
+        });
+    }
+}
+
+#[test]
+fn switchover_refuses_two_living_namesakes() {
+    run(async |world| {
+        leader_and_standbys(world, 1).await;
+        candidate(world, 1);
+        sleep(SECOND).await;
+        assert!(switch_to(world, 1).await.starts_with("2 candidates are called host-1"));
+    });
+}

@@ -1,0 +1,152 @@
+//! Finds the candidate that a switchover names.
+//!
+//! A status outlives a crash, so a restarted host is listed twice. Only a candidate that responds counts.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_redis::Audience;
+use quorate_runtime::Leader;
+
+use super::refusal::SwitchoverError;
+use crate::pacing::{all_have_read_after, slow_read};
+use crate::roster::store::RosterStore;
+use crate::roster::{CandidateStatus, Roster, member_id};
+
+/// Interval of checks for the response of a candidate.
+const POLL_INTERVAL: Duration = Duration::from_millis(30);
+/// Limits the wait for a candidate that has probably crashed, because the voter timeout grows with the TTL.
+const MAX_SHORT_WAIT: Duration = Duration::from_secs(2);
+const SILENT: &str = "it does not respond: it has crashed, or does not reach the voters";
+
+/// The candidates that have the requested identity.
+#[derive(Default)]
+pub(super) struct Namesakes {
+    responding: Vec<CandidateStatus>,
+    silent: Vec<CandidateStatus>,
+}
+
+/// Refuses a switchover that the listed identities rule out.
+pub(super) fn check_names(
+    candidates: &[&CandidateStatus],
+    from: &Leader,
+    to: &str,
+) -> Result<(), SwitchoverError> {
+    let count = |name: &str| candidates.iter().filter(|one| one.identity == name).count();
+    let leader = from.identity.as_deref().unwrap_or_default();
+    match count(to) {
+        0 | 1 if leader == to => Err(SwitchoverError::LeadsAlready(to.to_owned())),
+        0 if !candidates.is_empty() => {
+            let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
+            names.sort_unstable();
+            let known = format!("there are {}", names.join(", "));
+            Err(SwitchoverError::Unknown { wanted: to.to_owned(), known })
+        }
+        _ if count(leader) == 0 => Err(SwitchoverError::UnsupportedByLeader(leader.to_owned())),
+        _ => Ok(()),
+    }
+}
+
+/// Asks the candidates with this identity to write their status again, including those that start meanwhile.
+pub(super) async fn call(
+    roster_store: &RosterStore,
+    mut before: Roster,
+    identity: &str,
+    ttl: Duration,
+) -> Namesakes {
+    let voter_timeout = roster_store.notes.timeout();
+    let called = clock::now().at;
+    let mut deadline = called.plus(all_have_read_after(ttl, voter_timeout));
+    let mut namesakes = Namesakes::default();
+    let mut notified = 0;
+    loop {
+        let listed: Vec<_> = before.present(called).filter(|one| one.identity == identity).collect();
+        let notify =
+            (std::mem::replace(&mut notified, listed.len()) < listed.len()).then_some(Audience::Prefix);
+        let mut latest = Roster::default();
+        latest.learn(called, roster_store.announce(None, notify).quorum().await.candidates(0));
+        namesakes.update(&listed, &latest.present(called).collect::<Vec<_>>());
+        let now = clock::now().at;
+        // The full wait serves a candidate that gets no notifications. Cut it short if a namesake has
+        // responded, or if the silent ones were unable to lead anyway.
+        if !namesakes.responding.is_empty() || namesakes.silent.iter().all(|one| one.unable.is_some()) {
+            deadline = deadline.earliest(now.plus(slow_read(voter_timeout).min(MAX_SHORT_WAIT)));
+        }
+        if namesakes.silent.is_empty() || !now.is_before(deadline) {
+            return namesakes;
+        }
+        before.add_newcomers(&latest);
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Namesakes {
+    /// Sorts the `listed` candidates by whether any read has shown a newer status.
+    fn update(&mut self, listed: &[&CandidateStatus], latest: &[&CandidateStatus]) {
+        let earlier = std::mem::take(self).responding;
+        for &before in listed {
+            let is_newer =
+                |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
+            match latest.iter().copied().chain(&earlier).find(is_newer) {
+                Some(status) => self.responding.push(status.clone()),
+                None => self.silent.push(before.clone()),
+            }
+        }
+    }
+
+    /// The only candidate that responds, if it is able to take over from the leader.
+    pub(super) fn choose(self, from: &Leader, identity: &str) -> Result<CandidateStatus, SwitchoverError> {
+        let Self { responding, silent } = self;
+        let unable =
+            |why: &str| SwitchoverError::Unable { identity: identity.to_owned(), why: why.to_owned() };
+        let target = match (&responding[..], &silent[..]) {
+            ([only], _) => only,
+            ([], [only]) => return Err(unable(only.unable.as_deref().unwrap_or(SILENT))),
+            ([], _) => return Err(unable(SILENT)),
+            (several, _) => return Err(SwitchoverError::Several(several.len(), identity.to_owned())),
+        };
+        // The lease may still belong to the crashed process that the target has replaced.
+        if from.identity.as_deref() == Some(identity) {
+            match from.member().map(|member| member_id(&target.id) == Some(member)).or(target.leads) {
+                Some(true) => return Err(SwitchoverError::LeadsAlready(identity.to_owned())),
+                Some(false) => {}
+                None => return Err(SwitchoverError::Several(silent.len() + 1, identity.to_owned())),
+            }
+        }
+        target.unable.as_deref().map_or_else(|| Ok(target.clone()), |why| Err(unable(why)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+    use crate::switchover::tests::{candidate, leader};
+
+    #[test]
+    fn leader_and_target_must_be_listed() {
+        let all = ["a", "b", "b"].map(|identity| candidate(identity, None));
+        let check = |from, to| check_names(&all.each_ref(), &leader(from), to).map_err(|why| why.to_string());
+        assert_eq!((check("a", "b"), check("b", "b")), (Ok(()), Ok(())));
+        assert_eq!(check("a", "a").unwrap_err(), "a leads already");
+        assert_eq!(check("a", "x").unwrap_err(), "no candidate is called x; there are a, b, b");
+        assert!(check("old", "b").unwrap_err().contains("knows no switchover"));
+    }
+
+    #[test]
+    fn target_is_the_only_namesake_that_responds() {
+        let status = |leads| CandidateStatus { leads, ..candidate("b", None) };
+        let choose = |from, responding| {
+            let namesakes = Namesakes { responding, silent: vec![status(None)] };
+            namesakes.choose(&leader(from), "b").map_or_else(|why| why.to_string(), |to| to.identity)
+        };
+        let several = "2 candidates are called b; give each its own identity";
+        assert_eq!(choose("a", vec![status(None)]), "b");
+        assert_eq!(choose("a", vec![status(None); 2]), several);
+        assert_eq!(choose("a", vec![candidate("b", Some("it is ill"))]), "b cannot lead now: it is ill");
+        assert!(choose("a", Vec::new()).ends_with(SILENT));
+        assert_eq!(choose("b", vec![status(Some(true))]), "b leads already");
+        assert_eq!(choose("b", vec![status(Some(false))]), "b");
+        assert_eq!(choose("b", vec![status(None)]), several, "0.4.0 does not say whether it leads");
+    }
+}
