@@ -24,11 +24,10 @@ pub(super) struct Campaign {
     is_withdrawn: bool,
     /// How long not to campaign once the present attempt or leadership has ended.
     cooldown: Duration,
-    /// The candidate starts no attempt before this instant.
-    resumes_at: Moment,
-    /// Whether the wait until `resumes_at` is a backoff after a failed attempt, not a cooldown after resigning. Only
-    /// for the log.
-    is_backing_off: bool,
+    /// When the wait after resigning ends.
+    cooldown_ends: Moment,
+    /// When the wait after a failed attempt ends.
+    backoff_ends: Moment,
     backoff: Backoff,
     deferral: Deferral,
     /// Voters that stayed silent in the last attempt.
@@ -48,7 +47,11 @@ impl Campaign {
 
     /// Whether a backoff or a cooldown is still running.
     pub(super) fn is_suspended(&self, now: Moment) -> bool {
-        !self.resumes_at.is_at_or_before(now)
+        !self.resumes_at().is_at_or_before(now)
+    }
+
+    fn resumes_at(&self) -> Moment {
+        self.cooldown_ends.latest(self.backoff_ends)
     }
 
     /// Returns the plan for an attempt, or `None` if the standby has to wait.
@@ -94,7 +97,11 @@ impl Campaign {
         } else if floor::is_reset_due(cx.voters) {
             Some(WaitReason::ResetDue)
         } else if self.is_suspended(cx.now()) {
-            Some(if self.is_backing_off { WaitReason::Backoff } else { WaitReason::Cooldown })
+            Some(if self.cooldown_ends.is_at_or_before(cx.now()) {
+                WaitReason::Backoff
+            } else {
+                WaitReason::Cooldown
+            })
         } else {
             None
         }
@@ -128,7 +135,7 @@ impl Campaign {
         let backoff = if attempt.is_retried_at_once() { Duration::ZERO } else { self.backoff.next_pause(cx) };
         cx.trace(|_| Decision::AttemptFailed { reason, backoff });
         let end = now.plus(backoff);
-        self.is_backing_off |= self.suspend_until(end);
+        self.backoff_ends = self.backoff_ends.latest(end);
         for tracked in cx.voters.iter_mut() {
             tracked.forget_notified_release();
             tracked.polls.reschedule(end);
@@ -152,14 +159,13 @@ impl Campaign {
     /// Starts the requested cooldown. Called once the candidate no longer holds any voter.
     pub(super) fn begin_cooldown(&mut self, now: Moment) {
         let end = now.plus(std::mem::take(&mut self.cooldown));
-        self.is_backing_off &= !self.suspend_until(end);
+        self.cooldown_ends = self.cooldown_ends.latest(end);
     }
 
-    /// Suspends campaigning until at least `end`. Returns `true` if the suspension became longer.
-    fn suspend_until(&mut self, end: Moment) -> bool {
-        let is_later = !end.is_at_or_before(self.resumes_at);
-        self.resumes_at = self.resumes_at.latest(end);
-        is_later
+    /// Shortens a running or recorded cooldown to at most `limit`.
+    pub(super) fn limit_cooldown(&mut self, now: Moment, limit: Duration) {
+        self.cooldown = self.cooldown.min(limit);
+        self.cooldown_ends = self.cooldown_ends.earliest(now.plus(limit));
     }
 
     pub(super) fn expect_free(&mut self) {
@@ -185,7 +191,7 @@ impl Campaign {
     }
 
     pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
-        wake.at(self.resumes_at);
+        wake.at(self.resumes_at());
         self.deferral.ends().into_iter().for_each(|end| wake.at(end));
         let held = voters.iter().filter_map(VoterTracker::record).filter(|watch| watch.is_held());
         held.for_each(|watch| wake.at(watch.waited[0]));

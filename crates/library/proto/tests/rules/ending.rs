@@ -118,3 +118,22 @@ fn a_candidate_that_withdrew_only_polls_until_it_is_told_to_campaign_again() {
     lab.pass(TTL / 10);
     assert!(lab.leads(0), "a released lease is taken at once, by who has watched it all the time");
 }
+
+#[test]
+fn cooldown_can_be_limited_before_and_after_the_release() {
+    let limit = Event::LimitCooldown { to: TTL };
+    for events in [[limit, Event::WorkStopped], [Event::WorkStopped, limit]] {
+        let mut lab = Lab::with_leader(3, 1, Mutation::none());
+        lab.send_event(0, limit);
+        assert!(lab.leads(0));
+        lab.keep_working(0);
+        lab.resign(0, Cooldown::For(100 * TTL));
+        for event in events {
+            lab.send_event(0, event);
+        }
+        lab.pass(TTL * 9 / 10);
+        assert!(!lab.leads(0));
+        lab.pass(TTL / 5);
+        assert!(lab.leads(0));
+    }
+}

@@ -236,7 +236,15 @@ impl<W: Work> Driver<W> {
     fn on_resignation(&mut self, resignation: Resignation) {
         match resignation {
             _ if self.shutdown.is_some() => {}
-            Resignation::Asked(cooldown) => self.resign(cooldown),
+            Resignation::Asked(cooldown) => {
+                self.leadership.record_own_cooldown(cooldown);
+                self.resign(cooldown);
+            }
+            Resignation::ByOperator(cooldown) => self.resign(Cooldown::For(cooldown)),
+            Resignation::Cancelled => {
+                let to = self.leadership.keep_only_own_cooldown(&self.reporter);
+                self.turn(Event::LimitCooldown { to });
+            }
             Resignation::RanOut(term) if self.leadership.term() == Some(term) => {
                 self.leadership.record_ran_out();
                 self.resign(NO_COOLDOWN);

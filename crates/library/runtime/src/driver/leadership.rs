@@ -28,6 +28,8 @@ pub(super) struct Leadership<W> {
     unsettled: Option<Term>,
     /// The cooldown of a requested resignation, until the leadership has ended.
     resigning: Option<Cooldown>,
+    /// The end of the cooldowns that no operator has requested, as after failed work.
+    own_cooldown_ends: Moment,
     /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
     ran_out: bool,
     renewals: Renewals,
@@ -64,6 +66,7 @@ impl<W: Work> Leadership<W> {
             term: None,
             unsettled: None,
             resigning: None,
+            own_cooldown_ends: Moment::default(),
             ran_out: false,
             renewals: Renewals::new(ttl),
         }
@@ -162,6 +165,23 @@ impl<W: Work> Leadership<W> {
     /// Records a request to resign. If there are several requests, the longest cooldown applies.
     pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
         self.resigning = self.resigning.max(Some(cooldown));
+    }
+
+    /// Records a cooldown that an operator cannot cancel.
+    pub(super) fn record_own_cooldown(&mut self, cooldown: Cooldown) {
+        if let Cooldown::For(time) = cooldown {
+            self.own_cooldown_ends = self.own_cooldown_ends.latest(clock::now().at.plus(time));
+        }
+    }
+
+    /// Removes the cooldowns of operators from the status, and returns what is left of the others.
+    pub(super) fn keep_only_own_cooldown(&mut self, reporter: &Reporter) -> Duration {
+        let left = self.own_cooldown_ends.observer_elapsed(clock::now().at);
+        if let Some(Cooldown::For(pending)) = &mut self.resigning {
+            *pending = left.min(*pending);
+        }
+        reporter.handle.limit_cooldown(self.own_cooldown_ends);
+        left
     }
 
     /// Removes the cooldown from a pending resignation, because the candidate was asked to campaign again.

@@ -92,6 +92,13 @@ impl DriverHandle {
         };
     }
 
+    /// Makes the reported cooldown end by `limit`.
+    pub(crate) fn limit_cooldown(&self, limit: Moment) {
+        if let CandidateActivity::Resigned(Some(end)) = &mut self.observations().activity {
+            *end = end.earliest(limit);
+        }
+    }
+
     /// Records how long the election had no leader before `term`. Call this method before [`Self::elected`]
     /// publishes the event.
     pub(crate) fn record_gap(&self, term: Term, gap: Duration) {
