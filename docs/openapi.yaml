@@ -236,15 +236,15 @@ paths:
       parameters:
         - name: forMs
           in: query
-          description: How long this candidate does not campaign.
-          schema: { type: integer, minimum: 1000, maximum: 3600000, default: 30000 }
+          description: How long this candidate does not campaign, from 1000 on. The longest wait wins. 0 ends the wait, and hands nothing over.
+          schema: { type: integer, minimum: 0, maximum: 3600000, default: 30000 }
         - name: election
           in: query
           description: Some of several elections. Without it, all.
           schema: { type: array, items: { type: string } }
       responses:
         "200":
-          description: This candidate does not lead any more.
+          description: This candidate does not lead any more. With `forMs=0`, its wait has ended.
           headers:
             Quorate-Term: { $ref: "#/components/headers/Term", description: "The term that ended, if it was one." }
           content: { text/plain: { schema: { type: string } } }

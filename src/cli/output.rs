@@ -58,3 +58,13 @@ pub(super) fn is_confirmed(prompt: &str) -> io::Result<bool> {
     io::stdin().read_line(&mut response)?;
     Ok(matches!(response.trim().to_ascii_lowercase().as_str(), "y" | "yes"))
 }
+
+/// Quotes a word for a shell. `shell_words::quote` leaves `{` and `!` bare, which bash expands.
+pub(super) fn quoted(word: &str) -> String {
+    let is_plain = |one: char| one.is_ascii_alphanumeric() || "-_./:,@+".contains(one);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}

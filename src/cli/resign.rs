@@ -2,7 +2,7 @@
 
 mod host;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::io;
 use std::path::PathBuf;
@@ -15,14 +15,14 @@ use quorate_admin::resign::{
 use quorate_admin::wording::some_of;
 use quorate_config::duration;
 
-use super::output::OutputFormat;
+use super::output::{OutputFormat, quoted};
 use super::{Exit, block_on, output};
 
 /// Ask an agent to hand over leadership, and not to campaign for a while
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ResignArguments {
-    /// How long the agent does not campaign afterwards, from 1s to 1h
+    /// How long the agent does not campaign afterwards, from 1s to 1h. 0 ends the wait of an earlier resign, and stops no work
     #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = stand_back)]
     stand_back: Duration,
     /// The election that the agent takes part in; an agent of another one is left alone [default: that of the
@@ -54,6 +54,9 @@ Examples:
   # all candidates of this host, before its maintenance
   quorate resign --all --for 10m
 
+  # the maintenance is over: campaign again
+  quorate resign --all --for 0
+
   # the candidate of the configured election; it names what still leads here
   quorate resign
 
@@ -77,10 +80,10 @@ Examples:
 
 The leader stops its work, releases the lease, notifies the other candidates, and does not campaign for the \
 given time. Another candidate takes over; if there is none, nobody leads. A standby does not campaign for that \
-time either. An agent accepts this from its own host, or from anyone who has its token.
+time either. Of several waits, the longest applies. An agent accepts this from its own host, or from anyone who has its token.
 
 Exits with 0 when the agent does not lead any more, and with 1 if it refuses, does not respond, or is of another election. \
-With --all it exits with 0 when nothing leads on this host any more.";
+With --all it exits with 0 when nothing leads on this host any more. With --for 0 it exits with 0 when the wait has ended.";
 
 const WAITING: &str =
     "no answer yet: it comes when the work has stopped and the lease is released; waiting for it";
@@ -90,8 +93,10 @@ const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration
 
 fn stand_back(text: &str) -> Result<Duration, String> {
     let (shortest, longest) = STAND_BACK_RANGE;
-    let asked = duration::parse(text).filter(|asked| (shortest..=longest).contains(asked));
-    asked.ok_or_else(|| "give a duration from 1s to 1h, with its unit, as 30s or 1m30s".to_owned())
+    let asked = duration::parse(text).filter(|asked| asked.is_zero() || (shortest..=longest).contains(asked));
+    asked.ok_or_else(|| {
+        "give a duration from 1s to 1h, with its unit, as 30s or 1m30s; or 0 to end the wait".to_owned()
+    })
 }
 
 fn address(text: &str) -> Result<String, String> {
@@ -111,7 +116,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
         arguments;
     if *all {
         return match Host::new(config.clone(), token_file.as_deref()) {
-            Ok(host) => host::resign_all(&host, *stand_back, *format),
+            Ok(host) => host::resign_all(&host, arguments),
             Err(error) => Ok(output::fail(&error, Exit::Configuration)),
         };
     }
@@ -126,7 +131,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     let is_chosen = address.is_some() || !election.is_empty() || config.is_some() && target.has_port();
     // A user who names no agent may expect the whole host to resign, so list the remaining leaders
     // afterwards.
-    let host = (!is_chosen).then(|| target.host());
+    let host = (!is_chosen && !stand_back.is_zero()).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
         Err(error) => return Ok(output::fail(&error, Exit::Failed)),
@@ -135,10 +140,37 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
         OutputFormat::Json => output::print_json(&report)?,
         OutputFormat::Text => output::print(&text(&report))?,
     }
+    warn_of_leaderless(std::slice::from_ref(&report), arguments);
     if let Some(host) = host {
         host::name_other_leaders(&host, report.agent())?;
     }
     Ok(Exit::Success)
+}
+
+fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
+    let names: BTreeSet<_> = reports.iter().flat_map(ResignReport::leaderless).map(String::as_str).collect();
+    if !names.is_empty() {
+        output::print_error(&format!(
+            "warning: no candidate has taken over {}, so the work may stay stopped for {}.\n\
+             To let a candidate that has resigned campaign again, run this for it: {}",
+            some_of(&Vec::from_iter(names)),
+            duration::format(arguments.stand_back),
+            undo_command(arguments)
+        ));
+    }
+}
+
+/// The command that ends the wait which these arguments begin.
+fn undo_command(arguments: &ResignArguments) -> String {
+    let ResignArguments { stand_back: _, election, all, address, token_file, output: _, config } = arguments;
+    let flag = |name: &str, value: &str| format!("--{name} {}", quoted(value));
+    let mut words = vec!["quorate resign --for 0".to_owned()];
+    words.extend(all.then(|| "--all".to_owned()));
+    words.extend(election.iter().map(|name| flag("election", name)));
+    words.extend(address.iter().map(|address| flag("address", address)));
+    words.extend(token_file.iter().map(|file| flag("token-file", &file.to_string_lossy())));
+    words.extend(config.iter().map(|file| flag("config", &file.to_string_lossy())));
+    words.join(" ")
 }
 
 fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {

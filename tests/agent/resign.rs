@@ -132,9 +132,9 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
     eventually("a leader", || leader.leads());
     let term = leader.term().unwrap();
     let address = leader.address.to_string();
-    let asked = boot();
     let (code, out, err) = resign(&["--address", &address, "--for", "1m", "-o", "json"]);
-    assert!(code == Some(0) && is_quiet(&err, asked), "{out}{err}");
+    assert!(code == Some(0) && err.contains("no candidate has taken over orders"), "{out}{err}");
+    assert!(err.ends_with(&format!(": quorate resign --for 0 --address {address}\n")), "{err}");
     let report: serde_json::Value = serde_json::from_str(&out).unwrap();
     let expected = serde_json::json!({
         "agent": address, "election": "orders", "released": term, "standBackMs": 60_000, "leader": null, "tookMs": null
@@ -360,4 +360,54 @@ fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
     });
     let (code, _, err) = resign(&[&address]);
     assert!(code == Some(1) && err.contains("its work may still run"), "{code:?}: {err}");
+}
+
+#[test]
+fn only_for_0_shortens_a_wait_and_it_stops_no_work() {
+    let voters = Voters::experienced(3, TTL);
+    let [first, second] =
+        leader_and_standby(|name| Launch::exec(name, voters.urls(), TTL, &[], &["sleep", "600"]));
+    first.resign(&["--for=10m"]);
+    eventually("the second leads", || second.leads());
+    first.resign(&["--for=1s"]);
+    second.resign(&["--for=10m"]);
+    assert_eq!(first.status()["phase"], "resigned");
+    first.resign(&["--for=0"]);
+    eventually("the first leads again", || first.leads());
+    let term = first.term();
+    for agent in [&first, &second] {
+        agent.resign(&["--for=0"]);
+    }
+    eventually("the second is a standby", || second.status()["phase"] == "observing");
+    first.still_leads(term);
+}
+
+#[test]
+fn for_0_keeps_the_backoff_after_failed_work() {
+    let voters = Voters::experienced(3, TTL);
+    let failing =
+        ["--health-cmd=false", "--health-interval=100ms", "--health-start-period=0", "--health-backoff=10m"];
+    let agent = Launch::exec("one", voters.urls(), TTL, &failing, &["sleep", "600"]).start();
+    eventually("it backs off", || agent.status()["phase"] == "resigned");
+    agent.resign(&["--for=1h"]);
+    agent.resign(&["--for=0"]);
+    throughout(Duration::from_secs(1), || assert_eq!(agent.status()["phase"], "resigned"));
+    assert_eq!(count(&agent.log(), "elected"), 1);
+}
+
+#[test]
+fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
+    let leads_all = || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}")) == 200);
+    eventually("it leads", leads_all);
+    let address = format!("--address={}", agent.address);
+    let (_, _, err) = resign(&[&address, "--for=10m"]);
+    assert!(err.contains("no candidate has taken over shard-0"), "{err}");
+    let (code, _, err) = resign(&[&address, "--for=0", "--election=shard-0"]);
+    assert!(code == Some(1) && err.contains("name no election"), "{err}");
+    agent.resign(&["--for=0"]);
+    eventually("it leads again", leads_all);
+    agent.resign(&["--for=0"]);
+    assert!(leads_all());
 }

@@ -10,6 +10,7 @@ use clap::{Args, Command};
 use quorate_inject::{Advice, Report};
 
 use super::InjectArguments;
+use crate::cli::output::quoted;
 
 /// The placeholder for a value that may have a secret. A shell refuses the line until the value is filled in.
 const WITHHELD: &str = "<as before>";
@@ -94,16 +95,6 @@ fn shown((name, value): &Flag) -> String {
         Some(value) if may_have_secret(name, value) => format!("--{name} {WITHHELD}"),
         Some(value) if value.starts_with('-') => format!("--{name}={}", quoted(value)),
         Some(value) => format!("--{name} {}", quoted(value)),
-    }
-}
-
-/// Quotes a word for a shell. `shell_words::quote` leaves `{` and `!` bare, which bash expands.
-fn quoted(word: &str) -> String {
-    let is_plain = |one: char| one.is_ascii_alphanumeric() || "-_./:,@+".contains(one);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }
 

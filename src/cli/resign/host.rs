@@ -6,11 +6,12 @@ use std::time::Duration;
 use quorate_admin::resign::{self, Host, HostReport, HostSurvey, ResignEvent, ResignReport};
 use quorate_admin::wording::some_of;
 
-use super::{WAITING, text};
+use super::{ResignArguments, WAITING, text, warn_of_leaderless};
 use crate::cli::output::{self, OutputFormat};
 use crate::cli::{Exit, block_on};
 
-pub(super) fn resign_all(host: &Host, stand_back: Duration, format: OutputFormat) -> anyhow::Result<Exit> {
+pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Result<Exit> {
+    let ResignArguments { stand_back, output: format, .. } = *arguments;
     let resigning = resign::resign_all(host, stand_back, |agent, event| print_event(agent, event, format));
     let report = match block_on(resigning)? {
         Ok(report) => report,
@@ -18,8 +19,9 @@ pub(super) fn resign_all(host: &Host, stand_back: Duration, format: OutputFormat
     };
     match format {
         OutputFormat::Json => output::print_json(&report)?,
-        OutputFormat::Text => print_report(&report)?,
+        OutputFormat::Text => print_report(&report, stand_back)?,
     }
+    warn_of_leaderless(&report.agents, arguments);
     print_left(&report.left, "it was started meanwhile, or --for is over. Ask again, with a longer --for");
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }
@@ -43,7 +45,7 @@ fn print_event(agent: &str, event: ResignEvent<'_>, format: OutputFormat) -> io:
     Ok(())
 }
 
-fn print_report(HostReport { agents, left }: &HostReport) -> io::Result<()> {
+fn print_report(HostReport { agents, left }: &HostReport, stand_back: Duration) -> io::Result<()> {
     for report in agents {
         let subject = match report {
             ResignReport::One(report) => format!("election {}", report.election),
@@ -57,8 +59,8 @@ fn print_report(HostReport { agents, left }: &HostReport) -> io::Result<()> {
         (true, true) => output::print(
             "no agent runs on this host; one in a container with its own network is not seen from here\n",
         ),
-        (true, false) => output::print("no candidate of this host leads any more\n"),
-        (false, _) => Ok(()),
+        (true, false) if !stand_back.is_zero() => output::print("no candidate of this host leads any more\n"),
+        _ => Ok(()),
     }
 }
 

@@ -48,6 +48,8 @@ fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_wait
     eventually("it waits", || a.waiting() == 1);
     next.delete();
     throughout(DRAIN, || assert_eq!(a.waiting(), 1));
+    a.agent.resign(&["--election=orders", "--for=0"]);
+    eventually("--for 0 lets the client lead", || a.agent.code("/leaderz?election=orders") == 200);
 }
 
 #[test]

@@ -3,15 +3,17 @@
 //! A process takes part in one election, or in a set whose names may change. [`Directory::follow`] also
 //! covers elections that join later.
 
+mod cooldowns;
+
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
 use quorate_host::clock;
-use quorate_proto::{Cooldown, EndReason, Moment, Term};
+use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
     CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
@@ -19,6 +21,7 @@ use quorate_runtime::{
 };
 use tokio::sync::watch;
 
+use self::cooldowns::Cooldowns;
 use crate::revision::RevisionStatus;
 use crate::rollout::WorkPolicy;
 use crate::roster::{CandidateStatus, Roster};
@@ -45,7 +48,6 @@ pub struct ElectionEntry {
     control: CandidateControl,
     steering: SteeringHandle,
     roster: watch::Receiver<Roster>,
-    away_until: Mutex<Option<Moment>>,
 }
 
 impl ElectionEntry {
@@ -76,18 +78,13 @@ impl ElectionEntry {
         self.steering.set_cause(term, end_word(EndReason::Lapsed), None);
     }
 
-    /// The end of the cooldown from [`Directory::resign`], for callers that start campaigns themselves.
-    #[must_use]
-    pub fn away_until(&self) -> Option<Moment> {
-        *self.away_until.lock().unwrap_or_else(PoisonError::into_inner)
+    fn name(&self) -> &str {
+        &self.handle.candidate_info().election
     }
 
     fn resign(&self, away: Duration) {
-        let until = clock::now().at.plus(away);
-        let mut noted = self.away_until.lock().unwrap_or_else(PoisonError::into_inner);
-        *noted = Some(noted.map_or(until, |before| before.latest(until)));
-        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(until)));
-        self.resigner.resign(Cooldown::For(away));
+        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(clock::now().at.plus(away))));
+        self.resigner.resign_for_operator(away);
     }
 
     fn set_worker_healthy(&self, is_healthy: bool) {
@@ -122,8 +119,7 @@ struct DirectoryState {
     mode: Mode,
     metrics_sink: Arc<dyn MetricsSink>,
     entries: watch::Sender<ElectionEntries>,
-    /// Until when this candidate wants no share of the set: `CLOCK_BOOTTIME` in nanoseconds.
-    away_until_boot_ns: AtomicU64,
+    cooldowns: Cooldowns,
     /// The worker of all elections fails its health check. Changed only while `entries` is locked.
     is_unhealthy: AtomicBool,
     /// The set has no election names. Otherwise `entries` is empty only until the elections have joined.
@@ -142,14 +138,13 @@ impl Directory {
     #[must_use]
     pub fn new(info: CandidateInfo, mode: Mode, report: Arc<dyn MetricsSink>) -> Self {
         let entries = watch::Sender::new(ElectionEntries::new());
-        let away_until_boot_ns = AtomicU64::new(0);
         Self {
             shared: Arc::new(DirectoryState {
                 candidate_info: info,
                 mode,
                 metrics_sink: report,
                 entries,
-                away_until_boot_ns,
+                cooldowns: Cooldowns::default(),
                 is_unhealthy: AtomicBool::new(false),
                 has_no_names: AtomicBool::new(false),
                 roster: watch::Sender::default(),
@@ -172,7 +167,6 @@ impl Directory {
             control: election.control.clone(),
             steering: election.steering_handle(),
             roster: self.shared.roster.subscribe(),
-            away_until: Mutex::default(),
         });
         self.list(Arc::clone(&entry));
         entry
@@ -323,27 +317,37 @@ impl Directory {
         } else {
             wanted
         };
-        if all {
-            let until = clock::now().at.plus(wanted).boot_ns();
-            self.shared.away_until_boot_ns.fetch_max(until, Ordering::Relaxed);
-        }
+        self.shared.cooldowns.extend((!all).then(|| entries.iter().map(|entry| entry.name())), away);
         for entry in entries {
             entry.resign(away);
         }
         away
     }
 
-    /// The remaining cooldown, if this candidate has resigned all elections.
+    /// Ends the cooldown that [`Self::resign`] has begun for `entries`. With `all`, also that of the whole set.
+    pub fn cancel_resignation(&self, entries: &[Arc<ElectionEntry>], all: bool) {
+        for entry in entries {
+            entry.work.report(WorkEvent::RequestCancelled);
+            entry.resigner.cancel();
+        }
+        self.shared.cooldowns.cancel((!all).then(|| entries.iter().map(|entry| entry.name())));
+    }
+
+    /// Whether a cooldown for all elections lasts at `now`.
     #[must_use]
-    pub fn away_for(&self, now: Moment) -> Option<Duration> {
-        let until = self.shared.away_until_boot_ns.load(Ordering::Relaxed);
-        (now.boot_ns() < until).then(|| Duration::from_nanos(until.abs_diff(now.boot_ns())))
+    pub fn has_resigned_all(&self, now: Moment) -> bool {
+        self.shared.cooldowns.covers_all(now)
+    }
+
+    /// Waits for the end of an election's cooldown from [`Self::resign`], for callers that start campaigns themselves.
+    pub async fn cooldown_over(&self, entry: &ElectionEntry) {
+        self.shared.cooldowns.over(entry.name(), || entry.set_repeats_campaigns(false)).await;
     }
 
     /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
     #[must_use]
     pub fn is_away(&self, now: Moment) -> bool {
-        self.away_for(now).is_some()
+        self.has_resigned_all(now)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || WorkHandle::has_any_been_stuck()
                 && self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())

@@ -41,6 +41,8 @@ pub enum WorkEvent {
     /// The candidate stops campaigning for a while, for the given cause. If a cooldown from a resign request is still
     /// running, that request remains the reported cause.
     Cooldown(CooldownCause),
+    /// An operator has cancelled the cooldown of a resign request.
+    RequestCancelled,
     /// The [`WorkResults`] so far have been counted for a rollout, and are cleared.
     ResultsCounted,
 }
@@ -66,7 +68,9 @@ struct Command {
     retry_at: Option<Moment>,
     crashed_term: Option<Term>,
     job: Option<(Term, JobEnd)>,
-    cooldown_cause: Option<CooldownCause>,
+    /// The cause of the last cooldown that nobody has requested.
+    own_cooldown: Option<CooldownCause>,
+    requested_until: Option<Moment>,
     results: WorkResults,
 }
 
@@ -134,6 +138,7 @@ impl WorkStatus {
             }
             (WorkEvent::JobEnded(term, end), Some(command)) => command.job = Some((term, end)),
             (WorkEvent::Cooldown(cause), Some(command)) => command.cool_down(cause, now),
+            (WorkEvent::RequestCancelled, Some(command)) => command.requested_until = None,
             (WorkEvent::ResultsCounted, Some(command)) => command.results = WorkResults::default(),
         }
         false
@@ -237,7 +242,8 @@ impl WorkStatus {
     /// The cause of the present or the last cooldown.
     #[must_use]
     pub fn cooldown_cause(&self) -> Option<CooldownCause> {
-        self.command?.cooldown_cause
+        let command = self.command?;
+        command.requested_until.map(CooldownCause::Request).or(command.own_cooldown)
     }
 
     /// How work has ended since [`WorkEvent::ResultsCounted`].
@@ -300,10 +306,11 @@ impl Command {
     }
 
     fn cool_down(&mut self, cause: CooldownCause, now: Moment) {
-        let is_requested =
-            matches!(self.cooldown_cause, Some(CooldownCause::Request(until)) if now.is_before(until));
-        if !is_requested || matches!(cause, CooldownCause::Request(_)) {
-            self.cooldown_cause = Some(cause);
+        if let CooldownCause::Request(until) = cause {
+            self.requested_until = Some(until);
+        } else {
+            self.requested_until.take_if(|until| !now.is_before(*until));
+            self.own_cooldown = Some(cause);
         }
     }
 }

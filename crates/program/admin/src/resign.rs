@@ -32,7 +32,7 @@ pub enum ResignEvent<'a> {
     Waiting,
     /// The agent has asked its work to stop, and is still waiting. Holds the agent's explanation.
     Stopping(&'a str),
-    /// The agent does not lead any more.
+    /// The agent does not lead any more, or has ended its wait.
     Resigned {
         /// The agent's election, unless it takes part in a set of elections.
         election: Option<&'a str>,
@@ -52,6 +52,15 @@ pub enum ResignReport {
 }
 
 impl ResignReport {
+    /// The resigned elections that nobody leads, although they are not paused.
+    #[must_use]
+    pub fn leaderless(&self) -> &[String] {
+        match self {
+            Self::One(report) => &report.leaderless,
+            Self::Several(report) => &report.leaderless,
+        }
+    }
+
     /// The agent's address.
     #[must_use]
     pub fn agent(&self) -> &str {
@@ -63,7 +72,7 @@ impl ResignReport {
 }
 
 /// Asks the agent to hand over, and not to campaign for the time `stand_back`. Waits until its work has stopped, and for
-/// a short time until others lead.
+/// a short time until others lead. A time of zero only ends the wait of earlier requests.
 ///
 /// # Errors
 ///
@@ -76,7 +85,7 @@ pub async fn resign(
     let named: Vec<_> = target.named.iter().cloned().collect();
     // Read `/status` first, with a short timeout. A server that is not an agent then fails fast, not after
     // the long timeout of `/resign`.
-    let found = find::find(target).await?;
+    let found = find::find(target, !stand_back.is_zero()).await?;
     resign_found(&found, &named, stand_back, &mut progress).await
 }
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 use quorate_api::hosting::Host;
 use quorate_api::{Election, Error, Leadership};
 use quorate_host::{clock, task};
-use quorate_proto::Moment;
 use quorate_runtime::metrics::LeaseFailure;
 use quorate_steering::{Directory, ElectionEntry};
 use tokio::runtime::Handle;
@@ -31,9 +30,6 @@ pub(super) struct Campaigns {
     lease_places: Arc<Semaphore>,
     shutdown: CancellationToken,
     rooms: Mutex<HashMap<String, Weak<Room>>>,
-    /// Until when `resign` keeps this agent from campaigning for a name. An entry outlives the client that
-    /// had to stop.
-    away: Mutex<HashMap<String, Moment>>,
 }
 
 /// The candidate for one election, behind a fair mutex by which the election's clients take turns.
@@ -60,8 +56,7 @@ impl Campaigns {
         shutdown: CancellationToken,
     ) -> Arc<Self> {
         let rooms = Mutex::default();
-        let away = Mutex::default();
-        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms, away })
+        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms })
     }
 
     /// Waits for the earlier clients of this election, and then until the agent is elected. `wait` limits both together.
@@ -85,7 +80,7 @@ impl Campaigns {
             none => none.insert(self.start(host, name, ttl)?),
         };
         candidate.keeper = None;
-        let is_away = within(left(), self.stay_away(&candidate.entry)).await.is_none();
+        let is_away = within(left(), self.directory.cooldown_over(&candidate.entry)).await.is_none();
         let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
         let won = match left() {
             None => {
@@ -109,15 +104,6 @@ impl Campaigns {
             candidate.keeper = self.keep(room);
         }
         Ok((won?, turn))
-    }
-
-    /// Waits until no `resign` request keeps the agent from campaigning for this election.
-    async fn stay_away(&self, entry: &ElectionEntry) {
-        // A request to resign all elections also covers elections that no client had named yet.
-        while let Some(left) = self.away_for(entry).or_else(|| self.directory.away_for(clock::now().at)) {
-            entry.set_repeats_campaigns(false);
-            tokio::time::sleep(left).await;
-        }
     }
 
     /// Keeps a candidate without a client alive for [`TIME_TO_ASK_AGAIN`]. The candidate needs as much memory
@@ -144,26 +130,12 @@ impl Campaigns {
         self.directory.list(Arc::clone(&entry));
         Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keeper: None })
     }
-
-    /// How long the agent must not campaign for this election, because of a `resign` request to the current
-    /// or an earlier candidate.
-    fn away_for(&self, entry: &ElectionEntry) -> Option<Duration> {
-        let name = &entry.handle.candidate_info().election;
-        let now = clock::now().at;
-        let mut away = locked(&self.away);
-        away.retain(|_, until| now.is_before(*until));
-        let requested = entry.away_until().filter(|until| now.is_before(*until));
-        let until = requested.into_iter().chain(away.get(name).copied()).reduce(Moment::latest)?;
-        away.insert(name.clone(), until);
-        Some(until.observer_elapsed(now))
-    }
 }
 
 impl Drop for Candidate {
     fn drop(&mut self) {
         let Campaigns { directory, tasks, runtime, .. } = &*self.campaigns;
         directory.leave(&self.entry);
-        self.campaigns.away_for(&self.entry);
         if let Some(election) = self.election.take() {
             tasks.spawn_on(task::own(election.end()), runtime);
         }

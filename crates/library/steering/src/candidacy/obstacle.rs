@@ -68,7 +68,7 @@ impl Obstacle {
                 "its command has ended there, and is not started again yet; see `exec --on-exit restart`"
             }
             Self::Resigned => {
-                "it was asked to resign, and campaigns again when the time of `resign --for` is over"
+                "it was asked to resign, and campaigns again when the time of `resign --for` is over, or after `resign --for 0`"
             }
             Self::AwayFromSet => {
                 "it has resigned all its elections, is stuck in one, or its worker is unhealthy"

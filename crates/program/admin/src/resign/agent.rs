@@ -77,6 +77,9 @@ impl Agent {
         let outcome = match code {
             StatusCode::OK => Outcome::Done,
             StatusCode::ACCEPTED => Outcome::Stopping,
+            StatusCode::BAD_REQUEST if body.starts_with(r#"forMs="0""#) => {
+                return Err(ResignError::CannotCancel { address: self.address.clone() });
+            }
             StatusCode::FORBIDDEN | StatusCode::BAD_REQUEST => Outcome::Refused,
             _ => {
                 return Err(ResignError::CannotResign { address: self.address.clone(), code: code.as_u16() });

@@ -49,6 +49,11 @@ pub enum ResignError {
         "the server at {address} is not an agent that can resign (HTTP {code}); give the --address of one"
     )]
     CannotResign { address: String, code: u16 },
+    /// The agent does not know `forMs=0`.
+    #[error(
+        "the agent at {address} is older than 0.5.0, and does not know --for 0; restart it to end its wait"
+    )]
+    CannotCancel { address: String },
     /// The agent's elections or identity differ from the expected ones.
     #[error(
         "the agent at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \

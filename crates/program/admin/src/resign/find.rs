@@ -39,7 +39,7 @@ impl AgentFilter {
 /// # Errors
 ///
 /// If no agent matches the target, or more than one does.
-pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
+pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<Found, ResignError> {
     let ResignTarget { agent, wanted, named, may_have_moved } = target;
     let expected = identify(agent, &wanted).await;
     let mut others = Vec::new();
@@ -51,9 +51,9 @@ pub(super) async fn find(target: ResignTarget) -> Result<Found, ResignError> {
         }
     }
     let found = match expected {
-        Ok(expected) => choose(iter::once(expected).chain(others).collect())?,
+        Ok(expected) => choose(iter::once(expected).chain(others).collect(), prefers_leader)?,
         Err(error) if others.is_empty() => return Err(error),
-        Err(_) => choose(others)?,
+        Err(_) => choose(others, prefers_leader)?,
     };
     let known: BTreeSet<_> = found.status.names().collect();
     match named.iter().find(|name| !known.contains(name.as_str())) {
@@ -78,11 +78,11 @@ async fn identify(agent: Agent, wanted: &AgentFilter) -> Result<Found, ResignErr
     if wanted.accepts(&status) { Ok(Found { agent, status }) } else { Err(other(agent, &status, wanted)) }
 }
 
-/// Picks the agent to ask: the only one found, or the only leader if all take part in the same election.
-fn choose(mut found: Vec<Found>) -> Result<Found, ResignError> {
+/// Picks the agent to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
+fn choose(mut found: Vec<Found>, prefers_leader: bool) -> Result<Found, ResignError> {
     let is_one_election = found.iter().all(|other| what(&other.status) == what(&found[0].status));
     let leads = |found: &Found| found.status.term.is_some();
-    if is_one_election && found.iter().filter(|one| leads(one)).count() == 1 {
+    if prefers_leader && is_one_election && found.iter().filter(|one| leads(one)).count() == 1 {
         found.retain(leads);
     }
     match <[Found; 1]>::try_from(found) {

@@ -12,7 +12,7 @@ use super::ResignEvent;
 use super::agent::{Agent, Answer, Outcome};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
+use super::waiting::{Terms, leaderless, next_leaders, stopped, with_progress_notice};
 
 /// The handover of a single election.
 #[derive(Debug, Serialize)]
@@ -30,6 +30,8 @@ pub struct SingleResignReport {
     pub leader: Option<SeenLeader>,
     /// The time from the request until the next leader was seen.
     pub took_ms: Option<u64>,
+    #[serde(skip)]
+    pub(super) leaderless: Vec<String>,
 }
 
 pub(super) async fn resign(
@@ -60,6 +62,7 @@ pub(super) async fn resign(
         None => agent.status().await.ok().and_then(|status| status.leader),
     };
     let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(asked)));
+    let unled = (leader.is_none() && !stand_back.is_zero()).then_some(name);
     Ok(SingleResignReport {
         agent: agent.address.clone(),
         election,
@@ -67,5 +70,6 @@ pub(super) async fn resign(
         stand_back_ms: whole_ms(stand_back),
         leader,
         took_ms,
+        leaderless: leaderless(agent, unled.into_iter().collect()).await,
     })
 }

@@ -97,7 +97,7 @@ pub async fn resign_all(
     }
     // Check again: a service may have restarted meanwhile, or a short `stand_back` may have expired.
     let failed: Vec<_> = failures.iter().map(|failure| failure.agent.as_str()).collect();
-    let mut left = survey(host, &failed).await?;
+    let mut left = if stand_back.is_zero() { HostSurvey::default() } else { survey(host, &failed).await? };
     left.failures.append(&mut failures);
     Ok(HostReport { agents, left })
 }
@@ -154,6 +154,7 @@ async fn outcome<T>(agent: &Agent, result: Result<T, ResignError>) -> Option<Res
         Err(error @ ResignError::Refused { .. }) => {
             format!("{error}; ask it with --address {address} --token-file FILE")
         }
+        Err(error @ ResignError::CannotCancel { .. }) => error.to_string(),
         Err(error) => format!("the agent at {address} has not resigned: {error}"),
     };
     Some(Err(AgentFailure { agent: address.clone(), error }))

@@ -13,7 +13,7 @@ use super::ResignEvent;
 use super::agent::{Agent, Answer, Outcome};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
+use super::waiting::{Terms, leaderless, next_leaders, stopped, with_progress_notice};
 
 /// How many election names go into one request. The request line fits this many URL-encoded names of maximum
 /// length.
@@ -30,6 +30,8 @@ pub struct SetResignReport {
     /// The time from the request until every election had a new leader; null if an election has no leader
     /// yet.
     pub took_ms: Option<u64>,
+    #[serde(skip)]
+    pub(super) leaderless: Vec<String>,
 }
 
 /// An election that the agent led.
@@ -50,7 +52,7 @@ pub(super) async fn resign(
     stand_back: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<SetResignReport, ResignError> {
-    let led = led(status, named);
+    let led = if stand_back.is_zero() { Terms::new() } else { led(status, named) };
     let asked = clock::now().at;
     // A single request without names resigns from all elections.
     let requests = if named.is_empty() { vec![named] } else { named.chunks(MAX_CONCURRENT_NAMES).collect() };
@@ -75,7 +77,9 @@ pub(super) async fn resign(
     let elections: Vec<_> = led.into_iter().map(handover).collect();
     let is_done = elections.iter().all(|election| election.leader.is_some());
     let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(asked)));
-    Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms })
+    let unled = elections.iter().filter(|one| one.leader.is_none()).map(|one| one.election.as_str());
+    let leaderless = leaderless(agent, unled.collect()).await;
+    Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms, leaderless })
 }
 
 /// The terms of the elections that the agent leads, limited to `named` unless that is empty.

@@ -3,6 +3,7 @@
 
 use quorate_proto::Term;
 use quorate_runtime::printable;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 /// The status of an agent, or of one election in the status of a set.
@@ -18,6 +19,7 @@ pub(super) struct AgentStatus {
     /// The agent's own term, while it leads.
     pub(super) term: Option<Term>,
     pub(super) leader: Option<SeenLeader>,
+    pub(super) pause: Option<IgnoredAny>,
 }
 
 /// The leader that the agent has observed.

@@ -1,12 +1,13 @@
 //! Follows a handover by polling the agent: until its work has stopped, and until others lead.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Term;
+use quorate_runtime::printable;
 use tokio::time::{sleep, timeout};
 
 use super::ResignEvent;
@@ -88,4 +89,17 @@ pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<S
         sleep(POLL_INTERVAL).await;
     }
     leaders
+}
+
+/// Those of the `names` for which the agent sees neither a leader nor a pause. Empty if the agent has exited, as a job does.
+pub(super) async fn leaderless(agent: &Agent, names: BTreeSet<&str>) -> Vec<String> {
+    if names.is_empty() {
+        return Vec::new();
+    }
+    let status = agent.status().await.unwrap_or_default();
+    let named = status.elections().filter(|(name, _)| names.contains(name));
+    named
+        .filter(|(_, one)| one.leader.is_none() && one.pause.is_none())
+        .map(|(name, _)| printable(name))
+        .collect()
 }

@@ -1,4 +1,4 @@
-//! `POST /resign`: hands leadership over, and does not campaign for a while.
+//! `POST /resign`: hands leadership over, and does not campaign for a while. `forMs=0` only ends that wait.
 //!
 //! Allowed clients are the processes of this host, which could also kill the agent, and any client with the
 //! token of `http.resignTokenFile`. Browsers are refused, because any web page can make them send requests to
@@ -76,6 +76,9 @@ pub(super) async fn resign(
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
     let entries = endpoints.named(query)?;
+    if stand_back.is_zero() {
+        return Ok(cancel(&endpoints, &connection, &entries, endpoints.is_about_set(query)));
+    }
     let is_election_set = endpoints.directory.is_election_set();
     let for_ms = whole_ms(stand_back);
     tracing::info!(peer = %connection.peer, for_ms, elections = is_election_set.then_some(entries.len()), "asked to resign");
@@ -100,6 +103,24 @@ pub(super) async fn resign(
     Ok(text_response(StatusCode::OK, format!("{who}; it does not campaign for {seconds} s")))
 }
 
+/// Ends the wait of earlier requests, and stops no work.
+fn cancel(
+    endpoints: &Endpoints,
+    connection: &Connection,
+    entries: &[Arc<ElectionEntry>],
+    all: bool,
+) -> Response {
+    let directory = &endpoints.directory;
+    if !all && directory.is_election_set() && directory.has_resigned_all(clock::now().at) {
+        let message =
+            "this candidate has resigned all its elections together: to end that wait, name no election";
+        return text_response(StatusCode::BAD_REQUEST, message);
+    }
+    tracing::info!(peer = %connection.peer, "asked to campaign again");
+    directory.cancel_resignation(entries, all);
+    text_response(StatusCode::OK, "no earlier `resign` keeps this candidate from campaigning now")
+}
+
 /// Parses `forMs`, the time for which this candidate must not campaign. The error is a message for the
 /// client.
 fn stand_back(query: Option<&str>) -> Result<Duration, String> {
@@ -113,9 +134,9 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let Some(asked) = times().next() else { return Ok(STAND_BACK) };
     let (shortest, longest) = STAND_BACK_RANGE;
     let stand_back = asked.parse().ok().map(Duration::from_millis);
-    stand_back.filter(|asked| (shortest..=longest).contains(asked)).ok_or_else(|| {
+    stand_back.filter(|asked| asked.is_zero() || (shortest..=longest).contains(asked)).ok_or_else(|| {
         format!(
-            "forMs={asked:?} is not a valid time to stay out of the election; give whole milliseconds from {} to {}",
+            "forMs={asked:?} is not a valid time to stay out of the election; give whole milliseconds from {} to {}, or 0 to end the wait",
             shortest.as_millis(),
             longest.as_millis()
         )
