@@ -269,7 +269,9 @@ fn execute(
             one_or_all(&arguments.common.config, arguments.common.all, resume)
         }
         Command::History(arguments) => {
-            one_or_all(&arguments.config, arguments.all, |loaded| history::execute(loaded, &arguments))
+            configured_with(&arguments.config, arguments.config.name_or_all(arguments.all), |loaded| {
+                history::execute(loaded, &arguments)
+            })
         }
         Command::ChangeVoters(arguments) => {
             configured_with(&arguments.config, ElectionName::Optional, |loaded| {
@@ -302,7 +304,7 @@ fn single(
             return command(loaded);
         }
         output::print_error(
-            "election must be one name here: name one by --election; `pause`, `resume` and `history` take --all, too",
+            "election must be one name here: name one by --election; `pause` and `resume` take --all, too",
         );
         Ok(Exit::Configuration)
     }

@@ -6,7 +6,7 @@ use clap::Args;
 use quorate_admin::check::{CheckReport, check};
 use quorate_config::Loaded;
 
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::TableFormat;
 use super::style::Paint;
 use super::{Exit, block_on, output};
@@ -14,6 +14,7 @@ use super::{Exit, block_on, output};
 /// Test whether these voters can hold an election, before anything depends on them
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(arg = election_name())]
 pub(super) struct CheckArguments {
     /// A table for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = TableFormat::Table)]

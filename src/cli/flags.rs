@@ -9,7 +9,7 @@ use quorate_config::keys::{
     CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
     VOTERS, environment_name, find,
 };
-use quorate_config::{Flags, LIST, duration};
+use quorate_config::{ElectionName, Flags, LIST, duration};
 use quorate_host::files;
 
 use super::variables::with_variable;
@@ -22,6 +22,13 @@ pub(super) const NAME: &str = "name";
 pub(super) struct ConfigFlags(pub(super) Flags);
 
 impl ConfigFlags {
+    /// Whether a command that shows all elections by default needs a name. An empty name on the command line is
+    /// a mistake, and not a request for all elections.
+    pub(super) fn name_or_all(&self, all: bool) -> ElectionName {
+        let is_named = self.0.values.iter().any(|(key, _)| key.path == ELECTION);
+        if is_named && !all { ElectionName::Required } else { ElectionName::Optional }
+    }
+
     /// The configuration file, named by flag or environment, if it is a pipe and so can be read only once.
     pub(super) fn pipe(&self) -> Option<PathBuf> {
         let of_environment = || std::env::var_os(CONFIG_ENVIRONMENT).map(PathBuf::from);
@@ -93,9 +100,9 @@ fn argument(key: &Key) -> Option<Arg> {
     Some(with_variable(argument, &environment_name(key.path)))
 }
 
-/// The positional `ELECTION` argument, for commands that act on an election. Conflicts with the flag `rival`.
-pub(super) fn election_name(rival: &'static str) -> Arg {
-    Arg::new(NAME).value_name("ELECTION").conflicts_with_all([ELECTION, rival]).help("The same as --election")
+/// The positional `ELECTION` argument, for commands that act on an election.
+pub(super) fn election_name() -> Arg {
+    Arg::new(NAME).value_name("ELECTION").conflicts_with(ELECTION).help("The same as --election")
 }
 
 /// Hides the flags that only candidates need from the help of a command that only polls voters. The flags are still accepted.

@@ -19,9 +19,9 @@ use super::{Exit, block_on, output, warned};
 /// Show who led, from when to when, and why it ended
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
-#[command(arg = election_name("all"))]
+#[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct HistoryArguments {
-    /// All elections of the key prefix
+    /// All elections of the key prefix. This is the default if no election is named
     #[arg(long)]
     pub(super) all: bool,
     /// A table for people, or JSON for programs
@@ -56,15 +56,18 @@ pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::R
 }
 
 async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
-    let history = match History::read(config, arguments.all).await {
+    let all = arguments.all || config.named_election().is_none() && config.election_set.is_none();
+    let history = match History::read(config, all).await {
         Ok(history) => history,
         Err(error) => return Ok(output::fail(&error, Exit::NoQuorum)),
     };
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&entries(&history.tenures))? + "\n",
         OutputFormat::Text if history.tenures.is_empty() => {
-            if !arguments.all {
-                output::print_error("this is for one election; --all shows the others");
+            if !all {
+                output::print_error(
+                    "this is only for the election that is named or configured; --all shows the others",
+                );
             }
             "the voters have no leadership on record\n".to_owned()
         }

@@ -37,7 +37,7 @@ pub(super) struct ResumeArguments {
 
 #[derive(Debug, Args)]
 #[command(mut_args = of_asking)]
-#[command(arg = election_name("all"))]
+#[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct CommonArguments {
     /// All elections of the key prefix, in every namespace
     #[arg(long)]

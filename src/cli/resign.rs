@@ -29,6 +29,9 @@ pub(super) struct ResignArguments {
     /// configuration, if there is one]. Of several elections, the ones to hand over; repeat it for each [default: all]
     #[arg(long, value_name = "NAME")]
     election: Vec<String>,
+    /// The same as --election
+    #[arg(value_name = "ELECTION", conflicts_with_all = ["election", "all"])]
+    name: Option<String>,
     /// Ask every agent of this host, whatever its elections and its port. This also stops cron jobs that are running
     #[arg(long, conflicts_with_all = ["election", "address"])]
     all: bool,
@@ -42,6 +45,7 @@ pub(super) struct ResignArguments {
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
     output: OutputFormat,
     #[arg(
+        short,
         long,
         help = "The YAML file [default: $QUORATE_CONFIG, else /etc/quorate/quorate.yaml if it is there]",
         value_name = "FILE"
@@ -61,7 +65,7 @@ Examples:
   quorate resign
 
   # of several candidates on this host, that of this election
-  quorate resign --election reports
+  quorate resign reports
 
   # of many elections of an agent, only these
   quorate resign --election shard-7 --election=shard-{10..19}
@@ -112,8 +116,9 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
-    let ResignArguments { stand_back, election, all, address, token_file, output: format, config } =
+    let ResignArguments { stand_back, election, name, all, address, token_file, output: format, config } =
         arguments;
+    let election = if name.is_some() { name.as_slice() } else { election };
     if *all {
         return match Host::new(config.clone(), token_file.as_deref()) {
             Ok(host) => host::resign_all(&host, arguments),
@@ -162,11 +167,12 @@ fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
 
 /// The command that ends the wait which these arguments begin.
 fn undo_command(arguments: &ResignArguments) -> String {
-    let ResignArguments { stand_back: _, election, all, address, token_file, output: _, config } = arguments;
+    let ResignArguments { stand_back: _, election, name, all, address, token_file, output: _, config } =
+        arguments;
     let flag = |name: &str, value: &str| format!("--{name} {}", quoted(value));
     let mut words = vec!["quorate resign --for 0".to_owned()];
     words.extend(all.then(|| "--all".to_owned()));
-    words.extend(election.iter().map(|name| flag("election", name)));
+    words.extend(election.iter().chain(name).map(|name| flag("election", name)));
     words.extend(address.iter().map(|address| flag("address", address)));
     words.extend(token_file.iter().map(|file| flag("token-file", &file.to_string_lossy())));
     words.extend(config.iter().map(|file| flag("config", &file.to_string_lossy())));

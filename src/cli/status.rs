@@ -16,7 +16,7 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use quorate_admin::status::{ElectionPoller, Status, StatusReport};
-use quorate_config::{Config, ElectionName, Loaded, keys};
+use quorate_config::{Config, ElectionName, Loaded};
 use quorate_host::clock;
 use quorate_runtime::printable;
 use tokio::signal::unix::{SignalKind, signal};
@@ -30,7 +30,7 @@ use super::{Exit, block_on, output, warned};
 /// Ask the voters who leads; needs no running agent
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
-#[command(arg = election_name("all"))]
+#[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct StatusArguments {
     /// List all elections of the key prefix, and the locks that are held. This is the default if no election is named
     #[arg(long, conflicts_with = "watch")]
@@ -46,11 +46,8 @@ pub(super) struct StatusArguments {
 }
 
 impl StatusArguments {
-    /// Whether the command needs an election name. An empty name on the command line is a mistake, and not a
-    /// request for all elections.
     pub(super) fn election_name(&self) -> ElectionName {
-        let is_named = self.config.0.values.iter().any(|(key, _)| key.path == keys::ELECTION);
-        if self.watch || is_named && !self.all { ElectionName::Required } else { ElectionName::Optional }
+        if self.watch { ElectionName::Required } else { self.config.name_or_all(self.all) }
     }
 }
 

@@ -7,13 +7,14 @@ use quorate_admin::switchover::{SwitchoverEvent, SwitchoverFailure, SwitchoverOp
 use quorate_config::Loaded;
 use quorate_steering::SwitchoverError;
 
-use super::flags::{ConfigFlags, of_asking, positive};
+use super::flags::{ConfigFlags, election_name, of_asking, positive};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
 
 /// Hand leadership over to a certain candidate
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(arg = election_name())]
 pub(super) struct SwitchoverArguments {
     /// The identity of the candidate that leads next
     #[arg(long, value_name = "IDENTITY", value_parser = clap::builder::NonEmptyStringValueParser::new())]

@@ -17,7 +17,7 @@ use super::{Exit, block_on, output, warned};
 /// Wait until somebody leads, as the voters see it; the result is true for an instant only
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking, mut_arg("identity", |argument| argument.hide(false)))]
-#[command(arg = election_name("voters_back"))]
+#[command(arg = election_name().conflicts_with("voters_back"))]
 pub(super) struct WaitArguments {
     /// Wait for this leader [default: anybody]
     #[arg(long, value_name = "IDENTITY", conflicts_with = "myself", value_parser = clap::builder::NonEmptyStringValueParser::new())]

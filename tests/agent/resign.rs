@@ -404,7 +404,7 @@ fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
     let address = format!("--address={}", agent.address);
     let (_, _, err) = resign(&[&address, "--for=10m"]);
     assert!(err.contains("no candidate has taken over shard-0"), "{err}");
-    let (code, _, err) = resign(&[&address, "--for=0", "--election=shard-0"]);
+    let (code, _, err) = resign(&[&address, "--for=0", "shard-0"]);
     assert!(code == Some(1) && err.contains("name no election"), "{err}");
     agent.resign(&["--for=0"]);
     eventually("it leads again", leads_all);

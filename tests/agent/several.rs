@@ -390,6 +390,10 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
         text
     };
     eventually("the history has it", || succeeds("history", &["--all"]).contains("orders"));
+    assert!(succeeds("history", &[]).contains("orders"));
+    assert!(succeeds("history", &["--election=orders", "--election=other"]).contains("orders"));
+    assert!(!succeeds("history", &["shard-{0..1}"]).contains("orders"));
+    assert!(succeeds("switchover", &["orders", "--to=one"]).contains("one leads already"));
     assert!(succeeds("check", &[]).starts_with("voters"));
     let check: Value = serde_json::from_str(&succeeds("check", &["-o", "json"])).unwrap();
     assert_eq!((&check["election"], &check["votersAnswering"]), (&Value::Null, &3.into()));
@@ -399,7 +403,7 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
     succeeds("resume", &["--all"]);
     eventually("it leads again", || agent.leads());
     for (command, more) in
-        [("status", &["--watch"][..]), ("history", &[]), ("pause", &["--for=1h"]), ("resume", &[])]
+        [("status", &["--watch"][..]), ("history", &[""]), ("pause", &["--for=1h"]), ("resume", &[])]
     {
         let (code, text) = quorate(command, &voters, more);
         assert!(code == Some(64) && text.contains("election must be given"), "{command}: {text}");

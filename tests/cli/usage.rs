@@ -99,7 +99,7 @@ fn what_people_type_is_accepted() {
 
     let by_position = quorate(&[&["status", "billing"], &NOWHERE[2..]].concat());
     assert!(out(&by_position).starts_with("election   billing\n"), "{by_position:?}");
-    for command in ["status", "history", "pause", "resume", "wait"] {
+    for command in ["status", "history", "pause", "resume", "wait", "switchover", "resign", "check"] {
         let output = quorate(&[command, "billing", "--election", "orders"]);
         assert!(String::from_utf8_lossy(&output.stderr).contains("cannot be used with"), "{output:?}");
     }

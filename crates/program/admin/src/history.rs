@@ -61,7 +61,8 @@ pub fn entries(tenures: &[Tenure]) -> Vec<Entry<'_>> {
 }
 
 impl History {
-    /// Reads the history of the configured election and its `--limit` slots, or of `all` elections of its key prefix.
+    /// Reads the history of the configured election and its `--limit` slots, of the configured set, or of `all`
+    /// elections of its key prefix.
     ///
     /// # Errors
     ///
@@ -69,10 +70,13 @@ impl History {
     pub async fn read(config: &Config, all: bool) -> Result<Self, QuorumError> {
         let client = AdminClient::new(config).await;
         client.verify_voters().await?;
-        let election = (!all).then_some(client.election.as_str());
-        let Some(tenures) = read_settled_history(&client.note_store, election).await else {
+        let election = (!all && config.election_set.is_none()).then_some(client.election.as_str());
+        let Some(mut tenures) = read_settled_history(&client.note_store, election).await else {
             return Err(client.explain_no_quorum().await);
         };
+        if !all && let Some(set) = &config.election_set {
+            tenures.retain(|tenure| set.names.contains(&tenure.election));
+        }
         Ok(Self { tenures, client })
     }
 
