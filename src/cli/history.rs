@@ -1,5 +1,8 @@
 //! `quorate history`: who led, from when to when, and why each leadership ended.
 
+mod legend;
+
+use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
@@ -42,8 +45,8 @@ Examples:
   quorate history -o json | jq -r .[-1].identity
 
 Voters keep up to 100 leaderships of each election, and ten of each election of a set; locks have none. A name includes all \
-slots of `exec --limit`. The oldest comes first. Times are from the leaders' clocks. `expired` means that the leader crashed \
-or was cut off, and its lease ran out. If no other candidate ran then, the leadership may have ended long before the next one \
+slots of `exec --limit`. The oldest comes first. Times are from the leaders' clocks. The reasons under ENDED are explained \
+below the table, on standard error. If a leader crashed while no other candidate ran, the leadership may have ended long before the next one \
 began: TO says `or earlier`. CHURN shows the changes of leader that the alert QuorateLeaseChurn counts.
 
 Exits with 0, and with 69 if fewer than a quorum of voters respond, or they store another list of voters.";
@@ -73,6 +76,11 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
         }
         OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::for_stdout()),
     })?;
+    let legend = legend::of(&history.tenures);
+    if arguments.output == OutputFormat::Text && !legend.is_empty() {
+        // Not on standard output, where scripts count or search the rows. The table is complete without it.
+        let _ = writeln!(io::stderr(), "\n{}", legend.join("\n"));
+    }
     Ok(Exit::Success)
 }
 

@@ -63,6 +63,9 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
     eventually("the candidate shows the same", || reported(&c.status()["history"]) == expected);
     let table = quorate("history", &voters, &["--all"]);
     assert!(table.out.starts_with("ELECTION  TERM") && table.out.lines().count() == 5, "{}", table.out);
+    for reason in ["expired", "shutdown", "resigned", "lapsed", "lost"] {
+        assert_eq!(table.err.contains(&format!("\n{reason}: the ")), table.out.contains(reason), "{table:?}");
+    }
 
     assert_eq!(c.end().0, Some(0));
     let reset = quorate("reset", &voters, &["--yes", "--ttl=3s"]);

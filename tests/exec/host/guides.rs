@@ -40,8 +40,9 @@ fn start_leader(machine: &Machine) -> Started {
 
 /// After a pause either may win, and the page shows one case.
 fn as_if_host_2_won(printed: &str) -> String {
-    let (before, last) = printed.trim_end().rsplit_once('\n').unwrap_or_default();
-    format!("{before}\n{}", last.replace("host-1", "host-2"))
+    let (rows, legend) = printed.split_at(printed.find("\n\n").unwrap_or(printed.len()));
+    let (before, last) = rows.trim_end().rsplit_once('\n').unwrap_or_default();
+    format!("{before}\n{}{legend}", last.replace("host-1", "host-2"))
 }
 
 #[test]
@@ -152,7 +153,7 @@ fn the_example_of_the_quickstart_hands_over() {
         let shown = Shown::on("start/quickstart.md", "handover");
         let (before, last) = shown.commands().trim_end().rsplit_once('\n').unwrap();
         // The servers are daemons, which end with the namespace. The last line is repeated, because a stall may outlast the sleeps.
-        let script = format!("{before}\nwhile :; do {last} >next; mv next history; sleep 0.2; done");
+        let script = format!("{before}\nwhile :; do {last} &>next; mv next history; sleep 0.2; done");
         let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
         let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
         eventually("the first one leads", || passes(9797, "/leaderz") || machine.path("history").exists());
