@@ -454,3 +454,17 @@ fn reset_removes_the_records_of_the_largest_set() {
         voters.servers.iter().all(|server| server.command(&["EXISTS", "quorate:memory"]).unwrap() == "0")
     );
 }
+
+#[test]
+fn status_and_check_show_one_voter_as_reduced_safety() {
+    let voters = Voters::experienced(1, TTL);
+    for (command, more) in [
+        ("status", "--all"),
+        ("status", "orders"),
+        ("status", "shard-{0..1}"),
+        ("check", "--election=orders"),
+    ] {
+        let (_, text) = quorate(command, &voters, &[more]);
+        assert!(text.contains("reduced: there is one voter") && !text.contains("safest"), "{text}");
+    }
+}

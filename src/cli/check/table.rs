@@ -37,7 +37,7 @@ pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
     if !check.seen.is_empty() {
         fact("seen", &check.seen.iter().map(seen).collect::<Vec<_>>().join("; "), Mark::None);
     }
-    crate::cli::status::trust::line(check.report.trust_servers, &mut fact);
+    crate::cli::status::trust::line(report.trust_servers, *voters, &mut fact);
     text.push('\n');
     let rows = check.voter.iter().map(|voter| (mark_of(voter, &check.findings), row(voter)));
     text.push_str(&paint.table(HEADINGS, rows));

@@ -69,7 +69,7 @@ fn facts(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
     let voters = &listing.voters;
     fact("voters", &table::voters(voters), table::voters_mark(voters));
     change::line(voters, &mut fact);
-    trust::line(voters.trust_servers, &mut fact);
+    trust::line(voters.trust_servers, voters.voters, &mut fact);
     text
 }
 

@@ -42,7 +42,7 @@ pub(super) fn table(set: &SetReport, paint: Paint) -> String {
         fact("shared", &warning, Mark::Warn);
     }
     candidates::revision_lines(&set.candidates, &set.absent_revisions, &mut fact);
-    trust::line(set.trust_servers, &mut fact);
+    trust::line(set.trust_servers, set.elections.first().map_or(0, |first| first.voters), &mut fact);
     let rows = set.leaders.iter().map(|share| {
         let names: Vec<_> = share.elections.iter().map(String::as_str).collect();
         (Mark::None, [share.named.clone(), names.len().to_string(), some_of(&names)])

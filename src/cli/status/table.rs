@@ -55,7 +55,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         fact("margin", &format!("{held} hold the leader, {spare} more than needed"), Mark::None);
     }
     change::line(report, &mut fact);
-    super::trust::line(report.trust_servers, &mut fact);
+    super::trust::line(report.trust_servers, report.voters, &mut fact);
     text.push('\n');
     text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
     if !report.notes_for_people.is_empty() {
