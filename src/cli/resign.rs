@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::resign::{
-    Host, ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
+    Host, ResignError, ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
 };
 use quorate_admin::wording::some_of;
 use quorate_config::duration;
@@ -139,6 +139,12 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     let host = (!is_chosen && !stand_back.is_zero()).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
+        Err(error @ (ResignError::OtherAgent { .. } | ResignError::UnknownElection { .. }))
+            if stand_back.is_zero() =>
+        {
+            let hint = "If the client of an agent has left its election, end the wait with --all or --address, without a name";
+            return Ok(output::fail(&format!("{error}\n{hint}"), Exit::Failed));
+        }
         Err(error) => return Ok(output::fail(&error, Exit::Failed)),
     };
     match format {
@@ -156,10 +162,9 @@ fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
     let names: BTreeSet<_> = reports.iter().flat_map(ResignReport::leaderless).map(String::as_str).collect();
     if !names.is_empty() {
         output::print_error(&format!(
-            "warning: no candidate has taken over {}, so the work may stay stopped for {}.\n\
+            "warning: no candidate has taken over {}, so the work may stay stopped until --for is over.\n\
              To let a candidate that has resigned campaign again, run this for it: {}",
             some_of(&Vec::from_iter(names)),
-            duration::format(arguments.stand_back),
             undo_command(arguments)
         ));
     }

@@ -90,7 +90,10 @@ impl Inbox {
 
     pub(crate) fn add_resignation(&self, resignation: Resignation) {
         self.post(|state| {
-            if state.resignations.len() < MAX_RESIGNATIONS {
+            if resignation == Resignation::Cancelled {
+                state.resignations.retain(|earlier| *earlier != resignation);
+                state.resignations.push(resignation);
+            } else if state.resignations.len() < MAX_RESIGNATIONS {
                 state.resignations.push(resignation);
             }
         });

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term};
+use quorate_proto::{Cooldown, EndReason, Moment, Term};
 use quorate_runtime::BoxFuture;
 use quorate_steering::{Directory, ElectionEntry};
 use quorate_supervisor::gate::{Gate, GateKind};
@@ -69,8 +69,9 @@ impl Gate for WatchedGate {
                 "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
             has_lapsed.store(true, Ordering::Relaxed);
             // Do not campaign for a TTL, so that another candidate can take over even if the next write
-            // happens to succeed.
-            let _ = directory.resign(&[entry], true, directory.candidate_info().ttl);
+            // happens to succeed. The second request keeps `resign --for 0` from ending that wait.
+            let cooldown = directory.resign(&[Arc::clone(&entry)], true, directory.candidate_info().ttl);
+            entry.resigner.resign(Cooldown::For(cooldown));
         });
     }
 
