@@ -22,7 +22,7 @@ pub struct HealthTarget {
 
 /// The text is not an `http://` address to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(r#"must be http://HOST[:PORT][/PATH]: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
+#[error(r#"must be http://HOST[:PORT][/PATH], without a login or blanks: for HTTPS, give --health-probe '{{"httpGet":{{"scheme":"HTTPS","port":8443}}}}'"#)]
 pub struct BadTarget;
 
 impl FromStr for HealthTarget {
