@@ -44,6 +44,10 @@ struct PreviousLeader {
     /// How this leader followed the one before, until that is reported.
     succession: Option<Succession>,
     ttl: Duration,
+    /// When a quorum of voters had last shown a renewal.
+    last_quorum_renewal: Moment,
+    /// The voters that have shown a renewal since `last_quorum_renewal`.
+    renewed_voters: VoterSet,
     last_seen_alive: Moment,
     /// Whether the leader was known to be running at `last_seen_alive`. If false, only its record was seen,
     /// which a crashed leader may have left behind.
@@ -63,6 +67,8 @@ impl PreviousLeader {
             term: None,
             succession: None,
             ttl,
+            last_quorum_renewal: last_seen_alive,
+            renewed_voters: VoterSet::default(),
             last_seen_alive,
             was_seen_alive: false,
             records: BTreeMap::new(),
@@ -201,6 +207,11 @@ impl Predecessor {
             self.released(voter, received);
         } else if renewed && !shown.released {
             (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(received), true);
+            seen.renewed_voters.insert(voter);
+            if self.voters.list().is_quorum(seen.renewed_voters) {
+                seen.last_quorum_renewal = received;
+                seen.renewed_voters = VoterSet::default();
+            }
             // The leader still renews, so the notification was not about its release.
             self.notified = None;
             (seen.is_cleared_up, seen.is_silence_logged) = (false, false);
@@ -231,7 +242,14 @@ impl Predecessor {
 
     /// How a leadership that begins `now` follows the leader that was seen last.
     pub(super) fn succession(&self, now: Moment) -> Succession {
-        match (self.outcome(now).0, self.seen.as_ref().and_then(|seen| seen.term)) {
+        // Renewals at a minority show that the leader ran until recently, but do not keep its lease.
+        let has_lost_quorum = self.notified.is_none()
+            && self.seen.as_ref().is_some_and(|seen| {
+                matches!(seen.end, End::Open { released: None, .. })
+                    && now.leader_elapsed(seen.last_quorum_renewal) >= seen.ttl / SOON_OF_TTL
+            });
+        let reason = if has_lost_quorum { ElectionReason::Expired } else { self.outcome(now).0 };
+        match (reason, self.seen.as_ref().and_then(|seen| seen.term)) {
             (ElectionReason::Released, _) => Succession::Released,
             (ElectionReason::Expired, Some(term)) => Succession::Expired(term),
             _ => Succession::Unknown,

@@ -71,3 +71,16 @@ fn a_program_that_resigns_because_its_lease_runs_out_is_counted() {
         sleep(4 * TTL).await;
     });
 }
+
+#[test]
+fn a_leader_that_crashes_while_it_renews_at_a_minority_is_counted() {
+    assert_churn(1, async |world| {
+        leader_and_standbys(world, 1).await;
+        for voter in [1, 2] {
+            break_links(world, links(0, Some(voter)), LinkFault::Partition, 2 * TTL);
+        }
+        sleep(TTL * 6 / 10).await;
+        Fault::Kill(0).inject(world, MS);
+        sleep(4 * TTL).await;
+    });
+}
