@@ -264,6 +264,35 @@ fn malformed_requests_are_refused_and_change_nothing() {
 }
 
 #[test]
+fn trailing_blanks_are_not_part_of_the_token() {
+    let voters = Voters::experienced(3, TTL);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    std::fs::write(path, " \n").unwrap();
+    let leader =
+        Launch::new("leader", voters.urls(), TTL).environment("QUORATE_HTTP_RESIGN_TOKEN_FILE", path).start();
+    eventually("a leader", || leader.leads());
+    for (stored, sent, is_allowed) in [
+        (" \n", "", false),
+        (" \n", " ", false),
+        (" open sesame\n", " open sesame", true),
+        ("sesame\u{a0}", "sesame\u{a0}", true),
+        ("open sesame", "open", false),
+        ("sesame \n", "sesame", true),
+        ("sesame \n", "sesame ", true),
+        ("sesame\t \r\n\n", "sesame", true),
+    ] {
+        std::fs::write(path, stored).unwrap();
+        let header = format!("Authorization: Bearer {sent}");
+        let (code, response) = send_request(leader.address, "POST /switchover?to=leader", &[&header]);
+        assert_eq!(code != 403, is_allowed, "{stored:?}, {sent:?}: {response}");
+    }
+    let (code, out, err) =
+        resign(&["--address", &leader.address.to_string(), "--for=1s", "--token-file", path]);
+    assert_eq!(code, Some(0), "{out}{err}");
+}
+
+#[test]
 fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() {
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();

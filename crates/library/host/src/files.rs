@@ -178,6 +178,17 @@ pub fn read_password(path: &Path) -> Result<String, FileError> {
     if password.is_empty() { Err(FileError::Empty) } else { Ok(password.to_owned()) }
 }
 
+/// The bearer token in a file: its text without trailing blanks and line ends, which an HTTP header cannot carry.
+///
+/// # Errors
+///
+/// If the file cannot be read, is not text, or has nothing but blanks and line ends.
+pub fn read_token(path: &Path) -> Result<String, FileError> {
+    let text = read_password(path)?;
+    let token = text.trim_ascii_end();
+    if token.is_empty() { Err(FileError::Empty) } else { Ok(token.to_owned()) }
+}
+
 /// A value without the one line end that editors, `echo` and many Kubernetes Secrets add.
 #[must_use]
 pub fn without_line_end(value: &str) -> &str {

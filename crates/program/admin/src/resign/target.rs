@@ -111,8 +111,8 @@ fn named(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
 
 /// Builds the `Authorization` header from the token in `file`.
 fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
-    let token = files::read_password(file)
-        .map_err(|source| TargetError::TokenFile { file: file.to_owned(), source })?;
+    let token =
+        files::read_token(file).map_err(|source| TargetError::TokenFile { file: file.to_owned(), source })?;
     let header = HeaderValue::from_str(&format!("Bearer {token}"));
     let mut header = header.map_err(|_| TargetError::InvalidToken(file.to_owned()))?;
     header.set_sensitive(true);

@@ -230,10 +230,11 @@ pub(super) async fn allowed(
     }
     match (headers.get(AUTHORIZATION), &endpoints.resign_token_file) {
         (Some(given), Some(file)) => {
-            let token = token(file.clone()).await.ok_or("http.resignTokenFile cannot be read")?;
+            let token =
+                token(file.clone()).await.ok_or("http.resignTokenFile cannot be read, or is empty")?;
             // The name of the scheme is not case-sensitive; the token is.
             let (scheme, given) = given.as_bytes().split_at_checked(BEARER.len()).unwrap_or_default();
-            let is_it = given.ct_eq(token.as_bytes());
+            let is_it = given.trim_ascii_end().ct_eq(token.as_bytes());
             if scheme.eq_ignore_ascii_case(BEARER) && is_it.into() {
                 Ok(())
             } else {
@@ -251,7 +252,7 @@ pub(super) async fn allowed(
 
 /// Reads the token at each request, so that it can be rotated.
 async fn token(file: PathBuf) -> Option<String> {
-    let reading = tokio::task::spawn_blocking(move || files::read_password(&file));
+    let reading = tokio::task::spawn_blocking(move || files::read_token(&file));
     tokio::time::timeout(READING_LIMIT, reading).await.ok()?.ok()?.ok()
 }
 
