@@ -250,7 +250,7 @@ bundledVoters:
     pullPolicy: IfNotPresent
     ## @param bundledVoters.image.program Prefix of the programs in the image: `valkey` or `redis`
     program: valkey
-  ## @param bundledVoters.existingSecret Secret with the keys `password` and `previousPassword`, of which the second may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time
+  ## @param bundledVoters.existingSecret Secret with the key `password`. Images before 0.5.0 also need `previousPassword`, which may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time
   existingSecret: ""
   ## @param bundledVoters.passwordRotation Raise this number to generate a new password. The voters accept both the old and the new one, without a restart. With a Secret of your own, a new number only restarts the voters, which an immutable Secret needs
   passwordRotation: 0

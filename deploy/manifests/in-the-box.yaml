@@ -1,6 +1,6 @@
 # Rendered from charts/quorate with deploy/values/in-the-box.yaml by scripts/render-manifests.sh: change those, not this.
 # Three candidates and three bundled voters. The password is a Secret that you make first:
-#   kubectl create secret generic quorate-voters --from-literal=password=… --from-literal=previousPassword=…
+#   kubectl create secret generic quorate-voters --from-literal=password=…
 ---
 # Source: quorate/templates/injected.yaml
 # It selects the voters. A policy that selected the injected Pods would cut them off from all that it does not list.

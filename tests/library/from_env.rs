@@ -103,7 +103,6 @@ fn mount_as_the_page_does(root: &Path) {
         if let Some(secret) = volume["secret"]["secretName"].as_str() {
             assert!(manifests.contains(&format!("secretName: {secret},")));
             fs::write(folder.join("password"), "sesame\n").unwrap();
-            fs::write(folder.join("previousPassword"), "").unwrap();
         } else {
             let map = maps.iter().find(|map| map["metadata"]["name"] == volume["configMap"]["name"]).unwrap();
             let text = map["data"]["quorate.yaml"].as_str().unwrap();

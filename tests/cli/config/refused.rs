@@ -189,8 +189,8 @@ fn unreadable_files_are_refused() {
     for (text, key) in [
         ("auth: {passwordFile: ./missing}\n", "auth.passwordFile = \"./missing\" (quorate.yaml:6:22)"),
         (
-            "auth: {passwordFile: quorate.yaml, previousPasswordFile: ./missing}\n",
-            "auth.previousPasswordFile = \"./missing\"",
+            "auth: {passwordFile: quorate.yaml, previousPasswordFile: ./missing/previous}\n",
+            "auth.previousPasswordFile = \"./missing/previous\"",
         ),
         ("http: {resignTokenFile: missing}\n", "http.resignTokenFile = \"missing\""),
         ("tls: {caFile: missing}\n", "tls.caFile = \"missing\""),

@@ -128,6 +128,15 @@ fn a_voters_own_credentials_override_the_common_ones_and_its_password_goes_nowhe
 }
 
 #[test]
+fn a_missing_previous_password_is_accepted_and_its_path_kept_for_the_next_rotation() {
+    let setting = Setting::valid_and("auth: {passwordFile: now, previousPasswordFile: ./before}\n");
+    setting.write("now", PASSWORD.as_bytes());
+    assert!(line(&setting.accepted(), "previousPasswordFile").contains("./before"));
+    setting.write("before", b"\xff\xff\xff");
+    setting.refused_with(&["auth.previousPasswordFile", "is not text"]);
+}
+
+#[test]
 fn a_password_named_by_a_later_source_replaces_that_of_an_earlier() {
     let setting = Setting::valid_and("auth: {passwordFile: now}\n");
     setting.write("now", b"from file");

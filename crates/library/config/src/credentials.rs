@@ -4,6 +4,7 @@
 //! password replaces the common password *and* the common previous password, which would otherwise be sent to
 //! a server that it is not meant for. Its own certificate replaces the common certificate and key.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use quorate_host::files::{self, FileError};
@@ -115,14 +116,19 @@ impl AuthSection<'_> {
         let sentinel_password =
             problems.record(self.password(["auth.sentinelPasswordFile", "auth.sentinelPasswordEnv"]));
         let previous = self.entry("auth.previousPasswordFile");
-        // The file of the previous password is empty before the first rotation, and after the old password
-        // was revoked.
-        let may_be_empty = |path: &Path| match files::read_password(path) {
+        // The file of the previous password is empty or missing before the first rotation, and after the old
+        // password was revoked. A value that names no existing directory is a mistake, and may be the password itself.
+        let may_be_absent = |path: &Path| match files::read_password(path) {
             Ok(_) | Err(FileError::Empty) => Ok(()),
+            Err(FileError::Unreadable(error))
+                if error.kind() == ErrorKind::NotFound && path.parent().is_some_and(Path::is_dir) =>
+            {
+                Ok(())
+            }
             Err(error) => Err(error),
         };
         let previous = previous
-            .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_empty))
+            .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_absent))
             .transpose();
         let previous = problems.record(previous);
         let [username, sentinel_username] = ["auth.username", "auth.sentinelUsername"].map(|key| {

@@ -120,7 +120,7 @@ pub const KEYS: &[Key] = &[
     key("auth.passwordEnv", "none", "a variable of `A-Z 0-9 _` that is set", |_| None,
         "The name of a variable with the password, instead of a file. One line end is removed").flag("--password-env", "VARIABLE"),
     key("auth.previousPasswordFile", "none", "a readable file, next to a password", |_| None,
-        "The password before the last rotation, tried after the present one. An empty file means none"),
+        "The password before the last rotation, tried after the present one. An empty file means none. So does a missing one, if the path names its directory and that exists"),
     key("auth.sentinelUsername", "the user `default`", "no spaces; needs a password", |_| None,
         "The user on the [Sentinels](../operate/redis.md#sentinel)").flag("--sentinel-username", "NAME"),
     key("auth.sentinelPasswordFile", "none", "as `auth.passwordFile`", |_| None,
