@@ -108,6 +108,18 @@ fn it_has_the_password_that_candidates_send_to_it() {
 }
 
 #[test]
+fn its_secret_may_lack_only_the_previous_password() {
+    let all = east("auth.previousPasswordKey=old");
+    let volumes = pod(&all)["volumes"].as_array().unwrap();
+    let volume = volumes.iter().find(|volume| volume["name"] == "secrets").unwrap();
+    let sources = json!([
+        {"secret": {"name": "quorate", "items": [{"key": "password", "path": "password"}]}},
+        {"secret": {"name": "quorate", "items": [{"key": "old", "path": "previousPassword"}], "optional": true}},
+    ]);
+    assert_eq!(volume["projected"]["sources"], sources);
+}
+
+#[test]
 fn it_asks_the_other_voters_only_if_they_share_its_login_and_authority() {
     assert!(pod(&east(""))["containers"][0]["lifecycle"]["preStop"].is_object());
     for set in [

@@ -150,14 +150,17 @@ spec:
         {{- end }}
         - name: secrets
           {{- with $only.auth }}
-          secret:
-            secretName: {{ .existingSecret }}
+          {{- $password := dict "key" (default "password" .passwordKey) "path" "password" | toJson }}
+          {{- if .previousPasswordKey }}
+          # Two sources, because only the previous password may be missing.
+          projected:
             defaultMode: {{ $secretMode }}
-            items:
-              - {key: {{ default "password" .passwordKey | quote }}, path: password}
-              {{- with .previousPasswordKey }}
-              - {key: {{ quote . }}, path: previousPassword}
-              {{- end }}
+            sources:
+              - secret: {name: {{ .existingSecret }}, items: [{{ $password }}]}
+              - secret: {name: {{ .existingSecret }}, items: [{key: {{ quote .previousPasswordKey }}, path: previousPassword}], optional: true}
+          {{- else }}
+          secret: {secretName: {{ .existingSecret }}, defaultMode: {{ $secretMode }}, items: [{{ $password }}]}
+          {{- end }}
           {{- else }}
           secret: {secretName: {{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}, defaultMode: {{ $secretMode }}}
           {{- end }}
