@@ -180,7 +180,7 @@ allowSingleVoter: false
 trustServers: none
 ## @param votersChanged Set `iStoppedEverything` to confirm an upgrade that changes `trustServers`, `election` or `keyPrefix`, or that changes the voters without listing the former ones
 votersChanged: ""
-## @param renderedOnly Set this if the chart is rendered without access to the cluster, as by Argo CD or `helm template`. Passwords must then come from an existing Secret, and an immutable ConfigMap blocks unsafe changes
+## @param renderedOnly Set this if the chart is rendered without access to the cluster, as by Argo CD or `helm template`. Passwords must then come from an existing Secret: keep the present one, as `bundledVoters.existingSecret` describes. An immutable ConfigMap blocks unsafe changes
 renderedOnly: false
 auth:
   ## @param auth.existingSecret Secret with the voters' password. If empty, no password is sent
@@ -250,7 +250,7 @@ bundledVoters:
     pullPolicy: IfNotPresent
     ## @param bundledVoters.image.program Prefix of the programs in the image: `valkey` or `redis`
     program: valkey
-  ## @param bundledVoters.existingSecret Secret with the key `password`. Images before 0.5.0 also need `previousPassword`, which may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time
+  ## @param bundledVoters.existingSecret Secret with the key `password`. Images before 0.5.0 also need `previousPassword`, which may be empty. By default the chart generates one. Set this for Argo CD and `helm template`, which would generate new passwords each time. If the release runs already, keep its Secret and name it here (`<release>-quorate-voters`), because injected Pods mount it by name
   existingSecret: ""
   ## @param bundledVoters.passwordRotation Raise this number to generate a new password. The voters accept both the old and the new one, without a restart. With a Secret of your own, a new number only restarts the voters, which an immutable Secret needs
   passwordRotation: 0

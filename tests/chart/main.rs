@@ -35,6 +35,7 @@ mod python_worker;
 mod refused;
 mod released;
 mod rendered;
+mod secrets;
 mod security;
 mod siblings;
 mod sidecar;

@@ -33,6 +33,9 @@ fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters
     terminal.run("helm upgrade leader charts/quorate");
     assert_eq!(voters(), installed);
     terminal.run("helm upgrade leader charts/quorate --dry-run=server --set bundledVoters.replicas=5,bundledVoters.formerReplicas=3");
+    let notes = terminal
+        .run("helm upgrade leader charts/quorate --dry-run=server --set bundledVoters.existingSecret=own");
+    assert!(notes.contains("replaces the Secret leader-quorate-voters with own"));
 
     let refusal = |line: &str| {
         let refusal = outcome(terminal.command(line).output().unwrap()).unwrap_err();

@@ -45,7 +45,7 @@ needs a message with a remedy. */ -}}
 {{- else if and $isBundled .Values.voters -}}
   {{- fail "quorate: voters and bundledVoters.enabled are both given: use the bundled voters, or name your own. To run one of your list here, name it in bundledVoters.only" -}}
 {{- else if and (include "quorate.makesPasswords" .) .Values.renderedOnly -}}
-  {{- fail "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered: make a Secret with the keys password and previousPassword, and name it in bundledVoters.existingSecret" -}}
+  {{- fail (print "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered. " (include "quorate.secretAdvice" .)) -}}
 {{- else if and (eq .Values.readiness "leader") (eq (toString .Values.podDisruptionBudget.enabled) "true") -}}
   {{- fail "quorate: podDisruptionBudget.enabled with readiness=leader: only the leader is ever Ready, so a budget would block every drain of its node: set podDisruptionBudget.enabled=auto or false" -}}
 {{- else if and .Values.elections (ne .Values.mode "exec") (has (include "quorate.watchdog" .) (list "exit" "kill")) -}}

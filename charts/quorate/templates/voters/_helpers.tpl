@@ -81,6 +81,15 @@ passwordKey: password
 previousPasswordKey: previousPassword
 {{- end -}}
 
+{{/* How to do without generated passwords. The chart may not see the cluster, so the advice covers new and running releases. */}}
+{{- define "quorate.secretAdvice" -}}
+  Set bundledVoters.existingSecret={{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}.
+  {{- " If the release runs already, keep its present Secret: injected Pods mount it by name, and their work stops with another password." }}
+  {{- with include "quorate.otherNamespaces" . | fromJsonArray }} First annotate its copies in {{ join ", " . }} with helm.sh/resource-policy=keep, or Helm deletes them.{{ end }}
+  {{- " Do not let Argo CD prune it. For a new release, create that Secret with the " }}
+  {{- include "quorate.olderThan" (list . "0.5.0") | empty | ternary "key password" "keys password and previousPassword" }} (docs/kubernetes/platforms.md)
+{{- end -}}
+
 {{/* The credentials for voters without their own `auth`. Returns YAML. */}}
 {{- define "quorate.commonAuth" -}}
   {{- if include "quorate.hasOwnVoters" . -}}
@@ -145,7 +154,7 @@ values. */}}
   {{- if and (eq .Release.Name "test-release") (not .Release.IsInstall) (not .Release.IsUpgrade) -}}
     {{- /* Without a cluster `lookup` gives nothing, and with one at least an empty list. */ -}}
   {{- else if or .Values.renderedOnly (not (or $installed (lookup "v1" "ConfigMap" $namespace ""))) -}}
-    the chart cannot see the cluster. Under Argo CD or helm template, also set renderedOnly=true, and name a Secret with the keys password and previousPassword in bundledVoters.existingSecret (docs/kubernetes/platforms.md)
+    the chart cannot see the cluster. Under Argo CD or helm template, also set renderedOnly=true. {{ include "quorate.secretAdvice" . }}
   {{- else if $installed -}}
     {{- /* During a change of voters the new list is the last. */ -}}
     {{- $present := get $installed "quorate.dev/voters" | splitList " > " | last -}}

@@ -1,0 +1,83 @@
+//! The chart's advice about Secrets keeps injected workloads logged in.
+
+use std::process::Command;
+
+use quorate_testkit::process::said;
+use serde_json::{Value, json};
+
+use super::harness::{HELMS, chart, in_the_box, object, objects, template};
+use super::injected::{self, injected};
+use super::upgrades::parent;
+
+fn mounted_secret(pod: &Value) -> &str {
+    let mut volumes = pod["spec"]["volumes"].as_array().unwrap().iter();
+    volumes.find_map(|volume| volume["secret"]["secretName"].as_str()).unwrap()
+}
+
+fn secret_of_voters(all: &[Value]) -> &str {
+    mounted_secret(&object(all, "StatefulSet", "")["spec"]["template"])
+}
+
+#[test]
+fn following_a_refusal_keeps_the_secret_that_workloads_mount() {
+    let name = "--set=fullnameOverride=own";
+    let workload = injected::template(&injected(&in_the_box("helm-4", &[name]), &[]));
+    for cause in ["--set=bundledVoters.enabled=auto", "--set=bundledVoters.enabled=true,renderedOnly=true"] {
+        let advice = template("helm-4", &chart(), &[name, cause, "--set=namespaces={shop}"]).unwrap_err();
+        assert!(advice.contains("keep its present Secret"), "{advice}");
+        assert!(advice.contains("copies in shop with helm.sh/resource-policy=keep"), "{advice}");
+        let value = advice.split(' ').find(|word| word.starts_with("bundledVoters.existingSecret=")).unwrap();
+        let after =
+            in_the_box("helm-4", &[name, "--set=renderedOnly=true", "--set", value.trim_end_matches('.')]);
+        assert_eq!(secret_of_voters(&after), mounted_secret(&workload));
+    }
+}
+
+#[test]
+fn only_older_images_are_said_to_need_both_keys() {
+    for (tag, needs_both) in [("0.4.0", true), ("0.5.0", false)] {
+        let advice = template("helm-4", &chart(), &[format!("--set=image.tag={tag}")]).unwrap_err();
+        assert_eq!(advice.contains("previousPassword"), needs_both, "{advice}");
+    }
+}
+
+/// What the notes say about Secrets in an upgrade of the `installed` objects to these values.
+fn warning(helm: &str, installed: &[Value], values: &Value) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let call = r#"include "quorate.replacedSecrets" (list .Subcharts.quorate .Values.installed)"#;
+    parent(folder.path(), &format!("kind: Notes\nwarning: {{{{ {call} | toJson }}}}\n"));
+    let data = &object(installed, "ConfigMap", "-injected")["data"];
+    let arguments = [format!("--set-json=installed={data}"), format!("--set-json=quorate={values}")];
+    let all = objects(&template(helm, folder.path(), &arguments).unwrap());
+    all.iter().find_map(|one| one["warning"].as_str()).unwrap().to_owned()
+}
+
+#[test]
+fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
+    let release = |secret| in_the_box("helm-4", &[&format!("--set=bundledVoters.existingSecret={secret}")]);
+    for (before, after) in [("", "own"), ("own", "other"), ("own", "")] {
+        let installed = release(before);
+        let values = json!({"bundledVoters": {"existingSecret": after}, "injector": {"enabled": true}});
+        let warning = warning("helm-4", &installed, &values);
+        let back = format!("bundledVoters.existingSecret={}.", secret_of_voters(&installed));
+        for words in ["rollout restart", "quorate-sidecar", &back] {
+            assert!(warning.contains(words), "{warning}");
+        }
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, injected(&installed, &[])).unwrap();
+        let arguments = warning.split(" | ").find_map(|command| command.strip_prefix("quorate ")).unwrap();
+        let again =
+            said(Command::new(env!("CARGO_BIN_EXE_quorate")).args(arguments.split(' ')).arg(file.path()));
+        assert_eq!(mounted_secret(&injected::template(&again)), secret_of_voters(&release(after)));
+    }
+}
+
+#[test]
+fn an_upgrade_that_keeps_the_secret_has_no_warning() {
+    for helm in HELMS {
+        for (before, after) in [("", "release-quorate-voters"), ("own", "own")] {
+            let installed = in_the_box(helm, &[&format!("--set=bundledVoters.existingSecret={before}")]);
+            assert_eq!(warning(helm, &installed, &json!({"bundledVoters": {"existingSecret": after}})), "");
+        }
+    }
+}
