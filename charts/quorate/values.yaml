@@ -311,7 +311,7 @@ timing:
   fenceMargin: ""
   ## @param timing.drainTimeout Time that the work gets to stop at a handover or shutdown, including `work.lifecycle.preStop`. Defaults to 30s, or in mode `exec` to the time that `terminationGracePeriodSeconds` allows
   drainTimeout: ""
-## @param readiness With `candidate`, every Pod that can lead is Ready. With `leader`, only the leader is. Readiness only directs traffic, and stops no work
+## @param readiness With `candidate`, every Pod that can lead is Ready. With `leader`, only the leader is. Readiness only directs traffic, and stops no work: `extraContainers` run in every Pod. To run a worker only in the leader, use `mode: exec`
 readiness: candidate
 ## @param watchdog What happens if the work has not stopped in time: `none`, `exit` (Quorate exits) or `kill` (the kernel kills it). Defaults to `kill` in mode `exec`, and otherwise to `none`
 watchdog: ""
@@ -468,7 +468,7 @@ volumes: []
 volumeMounts: []
 ## @param initContainers Additional init containers of the candidate Pods
 initContainers: []
-## @param extraContainers Additional containers next to the candidates
+## @param extraContainers Additional containers next to the candidates. They run in every Pod, also with `readiness: leader`. To run a worker only in the leader, use `mode: exec`
 extraContainers: []
 ## @param extraObjects Additional objects, rendered as templates
 extraObjects: []

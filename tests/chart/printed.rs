@@ -5,7 +5,7 @@ use std::process::Command;
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{assert_restricted, object, validate};
+use super::harness::{BUNDLED_VOTERS, assert_restricted, chart, object, tool, validate};
 use super::injected::{injected, template};
 use super::work_release::{WorkRelease, option, options};
 
@@ -61,14 +61,71 @@ fn the_notes_print_the_whole_line() {
     assert!(notes.contains(line), "{notes}");
 }
 
+fn notes_without_work(values: &str) -> String {
+    let install = ["install", "release", "--dry-run=client", "--set", values];
+    let text = said(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
+    text.split_once("\nNOTES:\n").unwrap().1.to_owned()
+}
+
+#[test]
+fn the_notes_begin_with_three_short_steps() {
+    for replicas in [0, 3] {
+        let notes = notes_without_work(&format!("replicas={replicas}"));
+        let blocks: Vec<_> = notes.split("\n\n").collect();
+        let steps = [
+            "1. Add a worker",
+            "| quorate inject --release release",
+            "2. Gate it on readiness",
+            "| quorate inject --reuse-values --readiness leader |",
+            "3. Turn on the alerts",
+            "--reuse-values --set prometheusRule.enabled=true,podMonitor.enabled=true",
+        ];
+        for (index, words) in steps.iter().enumerate() {
+            assert!(blocks[index].contains(words), "{words}: {notes}");
+        }
+        assert!(notes.lines().all(|line| line.len() <= 160), "{notes}");
+    }
+}
+
+#[test]
+fn the_steps_ask_only_for_what_the_release_lacks() {
+    let notes = |values| WorkRelease::new(&values).notes();
+    let scraped = notes(json!({"serviceMonitor": {"enabled": true}}));
+    for words in ["runs your worker", "--set readiness=leader\n", "--set prometheusRule.enabled=true\n"] {
+        assert!(scraped.contains(words), "{scraped}");
+    }
+    let complete = notes(json!({"readiness": "leader", "prometheusRule": {"enabled": true}}));
+    assert!(!complete.contains("--reuse-values"), "{complete}");
+    assert!(!notes(json!({"elections": ["a", "b"]})).contains("readiness=leader"));
+}
+
+#[test]
+fn notes_and_values_say_that_extra_containers_run_in_every_pod() {
+    let notes = notes_without_work("extraContainers[0].name=worker,extraContainers[0].image=worker");
+    assert!(notes.contains("extraContainers run in every Pod"), "{notes}");
+    let values = std::fs::read_to_string(chart().join("values.yaml")).unwrap();
+    let line = values.lines().find(|line| line.contains("@param extraContainers")).unwrap();
+    assert!(
+        ["every Pod", "readiness: leader", "mode: exec"].iter().all(|words| line.contains(words)),
+        "{line}"
+    );
+}
+
+fn status_command(notes: &str) -> &str {
+    notes.split("\n\n").find(|block| block.contains(" run release-quorate-status ")).unwrap()
+}
+
 #[test]
 fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
     let release =
         WorkRelease::new(&json!({"replicas": 0, "check": {"podAnnotations": {"note": "it's $HOME"}}}));
     let notes = release.notes();
-    let line = notes.lines().find(|line| line.contains(" run release-quorate-status ")).unwrap();
-    let kubectl = r#"exec 3>&1; kubectl() { printf '%s\n' "$@" >&3; }"#;
-    let words = said(Command::new("sh").arg("-c").arg(format!("{kubectl}; {line}")));
+    let line = status_command(&notes);
+    assert!(line.contains("get configmap release-quorate -o 'jsonpath={.data.statusPod}'"), "{line}");
+    let all = release.objects();
+    let stored = object(&all, "ConfigMap", "release-quorate")["data"]["statusPod"].as_str().unwrap();
+    let kubectl = r#"exec 3>&1; kubectl() { printf '%s\n' "$@" >&3; [ $3 != get ] || printf %s "$STORED"; }"#;
+    let words = said(Command::new("sh").env("STORED", stored).arg("-c").arg(format!("{kubectl}; {line}")));
     let overrides = words.lines().find_map(|word| word.strip_prefix("--overrides=")).unwrap();
     let mut pod: Value = serde_json::from_str(overrides).unwrap();
     pod["kind"] = "Pod".into();
@@ -78,7 +135,6 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
     assert_eq!(pod["spec"]["containers"][0]["args"], json!(["status", "--all"]));
     assert_eq!(pod["metadata"]["annotations"]["note"], "it's $HOME");
 
-    let all = release.objects();
     let volumes = &pod["spec"]["volumes"];
     assert_eq!(volumes[0]["configMap"]["name"], "release-quorate");
     assert_eq!(volumes[1]["secret"], json!({"secretName": "release-quorate-voters", "defaultMode": 0o440}));
@@ -92,7 +148,7 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
 #[test]
 fn that_command_prints_the_whole_log_keeps_the_exit_code_and_removes_its_pod() {
     let notes = WorkRelease::new(&json!({"replicas": 0})).notes();
-    let line = notes.lines().find(|line| line.contains(" run release-quorate-status ")).unwrap();
+    let line = status_command(&notes);
     for code in [0, 69] {
         let kubectl = format!(
             "kubectl() {{ echo $3 >&2; case $3 in run) echo end; return {code};; logs) echo start end;; esac; }}"
@@ -100,6 +156,6 @@ fn that_command_prints_the_whole_log_keeps_the_exit_code_and_removes_its_pod() {
         let output = Command::new("sh").arg("-c").arg(format!("{kubectl}; {line}")).output().unwrap();
         assert_eq!(output.status.code(), Some(code));
         assert_eq!(output.stdout, b"start end\n");
-        assert_eq!(output.stderr, b"delete\nrun\nlogs\ndelete\n");
+        assert_eq!(output.stderr, b"get\ndelete\nrun\nlogs\ndelete\n");
     }
 }

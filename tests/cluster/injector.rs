@@ -201,7 +201,7 @@ fn a_broken_release_stalls(terminal: &Terminal, billing: &Space, acts: &Acts) {
 
 fn page_and_notes_list_all_elections(terminal: &Terminal) {
     let notes = terminal.run("helm get notes leader -n quorate");
-    let of_notes = notes.lines().find(|line| line.contains(" run ")).unwrap();
+    let of_notes = notes.split("\n\n").find(|block| block.contains("--overrides=")).unwrap();
     for listed in [terminal.follow("status --all"), terminal.run(of_notes)] {
         for election in ["billing/deployment/billing", "billing/deployment/reports", "shop/deployment/shop"] {
             assert!(listed.contains(election), "{listed}");

@@ -41,3 +41,21 @@ bundledVoters.existingSecret={{ $former.auth }}
 {{- end }}
 {{- end -}}
 {{- end -}}
+
+{{/* The overrides with which `kubectl run` lists all elections, if the release has no candidate to run that in. It is a copy of the Pod
+of `helm test`, which network policies admit. Returns JSON. */}}
+{{- define "quorate.statusPod" -}}
+{{- if and (eq (include "quorate.replicas" .) "0") (not (include "quorate.olderThan" (list . "0.2.0"))) }}
+  {{- $name := printf "%s-status" (include "quorate.fullname" .) }}
+  {{- $check := default dict .Values.check }}
+  {{- $labels := merge (dict "app.kubernetes.io/component" "check") (include "quorate.selector" . | fromYaml) (include "quorate.podLabels" (list . $check.podLabels) | fromYaml) }}
+  {{- $metadata := dict "labels" $labels }}
+  {{- with $check.podAnnotations }}{{ $_ := set $metadata "annotations" . }}{{ end }}
+  {{- $spec := (include (print .Template.BasePath "/tests/check.yaml") . | fromYaml).spec }}
+  {{- $_ := mergeOverwrite (first $spec.containers) (dict "name" $name "args" (list "status" "--all")) }}
+  {{- /* The default limit is for one candidate, and the list may have thousands of elections. */}}
+  {{- $limits := ((first $spec.containers).resources).limits | default dict }}
+  {{- if eq (toString $limits.memory) "64Mi" }}{{ $_ := set $limits "memory" "256Mi" }}{{ end }}
+  {{- dict "apiVersion" "v1" "metadata" $metadata "spec" $spec | toJson }}
+{{- end }}
+{{- end -}}

@@ -24,3 +24,7 @@ data:
   {{- with include "quorate.electionFile" . }}
   {{- . | nindent 2 }}
   {{- end }}
+  {{- with include "quorate.statusPod" . }}
+  # For the command in Helm's notes that lists all elections.
+  statusPod: {{ quote . }}
+  {{- end }}
