@@ -119,3 +119,38 @@ tests:
       - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
         eval_time: 6m
         exp_samples: [{labels: '{severity="critical"}', value: 1}]
+
+  - name: the term falls at a second reset, which a restarted pod before 0.5.0 counts as its first
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '0 1x4 0 0 1x8'}
+      - {series: 'quorate_set_highest_term{election="l"}', values: '7 9x6 3x8'}
+    promql_expr_test:
+      - expr: 'group by (severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[30s]))'
+        eval_time: 13m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
+
+  - name: the events of a young process are counted exactly
+    interval: 1m
+    input_series:
+      - {series: 'quorate_epoch_resets_total{election="l",kind="forgotten"}', values: '2 2 3x5'}
+      - {series: 'quorate_start_timestamp_seconds{election="l"}', values: '0x7'}
+    promql_expr_test:
+      - {expr: 'sum(quorate:epoch_resets)', eval_time: 6m, exp_samples: [{labels: '{}', value: 3}]}
+
+  - name: an event with a future time does not count again at that time
+    interval: 1m
+    input_series:
+      - {series: 'quorate_clock_trips_total{election="l"}', values: '0 1x50'}
+      - {series: 'quorate_last_clock_trip_timestamp_seconds{election="l"}', values: '0 2400x50'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="QuorateClockTrip"}', eval_time: 42m, exp_samples: []}
+
+  - name: a crash counts after a rollback to 0.4.0
+    interval: 1m
+    input_series:
+      - {series: 'quorate_churn_timestamp_seconds{election="l",pod="new",rank="1"}', values: '0 0 stale'}
+      - {series: 'quorate_quorum{election="l",pod="old"}', values: '2x9'}
+      - {series: 'quorate_unplanned_change_timestamp_seconds{election="l",pod="old",rank="1"}', values: '0x4 270x4'}
+    promql_expr_test:
+      - {expr: 'sum(quorate:lease_churn)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}

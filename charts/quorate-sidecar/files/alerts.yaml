@@ -140,14 +140,17 @@ groups:
           runbook: docs/reference/alerts.md#quoratesplitbrain
 
       # increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
-      # that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
+      # that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time,
+      # which must not count again when it comes.
       - alert: QuorateOverrun
         expr: |-
           sum by (job, namespace, election) (
-            increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+            last_over_time(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
               and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+              unless resets(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or increase(quorate_overruns_total{job=~"quorate(-sets)?"}[15m]) > 0
             or sgn(time() - 900 < (max_over_time(quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+              unless quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_overrun_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
           ) >= 1
         labels: {severity: critical}
         annotations:
@@ -160,11 +163,13 @@ groups:
       # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
       # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
       # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+      # The last line drops the count if only older candidates run, as after a rollback.
       - record: quorate:counted_changes
         expr: |-
           sum without (rank) (max by (job, namespace, election, shard, rank) (
             max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
           ) > bool time() - 900)
+          unless on (job, namespace, election) (quorate_quorum{job=~"quorate(-sets)?"} unless on (job, namespace, election) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"})
       # Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
       # only crashes, lost leases and failed work.
       - record: quorate:unplanned_changes
@@ -302,10 +307,12 @@ groups:
       - alert: QuorateVoterAmnesia
         expr: |-
           max by (namespace, voter) (
-            increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+            last_over_time(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
               and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+              unless resets(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or increase(quorate_voter_amnesia_total{job=~"quorate(-sets)?"}[15m]) > 0
             or sgn(time() - 900 < (max_over_time(quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+              unless quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_voter_amnesia_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
           ) >= 1
         labels: {severity: warning, job: quorate}
         annotations:
@@ -318,10 +325,12 @@ groups:
       - alert: QuorateClockTrip
         expr: |-
           sum by (job, namespace, election, pod) (
-            increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
-            or last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+            last_over_time(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
               and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > time() - 900
+              unless resets(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
+            or increase(quorate_clock_trips_total{job=~"quorate(-sets)?"}[15m]) > 0
             or sgn(time() - 900 < (max_over_time(quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"}[15m]) > 0) < time() + 60)
+              unless quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_clock_trip_timestamp_seconds{job=~"quorate(-sets)?"} offset 15m
           ) >= 1
         labels: {severity: warning}
         annotations:
@@ -441,17 +450,19 @@ groups:
       - record: quorate:epoch_resets
         expr: |-
           sum by (job, namespace, election, kind) (
-            increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
-            or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+            last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
               and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{job=~"quorate(-sets)?"}[30m]) > time() - 1800
+              unless resets(quorate_epoch_resets_total{job=~"quorate(-sets)?"}[30m]) > 0
+            or increase(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
             or sgn(time() - 1800 < (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0) < time() + 60)
+              unless quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"} == quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"} offset 30m
           )
       # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
       - record: quorate:last_epoch_reset
         expr: |-
-          (
-            max by (job, namespace, election, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
-            or sum by (job, namespace, election, kind) (max_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0)
+          sum by (job, namespace, election, kind) (
+            max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
+            or last_over_time(quorate_epoch_resets_total{job=~"quorate(-sets)?",kind!="first"}[30m]) > 0
           ) and on (job, namespace, election, kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
       # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
       - record: quorate:epoch_reset_time

@@ -1062,14 +1062,18 @@ data:
 {{/* The alert about frequent changes of leader. _alert.tpl describes the context of these templates. */}}
 
 {{- define "quorate-sidecar.rules.LeaseChurn" }}
+{{- /* Candidates export at most 100 changes, so a higher threshold would never be reached. */}}
+{{- $_ := set . "threshold" (minf .threshold 100) }}
 # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
 # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
 # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+# The last line drops the count if only older candidates run, as after a rollback.
 - record: quorate:counted_changes
   expr: |-
     sum without (rank) (max by ({{ .by }}, shard, rank) (
       max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
     ) > bool time() - {{ .seconds }})
+    unless on ({{ .by }}) (quorate_quorum{{ .joined }} unless on ({{ .by }}) quorate_churn_timestamp_seconds{{ .joined }})
 {{- include "quorate-sidecar.churnFallback" . }}
 # The count, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
@@ -1152,15 +1156,18 @@ data:
 
 {{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate-sidecar.eventsInWindow" -}}
-increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-or last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
   and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+  unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+or increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
 or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
+  unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
 {{- end }}
 
 {{- define "quorate-sidecar.rules.Overrun" }}
 # increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
-# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
+# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time,
+# which must not count again when it comes.
 - alert: QuorateOverrun
   expr: |-
     sum by ({{ .by }}) (
@@ -1225,9 +1232,9 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    (
-      max by ({{ .by }}, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
-      or sum by ({{ .by }}, kind) (max_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+    sum by ({{ .by }}, kind) (
+      max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
+      or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time

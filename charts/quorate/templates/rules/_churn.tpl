@@ -1,14 +1,18 @@
 {{/* The alert about frequent changes of leader. _alert.tpl describes the context of these templates. */}}
 
 {{- define "quorate.rules.LeaseChurn" }}
+{{- /* Candidates export at most 100 changes, so a higher threshold would never be reached. */}}
+{{- $_ := set . "threshold" (minf .threshold 100) }}
 # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
 # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
 # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+# The last line drops the count if only older candidates run, as after a rollback.
 - record: quorate:counted_changes
   expr: |-
     sum without (rank) (max by ({{ .by }}, shard, rank) (
       max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
     ) > bool time() - {{ .seconds }})
+    unless on ({{ .by }}) (quorate_quorum{{ .joined }} unless on ({{ .by }}) quorate_churn_timestamp_seconds{{ .joined }})
 {{- include "quorate.churnFallback" . }}
 # The count, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn

@@ -2,15 +2,18 @@
 
 {{/* For each series of a `counter`, its events in the window, if it has any. The gauge `time` has the time of the last event. */}}
 {{- define "quorate.eventsInWindow" -}}
-increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
-or last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
+last_over_time({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
   and ignoring (kind, voter) last_over_time(quorate_start_timestamp_seconds{{ .joined }}[{{ .window }}]) > time() - {{ .seconds }}
+  unless resets({{ .counter }}{{ .joined }}[{{ .window }}]) > 0
+or increase({{ .counter }}{{ .pods }}[{{ .window }}]) > 0
 or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .window }}]) > 0) < time() + 60)
+  unless {{ .time }}{{ .joined }} == {{ .time }}{{ .joined }} offset {{ .window }}
 {{- end }}
 
 {{- define "quorate.rules.Overrun" }}
 # increase() needs a scrape before the event. So the rules that count events have two more parts: the whole counter of a process
-# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time.
+# that started in the window, and one event if the last one's time is in the window. A clock that jumped may give a future time,
+# which must not count again when it comes.
 - alert: QuorateOverrun
   expr: |-
     sum by ({{ .by }}) (
@@ -75,9 +78,9 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
 # This series rises only at a reset, whereas increase() fluctuates. Before 0.5.0, the counters stand in for the reset's time.
 - record: quorate:last_epoch_reset
   expr: |-
-    (
-      max by ({{ .by }}, kind) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
-      or sum by ({{ .by }}, kind) (max_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0)
+    sum by ({{ .by }}, kind) (
+      max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
+      or last_over_time(quorate_epoch_resets_total{{ .joinedWith }}kind!="first"}[{{ .window }}]) > 0
     ) and on ({{ .by }}, kind) quorate:epoch_resets{{ .pods }}
 # This series exists only at the evaluation that finds a new reset. `offset 1ms` reads the previous evaluation.
 - record: quorate:epoch_reset_time
