@@ -126,6 +126,9 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
     let stored = object(&all, "ConfigMap", "release-quorate")["data"]["statusPod"].as_str().unwrap();
     let kubectl = r#"exec 3>&1; kubectl() { printf '%s\n' "$@" >&3; [ $3 != get ] || printf %s "$STORED"; }"#;
     let words = said(Command::new("sh").env("STORED", stored).arg("-c").arg(format!("{kubectl}; {line}")));
+    let changed =
+        Command::new("sh").env("STORED", "{}").arg("-c").arg(format!("{kubectl}; {line}")).output().unwrap();
+    assert!(!changed.status.success() && !String::from_utf8_lossy(&changed.stdout).contains("--overrides"));
     let overrides = words.lines().find_map(|word| word.strip_prefix("--overrides=")).unwrap();
     let mut pod: Value = serde_json::from_str(overrides).unwrap();
     pod["kind"] = "Pod".into();

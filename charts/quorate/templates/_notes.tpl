@@ -23,6 +23,7 @@ the installed ConfigMap `…-injected`. */}}
 {{- if $changes -}}
 WARNING: this upgrade replaces the Secret {{ uniq $changes | join ", and " }}.
 Your workloads still mount the former one. Their work stops once the voters refuse it, even if all Pods are Ready.
+For workloads with an image before 0.5.0, the new Secret needs all keys of the former one.
 Update each workload now, in {{ include "quorate.namespaces" $root | fromJsonArray | join ", " }}:
 
   - If `quorate inject` has changed it, inject it again. If you keep its manifest in Git, do that there:
