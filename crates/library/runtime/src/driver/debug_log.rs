@@ -67,7 +67,7 @@ impl DebugLog {
                 debug!(parent: span, cooldown_ms = whole_ms(cooldown), "asked to hand over");
             }
             Event::LimitCooldown { to } => {
-                debug!(parent: span, to_ms = whole_ms(to), "asked to shorten the cooldown")
+                debug!(parent: span, to_ms = whole_ms(to), "asked to shorten the cooldown");
             }
             Event::Campaign => debug!(parent: span, "asked to campaign"),
             Event::Defer { by: Duration::MAX } => {

@@ -1,5 +1,7 @@
 //! Tests of the classification, of the rule for pods, and of the memory. Times are in seconds.
 
+#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+
 use quorate_runtime::rfc3339;
 
 use super::pods::{PodNote, PodStarts};

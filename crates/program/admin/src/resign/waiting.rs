@@ -97,8 +97,8 @@ pub(super) async fn leaderless(agent: &Agent, names: BTreeSet<&str>) -> Vec<Stri
         return Vec::new();
     }
     let status = agent.status().await.unwrap_or_default();
-    let named = status.elections().filter(|(name, _)| names.contains(name));
-    named
+    let resigned = status.elections().filter(|(name, _)| names.contains(name));
+    resigned
         .filter(|(_, one)| one.leader.is_none() && one.pause.is_none())
         .map(|(name, _)| printable(name))
         .collect()
