@@ -163,7 +163,7 @@ fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
     if !names.is_empty() {
         output::print_error(&format!(
             "warning: no candidate has taken over {}, so the work may stay stopped until --for is over.\n\
-             To let a candidate that has resigned campaign again, run this for it: {}",
+             To end the wait of a host whose maintenance is over, ask that host like this: {}",
             some_of(&Vec::from_iter(names)),
             undo_command(arguments)
         ));

@@ -440,3 +440,19 @@ fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
     agent.resign(&["--for=0"]);
     assert!(leads_all());
 }
+
+#[test]
+fn a_name_covers_all_its_slots() {
+    let voters = Voters::experienced(3, TTL);
+    let works = |agent: &Agent| agent.code("/readyz?role=leader") == 200;
+    let [_first, second] = ["first", "second"].map(|identity| {
+        let agent = Launch::exec(identity, voters.urls(), TTL, &["--limit=2"], &["sleep", "600"]).start();
+        eventually("it has a slot", || works(&agent));
+        agent
+    });
+    second.resign(&["--election=orders", "--for=10m"]);
+    assert!(!works(&second));
+    second.resign(&["--for=10m"]);
+    second.resign(&["orders", "--for=0"]);
+    eventually("it has a slot again", || works(&second));
+}

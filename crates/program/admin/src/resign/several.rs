@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quorate_host::clock;
 use quorate_proto::whole_ms;
+use quorate_redis::without_slot;
 use serde::Serialize;
 
 use super::ResignEvent;
@@ -85,6 +86,8 @@ pub(super) async fn resign(
 /// The terms of the elections that the agent leads, limited to `named` unless that is empty.
 fn led<'a>(status: &'a AgentStatus, named: &[String]) -> Terms<'a> {
     let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
-    let meant = status.elections().filter(|(name, _)| named.is_empty() || named.contains(name));
+    let meant = status
+        .elections()
+        .filter(|(name, _)| named.is_empty() || named.contains(name) || named.contains(without_slot(name)));
     meant.filter_map(|(name, election)| Some((name, election.term?))).collect()
 }

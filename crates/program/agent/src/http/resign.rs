@@ -4,6 +4,7 @@
 //! token of `http.resignTokenFile`. Browsers are refused, because any web page can make them send requests to
 //! this host without the user's knowledge. Such requests have an `Origin` header.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -75,9 +76,13 @@ pub(super) async fn resign(
         Ok(stand_back) => stand_back,
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
-    let entries = endpoints.named(query)?;
+    let entries = endpoints.named_with_slots(query)?;
     if stand_back.is_zero() {
-        return Ok(cancel(&endpoints, &connection, &entries, endpoints.is_about_set(query)));
+        // An agent's wait also covers elections that have no client now.
+        let names: BTreeSet<_> =
+            entries.iter().map(|entry| &entry.handle.candidate_info().election).collect();
+        let names_all = endpoints.leases.is_none() && names.len() == endpoints.directory.all().len();
+        return Ok(cancel(&endpoints, &connection, &entries, names_all || endpoints.is_about_set(query)));
     }
     let is_election_set = endpoints.directory.is_election_set();
     let for_ms = whole_ms(stand_back);
@@ -118,7 +123,7 @@ fn cancel(
     }
     tracing::info!(peer = %connection.peer, "asked to campaign again");
     directory.cancel_resignation(entries, all);
-    text_response(StatusCode::OK, "no earlier `resign` keeps this candidate from campaigning now")
+    text_response(StatusCode::OK, "any wait after `resign` is over: this candidate may campaign again")
 }
 
 /// Parses `forMs`, the time for which this candidate must not campaign. The error is a message for the
