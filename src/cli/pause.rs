@@ -217,7 +217,9 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         ),
         PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Waiting => {
-            output::print_error("waiting for all candidates to see the pause, and for the work to stop");
+            output::print_error(
+                "waiting for all candidates to see the pause and for the work to stop, or for a crashed leader's lease to expire",
+            );
         }
         PauseEvent::StillPaused(elections) => {
             let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());

@@ -68,7 +68,8 @@ pub(super) fn execute(loaded: Loaded, arguments: &SwitchoverArguments) -> anyhow
 fn print_event(event: SwitchoverEvent<'_>) {
     match event {
         SwitchoverEvent::LeaderIsStopping => output::print_error(
-            "the leader is stopping its work; its lease is kept until then, and for any time that /verify has promised",
+            "the leader is stopping its work, or has crashed; its lease is kept until the work has stopped or the lease expires, \
+             and for any time that /verify has promised",
         ),
         SwitchoverEvent::WaitingForWork { leader } => {
             output::print_error(&format!("{leader} leads; waiting until its work is ready"));

@@ -83,7 +83,7 @@ previousPasswordKey: previousPassword
 
 {{/* How to do without generated passwords. The chart may not see the cluster, so the advice covers new and running releases. */}}
 {{- define "quorate.secretAdvice" -}}
-  Set bundledVoters.existingSecret={{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}.
+  Set bundledVoters.existingSecret={{ include "quorate.fullname" . }}-voters{{ if .Values.bundledVoters.existingSecret }} if the release has used that generated Secret so far{{ end }}.
   {{- " If the release runs already, keep its present Secret: injected Pods mount it by name, and their work stops with another password." }}
   {{- with include "quorate.otherNamespaces" . | fromJsonArray }} First annotate its copies in {{ join ", " . }} with helm.sh/resource-policy=keep, or Helm deletes them.{{ end }}
   {{- " Do not let Argo CD prune it. For a new release, create that Secret with the " }}
