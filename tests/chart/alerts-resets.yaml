@@ -154,3 +154,12 @@ tests:
       - {series: 'quorate_unplanned_change_timestamp_seconds{election="l",pod="old",rank="1"}', values: '0x4 270x4'}
     promql_expr_test:
       - {expr: 'sum(quorate:lease_churn)', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+
+  - name: crashes add up although each restarted candidate knows only the last one
+    interval: 1m
+    input_series:
+      - {series: 'quorate_churn_timestamp_seconds{election="l",rank="1"}', values: '0x20 1250 1310 1370 1430 1490x20'}
+      - {series: 'quorate_churn_term{election="l"}', values: '0x20 1 2 3 4 5x20'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="QuorateLeaseChurn"})', eval_time: 26m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'sum(quorate:lease_churn)', eval_time: 42m, exp_samples: [{labels: '{}', value: 0}]}

@@ -1064,9 +1064,9 @@ data:
 {{- define "quorate-sidecar.rules.LeaseChurn" }}
 {{- /* Candidates export at most 100 changes, so a higher threshold would never be reached. */}}
 {{- $_ := set . "threshold" (minf .threshold 100) }}
-# Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
-# rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
-# window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+# Each candidate exports the times of crashes, evictions and other churn (docs/reference/churn.md): the latest with rank 1, the
+# one before with rank 2, and so on. This rule counts the times in the window, in the fullest list of any present or past
+# candidate. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
 # The last line drops the count if only older candidates run, as after a rollback.
 - record: quorate:counted_changes
   expr: |-
@@ -1074,14 +1074,19 @@ data:
       max_over_time(quorate_churn_timestamp_seconds{{ .pods }}[{{ .window }}])
     ) > bool time() - {{ .seconds }})
     unless on ({{ .by }}) (quorate_quorum{{ .joined }} unless on ({{ .by }}) quorate_churn_timestamp_seconds{{ .joined }})
+# If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
+- record: quorate:churn_term
+  expr: |-
+    max by ({{ .by }}) (max_over_time(quorate_churn_term{{ .pods }}[{{ .window }}])) > 0
 {{- include "quorate-sidecar.churnFallback" . }}
-# The count, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
+# The higher of the two counts, or else the estimate.{{ if .hasNamed }} In the job `quorate`, the name of a shard becomes the label `election`.{{ end }}
 - record: quorate:lease_churn
   expr: |-
+    changes(quorate:churn_term{{ .pods }}[{{ .window }}]) > quorate:counted_changes{{ .joined }}
     {{- if .hasNamed }}
-    max without (shard) (label_replace(quorate:counted_changes{{ .named }}, "election", "$1", "shard", "(.+)"))
+    or max without (shard) (label_replace(quorate:counted_changes{{ .named }}, "election", "$1", "shard", "(.+)"))
     {{- else }}
-    quorate:counted_changes{{ .pods }}
+    or quorate:counted_changes{{ .pods }}
     {{- end }}
     {{- if .isPlain }}
     or quorate:counted_changes{job="quorate-sets"}

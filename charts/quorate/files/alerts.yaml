@@ -160,9 +160,9 @@ groups:
             lease. Work that does not check terms may have overlapped with that of the next leader.
           runbook: docs/reference/alerts.md#quorateoverrun
 
-      # Each candidate exports the times of the changes of leader that count as churn: the latest with rank 1, the one before with
-      # rank 2, and so on. This rule merges the lists of all candidates, also of those that have ended, and counts the times in the
-      # window. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
+      # Each candidate exports the times of crashes, evictions and other churn (docs/reference/churn.md): the latest with rank 1, the
+      # one before with rank 2, and so on. This rule counts the times in the window, in the fullest list of any present or past
+      # candidate. A set of elections has one list per election (`shard`), and one without `shard` for its worst election.
       # The last line drops the count if only older candidates run, as after a rollback.
       - record: quorate:counted_changes
         expr: |-
@@ -170,6 +170,10 @@ groups:
             max_over_time(quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"}[15m])
           ) > bool time() - 900)
           unless on (job, namespace, election) (quorate_quorum{job=~"quorate(-sets)?"} unless on (job, namespace, election) quorate_churn_timestamp_seconds{job=~"quorate(-sets)?"})
+      # If the history is lost and the candidates restart, no list is complete. This term still rises with each counted change.
+      - record: quorate:churn_term
+        expr: |-
+          max by (job, namespace, election) (max_over_time(quorate_churn_term{job=~"quorate(-sets)?"}[15m])) > 0
       # Candidates before 0.5.0 export no such list, so the higher of the next two series is the estimate for them. The first has
       # only crashes, lost leases and failed work.
       - record: quorate:unplanned_changes
@@ -188,10 +192,11 @@ groups:
             sum by (job, namespace, election) (increase(quorate_transitions_total{job=~"quorate(-sets)?",reason=~"elected_released|elected_expired"}[15m]))
               / max by (job, namespace, election) (quorate_set_size{job=~"quorate(-sets)?"} > 0)
           )
-      # The count, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
+      # The higher of the two counts, or else the estimate. In the job `quorate`, the name of a shard becomes the label `election`.
       - record: quorate:lease_churn
         expr: |-
-          max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
+          changes(quorate:churn_term{job=~"quorate(-sets)?"}[15m]) > quorate:counted_changes{job=~"quorate(-sets)?"}
+          or max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
           or quorate:counted_changes{job="quorate-sets"}
           or quorate:estimated_changes{job=~"quorate(-sets)?"} >= quorate:unplanned_changes{job=~"quorate(-sets)?"}
           or quorate:unplanned_changes{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"}

@@ -16,6 +16,7 @@ fn times(agent: &Agent, name: &str) -> usize {
 fn exports(agent: &Agent, counted: usize, ignored: usize) {
     eventually(&format!("{} counts {counted} and ignores {ignored}", agent.identity), || {
         (times(agent, "churn"), times(agent, "ignored_change")) == (counted, ignored)
+            && (agent.metric("quorate_churn_term") > 0.0) == (counted > 0)
     });
 }
 

@@ -61,6 +61,8 @@ pub struct EndedTerm {
 /// A change of leader, as the metrics show it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CountedChange {
+    /// The term that ended.
+    pub term: Term,
     /// When the leadership ended, as the time since 1970.
     pub at: Duration,
     /// Whether the change counts as churn.

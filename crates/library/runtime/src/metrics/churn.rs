@@ -33,6 +33,7 @@ pub(super) fn read(
     let mut counted = vec![Duration::ZERO];
     let mut ignored = vec![Duration::ZERO];
     let mut of_shards = Vec::new();
+    let mut latest_term = 0;
     for handle in elections {
         let mut changes = handle.changes();
         changes.retain(|change| change.at > since);
@@ -40,11 +41,15 @@ pub(super) fn read(
         let (churn, others): (Vec<_>, Vec<_>) = changes.into_iter().partition(|change| change.is_churn);
         keep_latest(&mut counted, &churn);
         keep_latest(&mut ignored, &others);
-        if is_named && !is_single {
+        if is_single {
+            latest_term = churn.first().map_or(0, |change| change.term);
+        } else if is_named {
             let shard = handle.candidate_info().election.as_str();
             of_shards.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
         }
     }
+    #[expect(clippy::cast_precision_loss, reason = "terms are below 2^53")]
+    families.churn_term.get_metric_with_label_values(&[name])?.set(latest_term as f64);
     of_shards.sort_by_key(|&(.., at)| Reverse(at));
     of_shards.truncate(MAX_OF_SHARDS);
     families.churn.reset();

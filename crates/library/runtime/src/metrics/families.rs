@@ -84,6 +84,7 @@ families! {
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "When the latest, second latest and so on leadership of a single election ended because its work failed, by the history at the voters; else 0", &["rank"]);
     unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "When the latest, second latest and so on leadership ended by a crash, a lost lease, or failed or unready work, by the history at the voters; else 0", &["rank"]);
     churn: GaugeVec = gauge("churn_timestamp_seconds", "When the latest, second latest and so on change of leader happened that counts as churn; rank 1 is 0 if there is none", &["shard", "rank"]);
+    churn_term: GaugeVec = gauge("churn_term", "The term whose end was the latest change of a single election that counts as churn; else 0", &[]);
     ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "When the latest, second latest and so on change of leader happened that does not count as churn; rank 1 is 0 if there is none", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
     worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how", &["how"]);

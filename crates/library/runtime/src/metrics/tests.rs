@@ -249,6 +249,7 @@ fn churn_series(max_named: usize, hours_ago: &[&[u64]]) -> Vec<String> {
     let now = Duration::from_micros(clock::now().wall_us);
     let change = |&hours: &u64| crate::CountedChange {
         at: now.saturating_sub(Duration::from_hours(hours)),
+        term: 7,
         is_churn: true,
     };
     let election = |(number, hours): (usize, &&[u64])| {

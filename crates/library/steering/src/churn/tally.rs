@@ -112,7 +112,11 @@ impl Tally {
     pub(crate) fn changes(&self) -> Vec<CountedChange> {
         self.changes
             .iter()
-            .map(|change| CountedChange { at: change.at, is_churn: change.cause.is_churn() })
+            .map(|change| CountedChange {
+                term: change.term,
+                at: change.at,
+                is_churn: change.cause.is_churn(),
+            })
             .collect()
     }
 
