@@ -43,6 +43,8 @@ struct PreviousLeader {
     term: Option<Term>,
     /// How this leader followed the one before, until that is reported.
     succession: Option<Succession>,
+    /// The term that had expired before this leader, and when this leader was first seen.
+    after_expiry: Option<(Term, Moment)>,
     ttl: Duration,
     /// When a quorum of voters had last shown a renewal.
     last_quorum_renewal: Moment,
@@ -66,6 +68,7 @@ impl PreviousLeader {
             ballot,
             term: None,
             succession: None,
+            after_expiry: None,
             ttl,
             last_quorum_renewal: last_seen_alive,
             renewed_voters: VoterSet::default(),
@@ -176,8 +179,10 @@ impl Predecessor {
             leader.filter(|&ballot| self.seen.as_ref().is_none_or(|seen| seen.ballot != ballot))
         {
             let succession = Some(self.succession(received));
+            let after_expiry =
+                if let Some(Succession::Expired(term)) = succession { Some((term, received)) } else { None };
             let leader = PreviousLeader::new(ballot, self.ttl, received, End::open());
-            self.seen = Some(Box::new(PreviousLeader { succession, ..leader }));
+            self.seen = Some(Box::new(PreviousLeader { succession, after_expiry, ..leader }));
             self.notified = None;
         }
         let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
@@ -250,10 +255,21 @@ impl Predecessor {
             });
         let reason = if has_lost_quorum { ElectionReason::Expired } else { self.outcome(now).0 };
         match (reason, self.seen.as_ref().and_then(|seen| seen.term)) {
-            (ElectionReason::Released, _) => Succession::Released,
+            (ElectionReason::Released, _) => {
+                self.recent_expiry(now).map_or(Succession::Released, Succession::Expired)
+            }
             (ElectionReason::Expired, Some(term)) => Succession::Expired(term),
             _ => Succession::Unknown,
         }
+    }
+
+    /// The term that expired before a holder which has appeared only just now. That holder may have been a failed attempt,
+    /// whose release must not hide the expiry.
+    fn recent_expiry(&self, now: Moment) -> Option<Term> {
+        let seen = self.seen.as_ref()?;
+        let (term, first_seen) = seen.after_expiry?;
+        let released = if let End::Released(at) = seen.end { at } else { now };
+        (released.leader_elapsed(first_seen) < seen.ttl / SOON_OF_TTL).then_some(term)
     }
 
     /// When the leader with `ballot` was last seen alive.
@@ -340,6 +356,22 @@ mod tests {
             leader,
             ObservedRecord { voter, observation: &observation, received: at(second), renewed },
         );
+    }
+
+    #[test]
+    fn release_of_a_failed_attempt_does_not_hide_the_expiry_before_it() {
+        for (second, succession) in [(12, Succession::Expired(7)), (20, Succession::Released)] {
+            let mut predecessor = predecessor();
+            show(&mut predecessor, 0, 0, false, true);
+            predecessor.set_term(7);
+            let observation = &observation(RecordLocation::Memory, 11, Ballot(2), false);
+            predecessor.observed(
+                Some(Ballot(2)),
+                ObservedRecord { voter: 0, observation, received: at(11), renewed: false },
+            );
+            (0..2).for_each(|voter| predecessor.taken_over(Ballot(2), voter, at(second)));
+            assert_eq!(predecessor.succession(at(second)), succession);
+        }
     }
 
     #[test]
