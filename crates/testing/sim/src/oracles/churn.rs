@@ -10,6 +10,7 @@ use super::{Oracle, Verdict};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Scrape, Tenure};
 use crate::time::{NEVER, Span, length, overlap};
+use crate::workloads::NAME;
 
 /// A leader has written its entry after this time, at any TTL.
 const WRITTEN: Duration = Duration::from_secs(2);
@@ -81,7 +82,8 @@ impl<'a> End<'a> {
         } else if tenure.loss.is_some() || tenure.has_failed {
             Cause::LossOrFailure
         } else if !tenure.is_shutdown {
-            let is_chosen = history.switchovers().any(|(command, _)| command.ended_term == Some(tenure.term));
+            let is_chosen = tenure.name == NAME
+                && history.switchovers().any(|(command, _)| command.ended_term == Some(tenure.term));
             if is_chosen { Cause::Switchover } else { Cause::Planned }
         } else if history.replaced.get(&tenure.process).is_some_and(|&deleted| deleted <= tenure.stopping_at)
         {
