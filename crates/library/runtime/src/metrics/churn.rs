@@ -54,7 +54,10 @@ pub(super) fn read(
     of_shards.truncate(MAX_OF_SHARDS);
     families.churn.reset();
     for (shard, rank, at) in counted.into_iter().zip(1..).map(|(at, rank)| ("", rank, at)).chain(of_shards) {
-        families.churn.get_metric_with_label_values(&[name, shard, &rank.to_string()])?.set(at.as_secs_f64());
+        families
+            .churn
+            .get_metric_with_label_values(&[rank.to_string().as_str(), name, shard])?
+            .set(at.as_secs_f64());
     }
     families.ignored_change.reset();
     for (at, rank) in ignored.into_iter().zip(1..=MAX_IGNORED) {

@@ -83,7 +83,7 @@ families! {
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has failed a trial and no new trial is running, else 0", &[]);
     recent_failure: GaugeVec = gauge("recent_failure_timestamp_seconds", "When the latest, second latest and so on leadership of a single election ended because its work failed, by the history at the voters; else 0", &["rank"]);
     unplanned_change: GaugeVec = gauge("unplanned_change_timestamp_seconds", "When the latest, second latest and so on leadership ended by a crash, a lost lease, or failed or unready work, by the history at the voters; else 0", &["rank"]);
-    churn: GaugeVec = gauge("churn_timestamp_seconds", "When the latest, second latest and so on change of leader happened that counts as churn; rank 1 is 0 if there is none", &["shard", "rank"]);
+    churn: GaugeVec = ranked_gauge("churn_timestamp_seconds", "When the latest, second latest and so on change of leader happened that counts as churn; rank 1 is 0 if there is none");
     churn_term: GaugeVec = gauge("churn_term", "The term whose end was the latest change of a single election that counts as churn; else 0", &[]);
     ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "When the latest, second latest and so on change of leader happened that does not count as churn; rank 1 is 0 if there is none", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
@@ -104,6 +104,12 @@ type MetricResult<T> = Result<T, prometheus::Error>;
 
 fn gauge(name: &str, meaning: &str, labels: &[&str]) -> MetricResult<GaugeVec> {
     GaugeVec::new(Opts::new(full(name), meaning), &with_election(labels))
+}
+
+/// The prometheus crate identifies a series by its concatenated label values. So the election stands between rank and shard,
+/// or `shard-1` with rank 11 would be the same series as `shard-11` with rank 1.
+fn ranked_gauge(name: &str, meaning: &str) -> MetricResult<GaugeVec> {
+    GaugeVec::new(Opts::new(full(name), meaning), &["rank", "election", "shard"])
 }
 
 fn counter(name: &str, meaning: &str, labels: &[&str]) -> MetricResult<IntCounterVec> {
