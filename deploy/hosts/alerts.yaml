@@ -198,8 +198,9 @@ groups:
           changes(quorate:churn_term{job=~"quorate(-sets)?"}[15m]) > quorate:counted_changes{job=~"quorate(-sets)?"}
           or max without (shard) (label_replace(quorate:counted_changes{job="quorate"}, "election", "$1", "shard", "(.+)"))
           or quorate:counted_changes{job="quorate-sets"}
-          or quorate:estimated_changes{job=~"quorate(-sets)?"} >= quorate:unplanned_changes{job=~"quorate(-sets)?"}
-          or quorate:unplanned_changes{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"}
+          or quorate:estimated_changes{job=~"quorate(-sets)?"}
+            unless quorate:estimated_changes{job=~"quorate(-sets)?"} < quorate:unplanned_changes{job=~"quorate(-sets)?"}
+          or quorate:unplanned_changes{job=~"quorate(-sets)?"}
       # An alert with the label `shard` replaces the alert for its whole set.
       - alert: QuorateLeaseChurn
         expr: |-
@@ -223,8 +224,8 @@ groups:
           ) > bool time() - 900)
       - record: quorate:leader_changes
         expr: |-
-          quorate:counted_changes{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"}
-          or quorate:estimated_changes{job=~"quorate(-sets)?"}
+          (quorate:lease_churn{job=~"quorate(-sets)?"} + quorate:replaced_candidates{job=~"quorate(-sets)?"} or quorate:estimated_changes{job=~"quorate(-sets)?"})
+            and quorate:lease_churn{job=~"quorate(-sets)?"}
 
       # The second part keeps the alert firing for another minute, so that it inhibits QuorateNoLeader until a leader is
       # elected.

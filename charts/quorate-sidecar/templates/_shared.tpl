@@ -1091,8 +1091,9 @@ data:
     {{- if .isPlain }}
     or quorate:counted_changes{job="quorate-sets"}
     {{- end }}
-    or quorate:estimated_changes{{ .pods }} >= quorate:unplanned_changes{{ .joined }}
-    or quorate:unplanned_changes{{ .pods }} or quorate:estimated_changes{{ .pods }}
+    or quorate:estimated_changes{{ .pods }}
+      unless quorate:estimated_changes{{ .joined }} < quorate:unplanned_changes{{ .joined }}
+    or quorate:unplanned_changes{{ .pods }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
@@ -1143,8 +1144,8 @@ data:
     ) > bool time() - {{ .seconds }})
 - record: quorate:leader_changes
   expr: |-
-    quorate:counted_changes{{ .pods }} + quorate:replaced_candidates{{ .joined }}
-    or quorate:estimated_changes{{ .pods }}
+    (quorate:lease_churn{{ .joined }} + quorate:replaced_candidates{{ .joined }} or quorate:estimated_changes{{ .joined }})
+      and quorate:lease_churn{{ .pods }}
 {{- end }}
 
 {{/* The `metricRelabelings` that drop the series which no alert and no panel of the dashboard's overview reads. */}}

@@ -30,8 +30,9 @@
     {{- if .isPlain }}
     or quorate:counted_changes{job="quorate-sets"}
     {{- end }}
-    or quorate:estimated_changes{{ .pods }} >= quorate:unplanned_changes{{ .joined }}
-    or quorate:unplanned_changes{{ .pods }} or quorate:estimated_changes{{ .pods }}
+    or quorate:estimated_changes{{ .pods }}
+      unless quorate:estimated_changes{{ .joined }} < quorate:unplanned_changes{{ .joined }}
+    or quorate:unplanned_changes{{ .pods }}
 # An alert with the label `shard` replaces the alert for its whole set.
 - alert: QuorateLeaseChurn
   expr: |-
@@ -82,6 +83,6 @@
     ) > bool time() - {{ .seconds }})
 - record: quorate:leader_changes
   expr: |-
-    quorate:counted_changes{{ .pods }} + quorate:replaced_candidates{{ .joined }}
-    or quorate:estimated_changes{{ .pods }}
+    (quorate:lease_churn{{ .joined }} + quorate:replaced_candidates{{ .joined }} or quorate:estimated_changes{{ .joined }})
+      and quorate:lease_churn{{ .pods }}
 {{- end }}
