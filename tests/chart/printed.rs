@@ -150,13 +150,21 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
 
 #[test]
 fn that_command_prints_the_whole_log_keeps_the_exit_code_and_removes_its_pod() {
-    let notes = WorkRelease::new(&json!({"replicas": 0})).notes();
+    let release = WorkRelease::new(&json!({"replicas": 0}));
+    let notes = release.notes();
     let line = status_command(&notes);
+    let all = release.objects();
+    let stored = object(&all, "ConfigMap", "release-quorate")["data"]["statusPod"].as_str().unwrap();
     for code in [0, 69] {
         let kubectl = format!(
-            "kubectl() {{ echo $3 >&2; case $3 in run) echo end; return {code};; logs) echo start end;; esac; }}"
+            "kubectl() {{ echo $3 >&2; case $3 in get) printf %s \"$STORED\";; run) echo end; return {code};; logs) echo start end;; esac; }}"
         );
-        let output = Command::new("sh").arg("-c").arg(format!("{kubectl}; {line}")).output().unwrap();
+        let output = Command::new("sh")
+            .env("STORED", stored)
+            .arg("-c")
+            .arg(format!("{kubectl}; {line}"))
+            .output()
+            .unwrap();
         assert_eq!(output.status.code(), Some(code));
         assert_eq!(output.stdout, b"start end\n");
         assert_eq!(output.stderr, b"get\ndelete\nrun\nlogs\ndelete\n");
