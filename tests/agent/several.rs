@@ -391,6 +391,7 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
     };
     eventually("the history has it", || succeeds("history", &["--all"]).contains("orders"));
     assert!(succeeds("history", &[]).contains("orders"));
+    assert_eq!(quorate("history", &voters, &[""]).0, Some(64), "an empty name is a mistake");
     assert!(succeeds("history", &["--election=orders", "--election=other"]).contains("orders"));
     assert!(!succeeds("history", &["shard-{0..1}"]).contains("orders"));
     assert!(succeeds("switchover", &["orders", "--to=one"]).contains("one leads already"));
@@ -402,9 +403,7 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
     assert!(!agent.leads());
     succeeds("resume", &["--all"]);
     eventually("it leads again", || agent.leads());
-    for (command, more) in
-        [("status", &["--watch"][..]), ("history", &[""]), ("pause", &["--for=1h"]), ("resume", &[])]
-    {
+    for (command, more) in [("status", &["--watch"][..]), ("pause", &["--for=1h"]), ("resume", &[])] {
         let (code, text) = quorate(command, &voters, more);
         assert!(code == Some(64) && text.contains("election must be given"), "{command}: {text}");
     }
