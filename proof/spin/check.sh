@@ -44,7 +44,7 @@ search() { # log2 of the hash table's size, flag of the compiler, setting…
 # The name of the assertion that failed; else `nothing` if the search was complete.
 outcome() {
     local name
-    for name in two_lead term_falls witness; do
+    for name in two_lead term_falls stale_term witness; do
         if grep -q "assertion violated *!($name)" said; then
             printf '%s\n' "$name"
             return
@@ -66,7 +66,7 @@ trace() { # setting…
 passed=0 failed=0
 while read -r name run expected rest; do
     case $name in '' | '#'*) continue ;; esac
-    case $name in change-*) model=change.pml ;; *) model=lease.pml ;; esac
+    case $name in change-*) model=change.pml ;; restart*) model=restart.pml ;; *) model=lease.pml ;; esac
     if [ $# -gt 0 ]; then
         [[ " $* " = *" $name "* ]] || continue
     elif [ "$run" = long ] && [ -z "$is_long" ]; then
