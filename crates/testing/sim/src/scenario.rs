@@ -39,6 +39,7 @@ const END_OF_SET: Duration = Duration::from_secs(220);
 const COMPARED_SEEDS: u64 = 4;
 /// Of single elections. The shortest has a voter timeout of five round trips.
 const TTLS: [Duration; 4] = [Duration::from_secs(3), TTL, TTL, Duration::from_secs(30)];
+const VOTER_COUNTS: [usize; 6] = [5, 3, 3, 3, 1, 1];
 const MAX_NAMES: usize = 7;
 
 /// What a seed has drawn.
@@ -125,7 +126,7 @@ impl Scenario {
             ttl: if is_election { rng.choice(TTLS).unwrap() } else { TTL },
             workload,
             reach: has_unrest.then_some(if is_changing { Reach::Minority } else { reach }),
-            voters: if is_changing || rng.u8(..6) == 0 { 5 } else { 3 },
+            voters: if is_changing { 5 } else { VOTER_COUNTS[usize::from(rng.u8(..6))] },
             hosts: rng.usize(2..=4),
             preferred: rng.choice([0, 0, 1, 2]).unwrap(),
             commands,

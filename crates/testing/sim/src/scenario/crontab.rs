@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::join_all;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use super::UNREST;
 use super::unrest::{self, Reach};
@@ -26,6 +26,9 @@ pub(super) async fn run(world: &Arc<World>, reach: Option<Reach>, hosts: usize) 
         for number in 0..RUNS {
             let job = Job { number, lasts: draw_ms(&mut rng, 100..40_000), uid: None };
             let fails = rng.bool();
+            if rng.bool() {
+                tokio::spawn(timeout(PERIOD / 2, cut_off_winner(Arc::clone(world))));
+            }
             join_all((0..hosts).map(|host| start(world, host, job, fails))).await;
             sleep_until(time::instant(UNREST.start + PERIOD * (number + 1))).await;
         }
@@ -44,4 +47,14 @@ async fn start(world: &Arc<World>, host: usize, job: Job, fails: bool) {
         Fault::Link(Links { host: Some(host), voter }, fault).inject(world, lasts);
     }
     world.start(host, |process| exec_once(process, job).map(drop));
+}
+
+/// Cuts the next host that begins the job off from all voters, so that its lease expires while other hosts still start.
+async fn cut_off_winner(world: Arc<World>) {
+    let mut rng = world.rng();
+    world.work_begun.notified().await;
+    let host = world.history().tenures.last().map(|winner| winner.host);
+    sleep(draw_ms(&mut rng, 1..3000)).await;
+    let fault = rng.choice([LinkFault::Reset, LinkFault::Partition]).unwrap();
+    Fault::Link(Links { host, voter: None }, fault).inject(&world, draw_ms(&mut rng, 8000..30_000));
 }

@@ -6,7 +6,7 @@ use fastrand::Rng;
 use tokio::time::{sleep, timeout};
 
 use super::{draw_unrest, rest, unrest_left};
-use crate::faults::{Fault, links_of};
+use crate::faults::{Data, Fault, links_of};
 use crate::network::{LinkFault, Links, Route};
 use crate::time::{NEVER, draw_ms};
 use crate::world::World;
@@ -30,6 +30,10 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Option<Reach>, hosts: usi
     let is_changing = !world.history().former_voters.is_empty();
     let minority = &voters[..if is_changing { 1 } else { voters.len() / 2 }];
     let is_confined = reach == Reach::Minority;
+    // A single voter has no minority. A restart is the fault that its holders survive.
+    if is_confined && minority.is_empty() || reach == Reach::InTurn && rng.u8(..3) == 0 {
+        return restart_voters_in_turn(world, &mut rng).await;
+    }
     let exposed = if is_confined { minority } else { &voters };
     // Each run has only a few kinds, so that these meet often.
     let kinds: Vec<usize> = (0..rng.usize(1..=8)).map(|_| rng.usize(..Fault::KINDS)).collect();
@@ -66,6 +70,17 @@ pub(super) async fn disturb(world: &Arc<World>, reach: Option<Reach>, hosts: usi
         if let Some(fault) = rng.choice([None, Some(LinkFault::Reset), Some(LinkFault::Partition)]).unwrap() {
             Fault::Link(links_of(voter), fault).inject(world, NEVER);
         }
+    }
+}
+
+/// Restarts one voter after the other, as an update of the servers does.
+async fn restart_voters_in_turn(world: &Arc<World>, rng: &mut Rng) {
+    let data = rng.choice([Data::Kept, Data::Lost]).unwrap();
+    let mut voters = (0..world.voters.len()).cycle();
+    while rest(world, rng, 3000..25_000).await {
+        let lasts = draw_unrest(world, rng, 100..5000);
+        Fault::VoterRestart(voters.next().unwrap(), data).inject(world, lasts);
+        sleep(lasts).await;
     }
 }
 
