@@ -243,8 +243,8 @@ fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
 #[test]
 fn a_command_that_is_started_again_has_its_start_period_again() {
     let stage = Stage::new(STEADY);
-    // Only the first check succeeds, and ends the first start period.
-    let check = format!("mkdir {} 2>/dev/null", stage.file("checked"));
+    // Only the first three checks succeed. Two of them may be early checks, which do not end the start period.
+    let check = format!("echo >> {0}; [ $(wc -l < {0}) -le 3 ]", stage.file("checks"));
     let options = ["--health-cmd", &check, "--health-interval", "100ms", "--health-start-period", "10m"];
     let node = "echo $$ >> node.$QUORATE_IDENTITY; until rm end 2>/dev/null; do sleep 0.05; done";
     let one = start(&stage, "one", &options, "true", node);
