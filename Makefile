@@ -269,9 +269,9 @@ simulate-runtime: ## the real runtime and scripts under faults, from fresh seeds
 
 .PHONY: simulate-planted
 simulate-planted: SEEDS = 200
-simulate-planted: ## how many random single elections find each planted bug (PATCHES=your.patch, SEEDS=200)
+simulate-planted: ## how many random runs find each planted bug (PATCHES=your.patch, SEEDS=200, WORKLOAD=election)
 	@scripts/tools.sh rust
-	scripts/simulate-planted.sh "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' $(PATCHES)
+	scripts/simulate-planted.sh "$(or $(FIRST_SEED),$$(date +%s)0000)" '$(SEEDS)' '$(or $(WORKLOAD),election)' $(PATCHES)
 
 .PHONY: limits
 limits: ## simulated runs beyond the protocol's limits: what breaks there, and what holds

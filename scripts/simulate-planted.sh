@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Plants bugs in a copy of the working tree, one at a time, and counts the random single elections that find each.
+# Plants bugs in a copy of the working tree, one at a time, and counts the random runs of a workload that find each.
 #
-# usage: scripts/simulate-planted.sh FIRST_SEED SEEDS PATCH…
+# usage: scripts/simulate-planted.sh FIRST_SEED SEEDS WORKLOAD PATCH…
 # Exits with 1 if no seed finds one of the bugs. The same seeds have to pass without a patch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 first=$1
 seeds=$2
-shift 2
-cargo run --locked --quiet --profile simulation --package quorate-sim -- run "$first" "$seeds" election
+workload=$3
+shift 3
+cargo run --locked --quiet --profile simulation --package quorate-sim -- run "$first" "$seeds" "$workload"
 folder=$PWD/target/planted
 mkdir -p "$folder/tree"
 # Cargo could not tell the copy's crates from the real ones, so they get their own folder. The dependencies are the same.
@@ -32,7 +33,7 @@ for patch in "$@"; do
     copy_with "$patch"
     cargo build --locked --quiet --profile simulation --manifest-path "$folder/tree/Cargo.toml" --target-dir "$folder" \
         --package quorate-sim --bin quorate-sim
-    "$folder/simulation/quorate-sim" run "$first" "$seeds" election >"$folder/$name.log" || [ $? -eq 1 ]
+    "$folder/simulation/quorate-sim" run "$first" "$seeds" "$workload" >"$folder/$name.log" || [ $? -eq 1 ]
     sums=$(tail --lines=1 "$folder/$name.log")
     printf '%s: %s\n' "$name" "$sums"
     [[ $sums == [1-9]* ]] || missed=1
