@@ -20,6 +20,7 @@ fn a_quorum_that_lost_its_data_at_once_begins_a_new_epoch_with_larger_terms() {
 #[test]
 fn one_voter_keeps_everybody_from_leading_until_o_has_passed_after_its_restart() {
     let mut lab = Lab::with_standby(1, Mutation::none());
+    lab.cut(0, [0], Link::Cut);
     lab.restart_empty(0);
     let restarted = lab.now();
     lab.pass_until(3 * TTL, |lab| lab.leaders().is_empty());
