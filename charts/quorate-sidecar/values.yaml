@@ -50,7 +50,7 @@ formerVoters: []
 voterChange:
   ## @param voterChange.stage Stage of the change as `quorate status` shows it, if the chart cannot find it out. `finished` lets an upgrade remove the former voters. `prepared` lets it alter or abandon the change
   stage: ""
-## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and each restart loses the state of the election
+## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and a failover or a slow restart stops the work
 allowSingleVoter: false
 ## @param trustServers How far the servers are trusted. `none` is the safest. `data` is for services that refuse `INFO` in scripts, and `all` also skips the wait on new voters (`docs/reference/guarantees.md`)
 trustServers: none

@@ -174,7 +174,7 @@ voterChange:
   stage: ""
 ## @param resetVoters Run `quorate reset` at the end of each upgrade, which removes what the voters store for `keyPrefix`. It needs `replicas=0`
 resetVoters: false
-## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and each restart loses the state of the election
+## @param allowSingleVoter Allow a single voter. Nobody leads while it is down, and a failover or a slow restart stops the work
 allowSingleVoter: false
 ## @param trustServers How far the servers are trusted. `none` is the safest. `data` is for services that refuse `INFO` in scripts, and `all` also skips the wait on new voters (`docs/reference/guarantees.md`)
 trustServers: none

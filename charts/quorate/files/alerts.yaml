@@ -324,8 +324,8 @@ groups:
         annotations:
           summary: A voter lost its data.
           description: >-
-            Voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed, or lost its data. It rejoins by
-            itself. If a majority loses its data at once, nobody leads for a TTL.
+            Voter {{ $labels.voter }}{{ with $labels.namespace }} of {{ . }}{{ end }}{{ with $labels.election }}/{{ . }}{{ end }} restarted, was flushed or backed up, or lost its data.
+            It rejoins by itself. If a majority loses its data at once, the work may stop for a TTL.
           runbook: docs/reference/alerts.md#quoratevoteramnesia
 
       - alert: QuorateClockTrip
@@ -486,16 +486,19 @@ groups:
         expr: |-
           timestamp(quorate:highest_term{job=~"quorate(-sets)?"} > max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s] offset 1ms))
       # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
-      # reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
+      # reset, hence the 90 seconds. Or a holder has renewed its old term, which it does at about the time of the reset.
+      # The third part keeps the result until the next reset, even if the work pauses or ends.
       - record: quorate:grown_term
         expr: |-
-          quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
-            and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
-              > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
-          or
-          quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms
-            and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"} unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
-      # An epoch reset pages only if no leader with a higher term follows.
+          (
+            quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
+              and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
+                > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
+            or max by (job, namespace, election) (quorate_last_lease_recovery_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800 > 0) + 5
+              > max by (job, namespace, election) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"}[30m]))
+            or quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
+          ) and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"}
+      # An epoch reset pages only if no leader follows, or its term has fallen.
       - alert: QuorateEpochReset
         expr: |-
           (quorate:epoch_resets{job=~"quorate(-sets)?"} unless ignoring (kind) quorate:grown_term{job=~"quorate(-sets)?"}) >= 1
@@ -505,7 +508,7 @@ groups:
           summary: A majority of the voters lost their data.
           description: >-
             The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). Check that it
-            has a leader, and that its term has grown.
+            has a leader, and that its term has not fallen.
           runbook: docs/reference/alerts.md#quorateepochreset
 
       - alert: QuorateEpochReset
@@ -515,8 +518,8 @@ groups:
         annotations:
           summary: A majority of the voters lost their data.
           description: >-
-            The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). A leader is back
-            with a higher term. Find out why the voters lost their data.
+            The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). It has had a leader
+            since, and the term has not fallen. Find out why the voters lost their data.
           runbook: docs/reference/alerts.md#quorateepochreset
 
       # The labels `stage` and `pod` are dropped, so that neither the next stage nor a rollout restarts the wait.

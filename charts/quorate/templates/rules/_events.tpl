@@ -58,8 +58,8 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
   annotations:
     summary: A voter lost its data.
     description: >-
-      Voter {{`{{ $labels.voter }}`}}{{ .ofElection }} restarted, was flushed, or lost its data. It rejoins by
-      itself. If a majority loses its data at once, nobody leads for a TTL.
+      Voter {{`{{ $labels.voter }}`}}{{ .ofElection }} restarted, was flushed or backed up, or lost its data.
+      It rejoins by itself. If a majority loses its data at once, the work may stop for a TTL.
     runbook: docs/reference/alerts.md#quoratevoteramnesia
 {{- end }}
 
@@ -98,16 +98,19 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
   expr: |-
     timestamp(quorate:highest_term{{ .pods }} > max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}] offset 1ms))
 # The term has grown since the last reset. A standby may show the new term one evaluation before the leader shows the
-# reset, hence the 90 seconds. The second part keeps the result until the next reset, even if the work pauses or ends.
+# reset, hence the 90 seconds. Or a holder has renewed its old term, which it does at about the time of the reset.
+# The third part keeps the result until the next reset, even if the work pauses or ends.
 - record: quorate:grown_term
   expr: |-
-    quorate:highest_term{{ .pods }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
-      and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
-        > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
-    or
-    quorate:grown_term{{ .pods }} offset 1ms
-      and ignoring (kind) quorate:epoch_resets{{ .joined }} unless quorate:epoch_reset_time{{ .joined }}
-# An epoch reset pages only if no leader with a higher term follows.
+    (
+      quorate:highest_term{{ .joined }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
+        and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
+          > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
+      or max by ({{ .by }}) (quorate_last_lease_recovery_timestamp_seconds{{ .joined }} > time() - {{ .seconds }} > 0) + 5
+        > max by ({{ .by }}) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joined }}[{{ .window }}]))
+      or quorate:grown_term{{ .joined }} offset 1ms unless quorate:epoch_reset_time{{ .joined }}
+    ) and ignoring (kind) quorate:epoch_resets{{ .pods }}
+# An epoch reset pages only if no leader follows, or its term has fallen.
 {{- end }}
 - alert: QuorateEpochReset
   expr: |-
@@ -121,7 +124,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
     summary: A majority of the voters lost their data.
     description: >-
       The election {{ .election }} began a new epoch ({{`{{ $labels.kind }}`}}). Check that it
-      has a leader, and that its term has grown.
+      has a leader, and that its term has not fallen.
     runbook: docs/reference/alerts.md#quorateepochreset
 {{- if $isGraded }}
 
@@ -132,8 +135,8 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
   annotations:
     summary: A majority of the voters lost their data.
     description: >-
-      The election {{ .election }} began a new epoch ({{`{{ $labels.kind }}`}}). A leader is back
-      with a higher term. Find out why the voters lost their data.
+      The election {{ .election }} began a new epoch ({{`{{ $labels.kind }}`}}). It has had a leader
+      since, and the term has not fallen. Find out why the voters lost their data.
     runbook: docs/reference/alerts.md#quorateepochreset
 {{- end }}
 {{- end }}
