@@ -100,6 +100,8 @@ counters! {
     AdoptedMember => "members adopted",
     /// A leader adopted a voter without a floor.
     AdoptedJoining => "joining voters adopted",
+    /// A leader kept its lease although its only voter had lost its data.
+    Recovered => "leases recovered",
     /// A response beyond the voter timeout made or extended a leadership.
     LateAnswerUsed => "late answers used",
     /// A response beyond the voter timeout was about a ballot that was dead by then.

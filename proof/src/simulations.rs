@@ -118,9 +118,9 @@ fn is_expected(what: Reached, voters: usize) -> bool {
         | Reached::ToldFell
         | Reached::ElectedNextToOdd
         | Reached::AdoptedMember
-        | Reached::AdoptedJoining
         | Reached::ResetUnreadable
         | Reached::ReleasedGrantRefused => voters > 1,
+        Reached::Recovered => voters == 1,
         _ => !Reached::IN_CHANGES.contains(&what),
     }
 }

@@ -1,5 +1,5 @@
-//! A single voter, as allowed by `allowSingleVoter`: no fault is tolerated. But whatever data its server loses, nobody
-//! leads until the former leader cannot believe that it leads any more, and terms grow.
+//! A single voter, as allowed by `allowSingleVoter`: a leader survives a brief restart. Whatever data the server loses,
+//! nobody else leads until the former leader cannot believe that it leads any more, and terms grow.
 //!
 //! Time is `CLOCK_BOOTTIME`, which all processes of this host share. On a host that is not suspended it runs as
 //! `CLOCK_MONOTONIC` does.
@@ -44,18 +44,67 @@ fn nobody_led_before(seen: &[Yes], forgotten: Duration, former: u64) {
     }
 }
 
-/// Two candidates at one voter, one of which leads, and what becomes of them when the voter forgets.
+/// Two candidates at one voter, which forgets during an outage that is too long for a recovery.
 fn after(forget: impl FnOnce(&mut LocalServer)) {
     let mut voters = Voters::experienced(1, TTL);
-    let [leader, standby] = leader_and_standby(|name| alone(launch(&voters, name)));
+    let line = Forwarder::to(voters.servers[0].port());
+    let [leader, standby] = leader_and_standby(|name| alone(Launch::new(name, [("a", line.url())], TTL)));
     let term = leader.term().unwrap();
     let onlookers = Onlookers::watch(&[&leader, &standby]);
+    line.cut();
     let forgotten = boot();
     forget(&mut voters.servers[0]);
+    std::thread::sleep(TTL / 2);
+    line.heal();
     next_term(&[&leader, &standby], term);
     nobody_led_before(&onlookers.finish(), forgotten, term);
     let log = leader.end().1;
     assert_eq!(lines(&log, "lost").iter().filter(|line| line["term"] == term).count(), 1, "{log}");
+}
+
+/// The leader keeps its term through each kind of data loss, and then hands over to this standby.
+pub fn leader_survives_restarts_next_to(standby: impl FnOnce(Launch) -> Launch) {
+    // A recovery has a twentieth of this time, also on a busy machine.
+    let ttl = Duration::from_secs(40);
+    let mut voters = Voters::experienced(1, ttl);
+    let launch =
+        |name| Launch::new(name, voters.urls(), ttl).environment("QUORATE_TIMING_OBSERVE_INTERVAL", "500ms");
+    let leader = launch("leader").start();
+    eventually("it leads", || leader.leads());
+    let standby = standby(alone(launch("standby"))).start();
+    eventually("the standby sees it", || standby.sees("leader"));
+    let term = leader.term();
+    let losses: [fn(&mut LocalServer); 4] = [
+        |server| server.restart(RestartData::Saved).unwrap(),
+        |server| server.restart(RestartData::Empty).unwrap(),
+        |server| drop(server.command(&["FLUSHALL"]).unwrap()),
+        |server| back_up(server),
+    ];
+    for (earlier, lose_data) in (0..).zip(losses) {
+        lose_data(&mut voters.servers[0]);
+        eventually("the lease is recovered", || {
+            leader.metric("quorate_lease_recoveries_total") > f64::from(earlier)
+        });
+        assert!(leader.metric("quorate_voter_amnesia_total") > f64::from(earlier));
+        leader.still_leads(term);
+        eventually("the standby sees it", || standby.sees("leader"));
+    }
+    assert!(lines(&standby.log(), "elected").is_empty());
+    let log = leader.end().1;
+    assert!(log.contains("or a backup"), "{log}");
+    eventually("the standby leads", || standby.term() > term);
+}
+
+fn back_up(server: &LocalServer) {
+    server.command(&["CONFIG", "SET", "repl-diskless-sync-delay", "0"]).unwrap();
+    let mut backup = std::process::Command::new("redis-cli");
+    backup.arg("-s").arg(server.socket()).arg("--rdb").arg(server.directory().join("backup.rdb"));
+    assert!(backup.output().unwrap().status.success());
+}
+
+#[test]
+fn leader_survives_restarts_flushes_and_backups() {
+    leader_survives_restarts_next_to(|standby| standby);
 }
 
 #[test]
@@ -106,11 +155,18 @@ fn believed_on(seen: &[Yes], forgotten: Duration) {
     assert!(seen.iter().any(is_believer), "the leader stepped down early");
 }
 
+/// A replica that has only just started would pass for a restart of its primary.
+fn with_old_replica() -> World {
+    let world = World::new(1, 1, TTL);
+    std::thread::sleep(TTL);
+    world
+}
+
 /// The replica knows nothing of the leadership at all, and neither do the candidates that find it.
 #[test]
 #[ignore = "tier 2: slow"]
 fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_smaller_term() {
-    let world = World::new(1, 1, TTL);
+    let world = with_old_replica();
     world.split(0);
     let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
     let term = leader.term().unwrap();
@@ -132,7 +188,7 @@ fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_small
 #[test]
 #[ignore = "tier 2: slow"]
 fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
-    let world = World::new(1, 1, TTL);
+    let world = with_old_replica();
     let primary = &world.voters.servers[0];
     let replica = &world.replicas[0];
     let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
@@ -165,7 +221,7 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
 #[test]
 #[ignore = "tier 2: slow"]
 fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_somebody_believes_in() {
-    let world = World::new(1, 1, TTL);
+    let world = with_old_replica();
     world.split(0);
     let line = Forwarder::to(world.voters.servers[0].port());
     let leader = alone(Launch::new("leader", [("a", line.url())], TTL)).start();
@@ -201,6 +257,6 @@ fn status_says_what_one_voter_does_not_promise() {
     };
     for expected in [status("table"), status("json")] {
         assert!(expected.contains("a: is the only voter"), "{expected}");
-        assert!(expected.contains("for about one TTL after it restarts"), "{expected}");
+        assert!(expected.contains("for about one TTL after a failover"), "{expected}");
     }
 }

@@ -425,6 +425,7 @@ fn agree(real: VoterResponse, model: VoterResponse) -> bool {
 fn timeless(response: VoterResponse) -> VoterResponse {
     let VoterResponse::Observed(mut observation) = response else { return response };
     (observation.time_us, observation.unchanged, observation.renewed_us) = (0, None, None);
+    observation.uptime = observation.uptime.map(|_| Duration::ZERO);
     observation.seen.instance.time_us = 0;
     observation.memory = Remembered {
         instance: quorate_proto::Instance { time_us: 0, ..observation.memory.instance },

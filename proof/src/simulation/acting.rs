@@ -24,6 +24,7 @@ impl Simulation {
             Action::Extended { until } => self.on_extended(host, until),
             Action::StopWork { .. } => self.stop_work(host),
             Action::Ended { reason, term } => self.on_ended(host, term, reason),
+            Action::Recovered { .. } => self.coverage.note(Reached::Recovered),
             Action::AttemptFailed => {
                 self.coverage.note(Reached::AttemptFailed);
                 if self.hosts[host].attempt.rounds > 0 {

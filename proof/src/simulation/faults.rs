@@ -68,6 +68,9 @@ impl Simulation {
                     Cooldown::For(Duration::from_nanos(while_ns / 4))
                 };
                 self.tell_if_awake(host, Event::Resign { cooldown });
+                if while_ns.is_multiple_of(16) {
+                    self.tell_if_awake(host, Event::LimitCooldown { to: Duration::ZERO });
+                }
             }
             FaultKind::Verify => self.tell_if_awake(host, Event::Verify { request: self.now_ns }),
             FaultKind::LinkCut => {

@@ -39,3 +39,10 @@ fn a_plain_url_takes_turns_with_a_release_and_grows_to_three_voters(release: Pro
     assert!(forgotten.logged("inert")[0].to_string().contains("must never be used alone"));
     assert!(!forgotten.leads());
 }
+
+with_releases!(released_standby_waits_for_a_recovered_lease);
+
+fn released_standby_waits_for_a_recovered_lease(release: Program) {
+    let Some(program) = release.built() else { return };
+    crate::one_voter::leader_survives_restarts_next_to(|standby| standby.by(program));
+}

@@ -100,7 +100,7 @@ pub const KEYS: &[Key] = &[
     key(FORMER_VOTERS, "none", "1, 3, 5, 7 or 9, written like `voters`", |c| voters(&c.voters, Listed::Former),
         "The list that `voters` replaces, during a [change of voters](../operate/redis.md#change-the-list-of-voters). Repeat the flag for each").flag("--former-voter", "[NAME=]URL"),
     key(ALLOW_SINGLE_VOTER, "allowed, unless it replaces a longer list", "`true`, `false`", |c| Some(PrintedValue::Switch(c.allow_single_voter)),
-        "Whether a single voter is allowed. Nobody leads while it is down, or for one TTL after its restart ([what that costs](../operate/redis.md#start-with-one-existing-server))").flag("--allow-single-voter", "BOOL"),
+        "Whether a single voter is allowed. Nobody leads while it is down, or for one TTL after a failover or a slow restart ([what that costs](../operate/redis.md#start-with-one-existing-server))").flag("--allow-single-voter", "BOOL"),
     key("trustServers", "`none`", "`none`, `data`, `all`", |c| Some(text(c.trust_servers.word())),
         "How far the voters' servers are trusted. `data` does not need `INFO`, and `all` also skips the wait on new voters. Both are less safe, and all clients of a key prefix need the same value ([what each promises](guarantees.md#trusting-the-servers))").flag("--trust-servers", "MODE"),
     key("keyPrefix", "`quorate`", "1 to 64 of `A-Z a-z 0-9 . _ - : /`", |c| Some(text(&c.key_prefix)),

@@ -297,7 +297,7 @@ impl Candidate {
             let same_memory =
                 known(voter).filter(|known| self.shares_poll(voter) == Some(known.memory.instance));
             let Some(KnownVoter { reading, .. }) = same_memory else { return };
-            self.voters[voter].clock.record(reading.time_us, reading.sent, reading.received);
+            self.voters[voter].clock.record(&reading);
         }
         self.engine.skip_round(&self.voters, now);
     }

@@ -255,6 +255,11 @@ pub enum Action {
         /// Why the leadership ended.
         reason: EndReason,
     },
+    /// The only voter had lost its data. It stores the lease again, and has renewed it.
+    Recovered {
+        /// The leadership's term, which is unchanged.
+        term: Term,
+    },
     /// An attempt to be elected failed.
     AttemptFailed,
     /// The result of [`Event::Verify`].

@@ -235,6 +235,22 @@ bugs! {
     NoAgeForNewVoters,
     /// The ttl that the operator of a change states also replaces a longer one that a voter has stored.
     MaxTtlCapsStoredTtl,
+    /// A leader recovers its lease although it has several voters.
+    RecoveryWithSeveralVoters,
+    /// A leader recovers its lease at a trusted server.
+    RecoveryAtTrustedServer,
+    /// A leader recovers its lease although it is to halt after a loss of data.
+    RecoveryDespiteHalt,
+    /// A leader recovers its lease at another server that was already running.
+    RecoveryAtAnotherServer,
+    /// A leader recovers its lease although its clock and the voter's have disagreed.
+    RecoveryWithoutClockCheck,
+    /// A leader recovers its lease after an outage of half its TTL.
+    RecoveryAfterLongOutage,
+    /// A leader recovers its lease although the new memory has granted the name.
+    RecoveryOverGrant,
+    /// A leader waits for the recovery of its lease for longer than a voter timeout.
+    RecoveryWithoutDeadline,
 }
 
 /// The protocol rule that a test has disabled, if any. A product build cannot disable a rule.

@@ -119,6 +119,9 @@ pub struct Observation {
     /// Whether the server has granted anything since it started. `None` unless the poll requested that check for this
     /// instance of the voter's data.
     pub server_use: Option<ServerUse>,
+    /// For how long the server process has been running, in whole seconds. Set only with `trustServers: none`, and
+    /// if the caller last saw another instance of the voter's data.
+    pub uptime: Option<Duration>,
 }
 
 impl Observation {
@@ -139,6 +142,7 @@ impl Observation {
             unchanged: None,
             renewed_us: None,
             server_use: None,
+            uptime: None,
         }
     }
 }

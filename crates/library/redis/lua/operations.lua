@@ -51,9 +51,16 @@ local function has_lost_nothing()
     and string.find(voter.REPLICATION, '\nsecond_repl_offset:-1\r', 1, true)
 end
 
+-- The server's uptime in seconds, as a text. It is read once for all requests of the script.
+local known_uptime
+local function read_uptime()
+  known_uptime = known_uptime or string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or ''
+  return known_uptime
+end
+
 -- How many ms the server had been running at least when the memory began.
 local function uptime_before_memory()
-  local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
+  local uptime = tonumber(read_uptime()) or 0
   local since_begun = math.max(voter.time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
   return math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)
 end
@@ -97,12 +104,15 @@ function operations.observe(request, record, key, proposal, options)
         and voter.whole(uptime_before_memory()) or 'used'
     end
   end
+  -- The uptime tells a caller that knew another memory whether this is a restart, or another server.
+  local shows_uptime = voter.TRUST == 'none' and proposal ~= '' and request.seen_instance ~= ''
+    and request.seen_instance ~= memory[':instance']
   local shows_ttl = record.ttl > 0 or record.is_kept and not record.may_lack_ttl
   return table.concat({'observed', voter.shown_memory(request.is_lost and record.memory or memory),
     record.is_kept and 'memory' or 'nowhere', record.holder, voter.whole(record.version), record.released and '1' or '0',
     voter.whole(record.term), shows_ttl and voter.whole(record.ttl) or '', key,
     voter.whole(left), unchanged and voter.whole(unchanged) or '', renewed or '', server_use,
-    eviction_policy, record.who}, '\t')
+    shows_uptime and read_uptime() or '', eviction_policy, record.who}, '\t')
 end
 
 -- Whether the grant's reason is true of the record.

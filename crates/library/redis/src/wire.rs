@@ -246,7 +246,7 @@ fn split_fields<'a, 'text>(text: &'text str, fields: &'a mut [&'text str; MAX_FI
 
 /// The number of fields in a poll's response, which is the longest response. The last field is free text and
 /// may contain tabs.
-const MAX_FIELDS: usize = 25;
+const MAX_FIELDS: usize = 26;
 /// How many leading fields of a poll's response describe the voter's state for the whole key prefix. The fields
 /// for the server and the election's record follow.
 const MEMORY_FIELDS: usize = 9;
@@ -281,7 +281,9 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
     let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
     let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
         others.split_first_chunk()?;
-    let &[key, left, unchanged, renewed_us, server_use, eviction_policy, who] = others else { return None };
+    let &[key, left, unchanged, renewed_us, server_use, uptime, eviction_policy, who] = others else {
+        return None;
+    };
     let left = match left {
         "-1" | "-2" => None,
         digits => Some(ms(digits)?),
@@ -319,6 +321,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
             "used" => Some(ServerUse::Used),
             uptime => Some(ServerUse::Unused(ms(uptime)?)),
         },
+        uptime: optional(uptime)?.map(Duration::from_secs),
     };
     let details = Details {
         who: who.to_owned(),

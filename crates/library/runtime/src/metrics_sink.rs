@@ -147,6 +147,8 @@ pub enum MetricEvent {
     },
     /// This candidate started a new epoch of terms: at the first start, or after a data loss at the voters.
     EpochReset(ResetKind),
+    /// A holder kept its lease although its only voter had lost its data.
+    Recovered,
     /// The election's task woke up this much later than planned.
     LoopDelay(Duration),
     /// A quorum of voters has started (`true`) or stopped (`false`) responding.

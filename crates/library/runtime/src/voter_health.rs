@@ -401,6 +401,7 @@ impl VoterEntry {
     ) {
         if source.is_first(&self.log, ("data", "lost"), at) {
             tracing::warn!(election = %source.election, voter = %self.name,
+                possible_causes = "a restart, a flush, a failover, or a backup, which changes the replication id",
                 "voter lost its data; it cannot vote until it has rejoined");
         }
         report.record(MetricEvent::Amnesia { voter });

@@ -7,8 +7,7 @@ use quorate_redis::VoterSettings;
 pub const LONE_VOTER: &str = "a";
 
 /// The warning text that describes the risk of using a single voter.
-pub const RISK_OF_ONE_VOTER: &str =
-    "there is one voter, so nobody leads while it is down, and each of its restarts ends the leadership";
+pub const RISK_OF_ONE_VOTER: &str = "there is one voter, so nobody leads while it is down, and a failover or a slow restart ends the leadership";
 
 /// Why a list cannot have this number of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

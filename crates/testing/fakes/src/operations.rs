@@ -79,6 +79,8 @@ impl RequestContext<'_> {
             }
         }
         let shows_marks = options.is_some_and(|options| options.asks_marks || options.unchanged.is_some());
+        let knew_another_memory = self.high_water.is_some() && !self.has_seen_memory();
+        let shows_uptime = options.is_some() && knew_another_memory && self.trust == TrustServers::None;
         let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
         let stored = &*self.memory;
         let memory = Memory {
@@ -109,6 +111,7 @@ impl RequestContext<'_> {
                 .and_then(|(marks, now)| marks.prove(now, self.trust, self.planted)),
             renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
             server_use: asks_if_unused.then(|| self.server_use()),
+            uptime: shows_uptime.then_some(self.server.uptime),
         })
     }
 

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::voters::Voters;
+use crate::record::ClockReading;
 use crate::time::{Moment, Now};
 
 /// How far two clocks may diverge before the leader steps down.
@@ -12,23 +13,55 @@ const CLOCK_TRIP: Duration = Duration::from_millis(250);
 /// A voter's clock, compared with this host's.
 #[derive(Debug, Default)]
 pub(super) struct VoterClock {
-    /// The server's `TIME` in the last answered poll, and when that poll was sent.
-    last_reading: Option<(u64, Moment)>,
+    /// The reading of the last answered poll.
+    last_reading: Option<ClockReading>,
+    /// Since when all readings have advanced as this host's clocks did.
+    agreed_since: Moment,
     /// By how much `TIME` ran ahead of this host's clocks between the last two answered polls.
     excess: Option<Duration>,
+    /// Whether the next reading is the first of a leadership, and so sets no `excess`.
+    is_first_of_term: bool,
 }
 
 impl VoterClock {
-    pub(super) fn record(&mut self, time_us: u64, sent: Moment, received: Moment) {
-        if self.last_reading.is_some_and(|(_, last)| sent.is_at_or_before(last)) {
+    pub(super) fn record(&mut self, reading: &ClockReading) {
+        let is_first_of_term = std::mem::take(&mut self.is_first_of_term);
+        if self.last_reading.is_some_and(|last| reading.sent.is_at_or_before(last.sent)) {
             return;
         }
-        if let Some((before_us, since)) = self.last_reading {
-            let own = received.leader_elapsed(since);
-            let theirs = Duration::from_micros(time_us.saturating_sub(before_us));
+        if let Some(last) = self.last_reading.filter(|_| !is_first_of_term) {
+            let own = reading.received.leader_elapsed(last.sent);
+            let theirs = Duration::from_micros(reading.time_us.saturating_sub(last.time_us));
             self.excess = Some(theirs.saturating_sub(own));
         }
-        self.last_reading = Some((time_us, sent));
+        if !self.is_in_step(reading) {
+            self.agreed_since = reading.received;
+        }
+        self.last_reading = Some(*reading);
+    }
+
+    /// Keeps a step of the voter's clock before the election from ending the new leadership.
+    pub(super) fn begin_term(&mut self) {
+        self.excess = None;
+        self.is_first_of_term = true;
+    }
+
+    pub(super) fn last_reading(&self) -> Option<ClockReading> {
+        self.last_reading
+    }
+
+    /// Whether the voter's clock has neither run ahead nor fallen behind, from `since` to the `next` reading.
+    pub(super) fn has_agreed_since(&self, since: Moment, next: &ClockReading) -> bool {
+        self.agreed_since.is_at_or_before(since) && self.is_in_step(next)
+    }
+
+    fn is_in_step(&self, next: &ClockReading) -> bool {
+        self.last_reading.is_some_and(|last| {
+            let before = Duration::from_micros(last.time_us);
+            let earliest = (before + next.sent.observer_elapsed(last.received)).saturating_sub(CLOCK_TRIP);
+            let latest = before + next.received.leader_elapsed(last.sent) + CLOCK_TRIP;
+            (earliest..=latest).contains(&Duration::from_micros(next.time_us))
+        })
     }
 
     pub(super) fn forget_comparison(&mut self) {

@@ -240,6 +240,9 @@ impl Engine {
         let shown = &cx.voters.with_standing(shown);
         let is_news = !cx.voters[poll.voter].knows(shown);
         let is_new_memory = cx.voters[poll.voter].is_new_memory(shown);
+        if is_new_memory && let Some(leader) = self.state.leader_mut() {
+            leader.on_new_memory(cx, poll, received, shown);
+        }
         if !cx.voters.record_observation(now, poll, received, shown) {
             return is_news;
         }

@@ -7,17 +7,20 @@
 mod late_grants;
 mod own_lease;
 mod readmit;
+mod recovery;
 mod renewals;
 mod verifications;
 
 use self::late_grants::PostponedGrants;
 pub(super) use self::own_lease::OwnLease;
 use self::readmit::Readmission;
+use self::recovery::Recovery;
 use self::renewals::Renewals;
 use self::verifications::Verifications;
 use super::attempt::Attempt;
-use super::clock_check::{self, VoterClock};
+use super::clock_check;
 use super::context::Context;
+use super::eligibility::GrantBasis;
 use super::polling::poll;
 use super::requests::PendingRequest;
 use super::state::Role;
@@ -25,7 +28,7 @@ use super::voters::Voters;
 use super::wake::Wake;
 use crate::event::{Action, EndReason, VoterIndex};
 use crate::planted::Bug;
-use crate::record::{Ballot, Term, VoterResponse};
+use crate::record::{Ballot, ClockReading, Observation, Term, VoterResponse};
 use crate::time::{Moment, Now};
 
 /// A leadership from its election to its end.
@@ -34,6 +37,7 @@ pub(super) struct Leader {
     lease: OwnLease,
     renewals: Renewals,
     readmission: Readmission,
+    recovery: Recovery,
     verifications: Verifications,
     postponed: Option<Box<PostponedGrants>>,
     /// The work was asked to stop.
@@ -47,8 +51,7 @@ impl Leader {
     /// voters that the attempt did not need.
     pub(super) fn elected(cx: &mut Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
         let mut lease = OwnLease::new(cx, attempt, term, verified);
-        // A clock comparison begins anew with each leadership.
-        cx.voters.iter_mut().for_each(|tracked| tracked.clock = VoterClock::default());
+        cx.voters.iter_mut().for_each(|tracked| tracked.clock.begin_term());
         let took = cx.now().leader_elapsed(attempt.begun());
         cx.report(Action::Elected { term, until: lease.until(), took });
         let rest = late_grants::rest(cx, attempt, verified);
@@ -62,6 +65,7 @@ impl Leader {
             renewals: Renewals::new(cx, lease.ballot()),
             lease,
             readmission: Readmission::default(),
+            recovery: Recovery::default(),
             verifications: Verifications::default(),
             postponed,
             is_stopping: false,
@@ -115,10 +119,15 @@ impl Leader {
             return Err(EndReason::ClockStood);
         }
         self.clocks.get_or_insert(cx.clocks);
-        if cx.voters.list().for_leases().blocks(self.lease.losses()) {
+        let is_recovering = self.recovery.deadline().is_some();
+        let is_denied = cx.voters.list().for_leases().blocks(self.lease.losses());
+        if is_denied && !is_recovering || self.recovery.has_failed(cx) {
             return Err(EndReason::Lost);
         }
         self.verifications.answer(cx, &self.lease);
+        if is_recovering {
+            return Ok(());
+        }
         if let Some(grants) = self.postponed.take_if(|grants| grants.due().is_at_or_before(cx.now())) {
             grants.send(cx, &mut self.lease);
         }
@@ -186,9 +195,19 @@ impl Leader {
                 self.renewals.record_confirmed(request.voter);
                 self.lease.confirmed(request.voter, counted, received);
                 self.extend(cx);
+                if self.recovery == Recovery::Renewing && !self.may_precede_grant(request) {
+                    self.recovery = Recovery::NotNeeded;
+                    cx.report(Action::Recovered { term: self.lease.term() });
+                }
             }
             VoterResponse::Lost | VoterResponse::Amnesia => {
-                self.on_voter_lost(request);
+                if Recovery::applies(cx.voters) {
+                    if self.may_precede_grant(request) {
+                        return;
+                    }
+                    self.recovery = Recovery::Polling { deadline: self.recovery.deadline_or_new(cx) };
+                }
+                self.lease.lost(request.voter, request.sent);
                 poll(cx, Role::Leading, request.voter);
             }
             _ => self.renewals.record_failure(request.voter),
@@ -204,13 +223,44 @@ impl Leader {
         response: &VoterResponse,
     ) {
         match response {
-            _ if self.lease.ballot() != ballot => {}
+            _ if self.lease.ballot() != ballot || self.recovery.has_failed(cx) => {}
             VoterResponse::Granted { .. } => {
                 self.lease.taken(request.voter, request.sent, received);
                 self.extend(cx);
+                if self.recovery.is_adopting() {
+                    self.recovery = Recovery::Renewing;
+                    self.lease.confirm(cx, request.voter);
+                }
             }
+            _ if self.recovery.is_adopting() => self.recovery = Recovery::Failed,
             VoterResponse::Silent => {}
             _ => poll(cx, Role::Leading, request.voter),
+        }
+    }
+
+    /// Asks the only voter to store the lease again if that is safe, or else gives the lease up. Called for a poll that
+    /// shows another instance of a voter's data, before its observation is stored.
+    pub(super) fn on_new_memory(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: &PendingRequest,
+        received: Moment,
+        shown: &Observation,
+    ) {
+        let voter = poll.voter;
+        if !Recovery::applies(cx.voters) || cx.voters[voter].polls.is_answered_after(poll.sent) {
+            return;
+        }
+        let reading = ClockReading { time_us: shown.time_us, sent: poll.sent, received };
+        let may_adopt = !self.recovery.is_adopting()
+            && !self.recovery.has_failed(cx)
+            && !cx.is_inert()
+            && recovery::rules_out_newer_leader(cx, &self.lease, voter, shown, &reading);
+        if may_adopt {
+            self.recovery = Recovery::Adopting { deadline: self.recovery.deadline_or_new(cx) };
+            self.lease.adopt(cx, voter, GrantBasis::of(shown.seen), self.lease.term());
+        } else {
+            self.recovery = Recovery::Failed;
         }
     }
 
@@ -218,8 +268,7 @@ impl Leader {
     /// shows that the leader still holds the voter and that their clocks agree.
     pub(super) fn on_observed(&mut self, cx: &mut Context<'_>, poll: &PendingRequest) -> bool {
         let voter = poll.voter;
-        if self.lease.is_taken_after(voter, poll.sent) {
-            // Ignore the poll: the voter may have granted the lease after the poll was sent.
+        if self.may_precede_grant(poll) {
             return true;
         }
         if !cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(self.lease.ballot())) {
@@ -237,17 +286,26 @@ impl Leader {
         true
     }
 
-    /// Records that the ballot does not hold the voter, as the response to `request` has shown.
-    pub(super) fn on_voter_lost(&mut self, request: &PendingRequest) {
-        self.lease.lost(request.voter, request.sent);
+    /// Records that the ballot does not hold the voter, as the response to `poll` has shown.
+    pub(super) fn on_voter_lost(&mut self, poll: &PendingRequest) {
+        self.lease.lost(poll.voter, poll.sent);
+        if self.recovery.deadline().is_some() {
+            self.recovery = Recovery::Failed;
+        }
     }
 
     pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
         wake.at(self.lease.until());
         wake.at(self.renewals.next());
+        self.recovery.deadline().into_iter().for_each(|deadline| wake.at(deadline));
         self.postponed.iter().for_each(|grants| wake.at(grants.due()));
         self.verifications.wakes(voters.timing(), wake);
         readmit::wakes(voters, wake);
+    }
+
+    /// Whether the voter may have handled the request before it granted the lease, so that a denial means nothing.
+    fn may_precede_grant(&self, request: &PendingRequest) -> bool {
+        self.recovery.is_adopting() || self.lease.is_taken_after(request.voter, request.sent)
     }
 
     fn extend(&mut self, cx: &mut Context<'_>) {

@@ -95,6 +95,7 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
     }
     for (voter, known) in free {
         voters.assume(now, voter, &known.without_record(), known.round_trip);
+        voters[voter].clock.record(&known.reading);
     }
     // Poll the remaining voters now, because a lock may be released before the next round. A voter that lost its data
     // rejoins only if candidates poll it, and a voter with another list of voters may have a holder.

@@ -69,7 +69,7 @@ pub(super) fn record_reading(
     let tracked = &mut voters[poll.voter];
     tracked.polls.end(now, poll.sent);
     tracked.polls.end_silence();
-    tracked.clock.record(reading.time_us, reading.sent, reading.received);
+    tracked.clock.record(reading);
     tracked.clock.ran_ahead()
 }
 

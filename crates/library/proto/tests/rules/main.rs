@@ -45,6 +45,7 @@ mod outcomes;
 mod promises;
 mod quorum_first;
 mod readmission;
+mod recovery;
 mod rejoining;
 mod remembered_list;
 mod removing;

@@ -21,7 +21,7 @@ local function without_record(rest, old_key, lease_key)
     term = floor
   end
   return version, shown .. '\tnowhere\t' .. (holder == '-' and '' or holder) .. '\t' .. version .. '\t1\t' .. term .. '\t'
-    .. (ttl == '0' and '' or ttl) .. '\tfree\t-2\t\t\t\t\t'
+    .. (ttl == '0' and '' or ttl) .. '\tfree\t-2\t\t\t\t\t\t'
 end
 
 local function with_holder(text, lease_key)
@@ -36,7 +36,7 @@ local function with_holder(text, lease_key)
     return
   end
   return version, shown .. '\tmemory\tquorate' .. holder .. '\t' .. version .. '\t0\t' .. term .. '\t' .. ttl
-    .. (lease and '\tholder\t' or '\tfree\t') .. voter.whole(left) .. '\t\t\t\t\t' .. string.sub(text, who_at)
+    .. (lease and '\tholder\t' or '\tfree\t') .. voter.whole(left) .. '\t\t\t\t\t\t' .. string.sub(text, who_at)
 end
 
 return function(old_key, lease_key, field, _, group, seen_instance, seen_version, sent, proposal, options)
@@ -55,7 +55,7 @@ return function(old_key, lease_key, field, _, group, seen_instance, seen_version
   else
     version, response = without_record(memory[group], old_key, lease_key)
   end
-  if version and (seen_instance ~= instance or version + 0 >= seen_version + 0) then
+  if version and (seen_instance == '' or seen_instance == instance and version + 0 >= seen_version + 0) then
     return response
   end
 end

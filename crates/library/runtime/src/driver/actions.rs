@@ -48,6 +48,11 @@ impl<W: Work> Driver<W> {
             }
             Action::StopWork { reason } => self.stop_work(now, reason),
             Action::Ended { term, reason } => self.ended(now, term, reason),
+            Action::Recovered { term } => {
+                self.reporter.count(MetricEvent::Recovered);
+                tracing::info!(election = %self.reporter.election(), term,
+                    "lease recovered: the voter had lost its data, and stores the lease again");
+            }
             Action::AttemptFailed => {
                 self.reporter.count(MetricEvent::Attempt(AttemptResult::Failed));
                 self.reporter.handle.set_activity(CandidateActivity::Observing);

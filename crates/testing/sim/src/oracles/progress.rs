@@ -8,10 +8,12 @@ use super::{Oracle, Verdict};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Tenure};
 use crate::network::LinkFault;
-use crate::time::{TTL, overlap, steps};
+use crate::time::{TTL, length, overlap, steps};
 
 /// Work has to stop so long after its last renewal was sent, at the default TTL.
 const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
+/// A holder survives a restart of its only voter that takes so long, at the default TTL.
+const BRIEF_RESTART: Duration = Duration::from_millis(3500);
 /// A voter's error is shown for so long after other requests have succeeded.
 const ERROR_SHOWN: Duration = Duration::from_secs(10);
 /// A process that ends repeats its release for so long, at any TTL.
@@ -41,6 +43,20 @@ fn must_hold(history: &History, tenure: &Tenure, at: Duration) -> bool {
     Health::of_host(history, tenure.host).has_free_majority(&tenure.name, &window, is_stranded)
         && !health::has_no_spare_yet(history, tenure)
         || Health::of_host(history, tenure.host).is_only_slow(&(window.start.saturating_sub(history.ttl)..at))
+        || must_recover(history, tenure, at)
+}
+
+/// Whether the only recent fault is one brief restart of the only voter, after the lease had begun.
+fn must_recover(history: &History, tenure: &Tenure, at: Duration) -> bool {
+    let recently = at.saturating_sub(history.ttl)..at;
+    let mut faults =
+        Health::of_host(history, tenure.host).faults().filter(|(span, _)| overlap(span, &recently));
+    let (Some((outage, Fault::VoterRestart(..))), None) = (faults.next(), faults.next()) else {
+        return false;
+    };
+    history.present_voters.len() == 1
+        && tenure.span.start < outage.start
+        && length(outage) <= history.scaled(BRIEF_RESTART)
 }
 
 /// A candidate that reaches a voter leaves no ballot there that it does not use.

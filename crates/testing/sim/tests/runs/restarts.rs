@@ -83,3 +83,18 @@ fn the_wait_of_an_emptied_voter_begins_when_a_stalled_candidate_runs_again() {
     let verdict = Verdict::of(&history);
     assert!(verdict.violations.is_empty(), "{verdict:?}");
 }
+
+#[test]
+fn pause_stops_a_recovered_lease() {
+    let history = run_with_voters(1, async |world| {
+        leader_and_standbys(world, 1).await;
+        restart_empty(world, 0);
+        sleep(2 * SECOND).await;
+        assert_eq!(world.history().tenures[0].span.end, NEVER);
+        command(world, |process| operator::pause(process, 6 * TTL)).await;
+        assert_ne!(world.history().tenures[0].span.end, NEVER);
+        sleep(2 * TTL).await;
+        assert_eq!(holders(world), [0]);
+    });
+    assert_no_loss(&history);
+}

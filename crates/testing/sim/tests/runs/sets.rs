@@ -109,3 +109,19 @@ fn a_switchover_finds_the_members_although_one_voter_lists_them_under_their_form
         });
     }
 }
+
+#[test]
+fn no_shard_moves_when_the_only_voter_restarts() {
+    let history = run_with_voters(1, async |world| {
+        for host in 0..2 {
+            member(world, host, 8, |set| set);
+        }
+        moves_until(world, [0, 1], [4, 4]).await;
+        sleep(TTL).await;
+        let before = holders(world);
+        Fault::VoterRestart(0, Data::Lost).inject(world, 3500 * MS);
+        sleep(3 * TTL).await;
+        assert_eq!((holders(world), shares(world, [0, 1])), (before, [4, 4]));
+    });
+    assert_no_loss(&history);
+}

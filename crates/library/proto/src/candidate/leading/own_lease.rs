@@ -93,6 +93,11 @@ impl OwnLease {
         self.ledger.entry(voter).map(|entry| entry.sent)
     }
 
+    /// The send time of the latest confirm that the voter acknowledged, even if it has lost the lease since.
+    pub(super) fn confirmed_at(&self, voter: VoterIndex) -> Option<Moment> {
+        self.responses[voter].confirmed
+    }
+
     pub(super) fn counts(&self, voter: VoterIndex) -> bool {
         self.ledger.holds(voter)
     }

@@ -10,7 +10,7 @@ use crate::candidate::marks::LastMark;
 use crate::candidate::notifications::NotifiedRelease;
 use crate::event::{CandidateSettings, VoterIndex};
 use crate::record::{
-    HighWater, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
+    ClockReading, HighWater, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
 };
 use crate::released::ReleasedRecord;
 use crate::time::Moment;
@@ -183,7 +183,7 @@ impl VoterTracker {
         if shown.memory.has_floor {
             self.polls.end_silence();
         }
-        self.clock.record(shown.time_us, sent, received);
+        self.clock.record(&ClockReading { time_us: shown.time_us, sent, received });
         let RecordVersion { instance, version, .. } = shown.seen;
         let before = self.high_water.filter(|water| water.instance == instance);
         let version = before.map_or(version, |water| water.version.max(version));
