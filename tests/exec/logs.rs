@@ -27,8 +27,11 @@ fn a_flushed_voter_is_logged_as_the_cause_and_so_is_the_wait_for_the_next_electi
     let voters = Voters::experienced(1, STEADY);
     let leader = Launch::exec("one", voters.urls(), STEADY, &[], &["sleep", "600"]).start();
     leader.logged("command started");
-    voters.servers[0].command(&["FLUSHALL"]).unwrap();
+    // Another client's key keeps the leader from recovering its lease.
+    let flush = "redis.call('FLUSHALL') return redis.call('SET', 'quorate:{orders}:lease', 'another')";
+    voters.servers[0].command(&["EVAL", flush, "0"]).unwrap();
     assert!(leader.logged("lost")[0]["cause"].as_str().unwrap().contains("restart, flush or failover"));
+    voters.servers[0].command(&["DEL", "quorate:{orders}:lease"]).unwrap();
     assert!(leader.logged("waiting")[0]["hint"].as_str().unwrap().starts_with("the election begins in "));
 }
 

@@ -25,6 +25,9 @@ impl Simulation {
             Action::StopWork { .. } => self.stop_work(host),
             Action::Ended { reason, term } => self.on_ended(host, term, reason),
             Action::Recovered { .. } => self.coverage.note(Reached::Recovered),
+            Action::RecoveryRefused { cause } => {
+                self.note(Trace::Changes, || format!("c{host} cannot recover: {cause}"))
+            }
             Action::AttemptFailed => {
                 self.coverage.note(Reached::AttemptFailed);
                 if self.hosts[host].attempt.rounds > 0 {

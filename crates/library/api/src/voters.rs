@@ -65,7 +65,7 @@ impl Voters {
     /// URL see [`Self::new`].
     ///
     /// One voter tolerates no fault, so a warning is logged. Nobody leads while the server is down, or for about one
-    /// TTL after a failover. A holder survives a restart of up to two fifths of its TTL. Never use one voter of a
+    /// TTL after a failover. A holder survives a restart of up to a third of its TTL. Never use one voter of a
     /// longer list alone: that could elect a second leader.
     ///
     /// ```

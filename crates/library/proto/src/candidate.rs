@@ -302,6 +302,20 @@ impl Candidate {
         self.engine.skip_round(&self.voters, now);
     }
 
+    /// Passes on what the process knows of a voter, just before a poll's response that shows a loss of its data. A leader
+    /// that has shared its polls, or polls late, would otherwise overestimate the outage.
+    pub fn share_outage(&mut self, known: &KnownVoter) {
+        self.engine.share_outage(&self.voters, known);
+    }
+
+    /// Whether this leader must poll its only voter to recover the lease, so that the reading in `known` cannot stand in.
+    #[must_use]
+    pub fn needs_own_poll(&self, voter: VoterIndex, known: &KnownVoter) -> bool {
+        let has_seen =
+            self.voters[voter].incarnation().is_some_and(|seen| seen.instance == known.memory.instance);
+        self.leader().is_some_and(|leader| leader.needs_own_poll(&self.voters, has_seen))
+    }
+
     /// The ballot that a quorum of voters shows as their live holder, with its term and one voter that stores the
     /// holder's identity. A holder stops counting as live once `now` is past its lease.
     ///

@@ -260,6 +260,11 @@ pub enum Action {
         /// The leadership's term, which is unchanged.
         term: Term,
     },
+    /// The only voter has lost its data, and storing the lease there again would not be safe.
+    RecoveryRefused {
+        /// The rule that forbids it, in words for the log.
+        cause: &'static str,
+    },
     /// An attempt to be elected failed.
     AttemptFailed,
     /// The result of [`Event::Verify`].

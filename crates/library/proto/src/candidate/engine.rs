@@ -77,6 +77,13 @@ impl Engine {
         self.poller.skip_round(voters, now);
     }
 
+    /// See [`super::Candidate::share_outage`].
+    pub(super) fn share_outage(&mut self, voters: &Voters, known: &KnownVoter) {
+        if let Some(leader) = self.state.leader_mut() {
+            leader.share_outage(voters, known);
+        }
+    }
+
     /// See [`super::Candidate::promise`].
     pub(super) fn promise(
         &mut self,

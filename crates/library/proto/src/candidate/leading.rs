@@ -21,6 +21,7 @@ use super::attempt::Attempt;
 use super::clock_check;
 use super::context::Context;
 use super::eligibility::GrantBasis;
+use super::optimistic_grant::KnownVoter;
 use super::polling::poll;
 use super::requests::PendingRequest;
 use super::state::Role;
@@ -38,6 +39,8 @@ pub(super) struct Leader {
     renewals: Renewals,
     readmission: Readmission,
     recovery: Recovery,
+    /// What the process knows of the only voter's latest loss of data.
+    shared_outage: Option<Box<KnownVoter>>,
     verifications: Verifications,
     postponed: Option<Box<PostponedGrants>>,
     /// The work was asked to stop.
@@ -66,6 +69,7 @@ impl Leader {
             lease,
             readmission: Readmission::default(),
             recovery: Recovery::default(),
+            shared_outage: None,
             verifications: Verifications::default(),
             postponed,
             is_stopping: false,
@@ -121,7 +125,7 @@ impl Leader {
         self.clocks.get_or_insert(cx.clocks);
         let is_recovering = self.recovery.deadline().is_some();
         let is_denied = cx.voters.list().for_leases().blocks(self.lease.losses());
-        if is_denied && !is_recovering || self.recovery.has_failed(cx) {
+        if is_denied && !is_recovering || self.recovery.has_failed(cx.now(), cx.planted()) {
             return Err(EndReason::Lost);
         }
         self.verifications.answer(cx, &self.lease);
@@ -205,7 +209,8 @@ impl Leader {
                     if self.may_precede_grant(request) {
                         return;
                     }
-                    self.recovery = Recovery::Polling { deadline: self.recovery.deadline_or_new(cx) };
+                    let deadline = self.recovery.deadline().unwrap_or_else(|| Recovery::new_deadline(cx));
+                    self.recovery = Recovery::Polling { deadline };
                 }
                 self.lease.lost(request.voter, request.sent);
                 poll(cx, Role::Leading, request.voter);
@@ -223,7 +228,7 @@ impl Leader {
         response: &VoterResponse,
     ) {
         match response {
-            _ if self.lease.ballot() != ballot || self.recovery.has_failed(cx) => {}
+            _ if self.lease.ballot() != ballot || self.recovery.has_failed(received, cx.planted()) => {}
             VoterResponse::Granted { .. } => {
                 self.lease.taken(request.voter, request.sent, received);
                 self.extend(cx);
@@ -251,17 +256,29 @@ impl Leader {
         if !Recovery::applies(cx.voters) || cx.voters[voter].polls.is_answered_after(poll.sent) {
             return;
         }
-        let reading = ClockReading { time_us: shown.time_us, sent: poll.sent, received };
-        let may_adopt = !self.recovery.is_adopting()
-            && !self.recovery.has_failed(cx)
-            && !cx.is_inert()
-            && recovery::rules_out_newer_leader(cx, &self.lease, voter, shown, &reading);
-        if may_adopt {
-            self.recovery = Recovery::Adopting { deadline: self.recovery.deadline_or_new(cx) };
-            self.lease.adopt(cx, voter, GrantBasis::of(shown.seen), self.lease.term());
-        } else {
+        let shared = self.shared_outage.take();
+        if self.recovery.is_adopting() || self.recovery.has_failed(received, cx.planted()) || cx.is_inert() {
             self.recovery = Recovery::Failed;
+            return;
         }
+        let reading = ClockReading { time_us: shown.time_us, sent: poll.sent, received };
+        if let Some(cause) = recovery::obstacle(cx, &self.lease, voter, shown, &reading, shared.as_deref()) {
+            cx.report(Action::RecoveryRefused { cause });
+            self.recovery = Recovery::Failed;
+        } else {
+            self.recovery = Recovery::Adopting { deadline: Recovery::new_deadline(cx) };
+            self.lease.adopt(cx, voter, GrantBasis::of(shown.seen), self.lease.term());
+        }
+    }
+
+    /// See [`super::Candidate::share_outage`].
+    pub(super) fn share_outage(&mut self, voters: &Voters, known: &KnownVoter) {
+        self.shared_outage = Recovery::applies(voters).then(|| Box::new(*known));
+    }
+
+    /// See [`super::Candidate::needs_own_poll`].
+    pub(super) fn needs_own_poll(&self, voters: &Voters, has_seen_memory: bool) -> bool {
+        Recovery::applies(voters) && (!has_seen_memory || matches!(self.recovery, Recovery::Polling { .. }))
     }
 
     /// Updates the lease from a poll, after its observation has been stored. Returns `false` if the poll only

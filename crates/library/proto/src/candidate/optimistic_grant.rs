@@ -12,7 +12,8 @@ use super::memory_age;
 use super::voters::{Incarnation, Voters};
 use crate::event::VoterIndex;
 use crate::record::{
-    ClockReading, Memory, Observation, Operation, RecordVersion, ServerLife, Standing, VoterResponse,
+    ClockReading, Instance, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
+    VoterResponse,
 };
 use crate::time::Moment;
 
@@ -29,6 +30,8 @@ pub struct KnownVoter {
     pub round_trip: Duration,
     /// The last reading of the voter's clock.
     pub reading: ClockReading,
+    /// The previous instance of the voter's data, and the time from its last poll to the first of the present one.
+    outage: Option<(Instance, Duration)>,
 }
 
 impl KnownVoter {
@@ -46,7 +49,20 @@ impl KnownVoter {
         let waited_since = before.filter(as_old).map_or(received, |known| known.waited_since);
         let reading =
             ClockReading { time_us: observation.time_us, sent: received.minus(round_trip), received };
-        Self { memory, waited_since, run, round_trip, reading }
+        let outage = before.and_then(|known| {
+            if known.memory.instance == memory.instance {
+                known.outage
+            } else {
+                Some((known.memory.instance, received.leader_elapsed(known.reading.sent)))
+            }
+        });
+        Self { memory, waited_since, run, round_trip, reading, outage }
+    }
+
+    /// The longest time that can lie between these two instances of the voter's data, if the process saw one follow the other.
+    pub(super) fn outage_between(&self, lost: Instance, new: Instance) -> Option<Duration> {
+        let (previous, outage) = self.outage?;
+        (previous == lost && self.memory.instance == new).then_some(outage)
     }
 
     /// Updates the known state of the voter from the response to a request other than a poll. A short lock may be

@@ -53,6 +53,9 @@ impl<W: Work> Driver<W> {
                 tracing::info!(election = %self.reporter.election(), term,
                     "lease recovered: the voter had lost its data, and stores the lease again");
             }
+            Action::RecoveryRefused { cause } => {
+                tracing::info!(election = %self.reporter.election(), cause, "the lease cannot be recovered");
+            }
             Action::AttemptFailed => {
                 self.reporter.count(MetricEvent::Attempt(AttemptResult::Failed));
                 self.reporter.handle.set_activity(CandidateActivity::Observing);
@@ -89,7 +92,10 @@ impl<W: Work> Driver<W> {
                     // that wait for admission permits. Reuse the last reading instead. The core learns
                     // nothing new from that reading, and polls again once this candidate has a permit.
                     None if self.leadership.has_lease() && self.admitted.would_pass_others() => {
-                        self.in_flight.known(voter)?.reading
+                        self.in_flight
+                            .known(voter)
+                            .filter(|known| !self.core.needs_own_poll(voter, known))?
+                            .reading
                     }
                     None => return None,
                 };

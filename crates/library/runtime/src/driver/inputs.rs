@@ -83,6 +83,12 @@ impl<W: Work> Driver<W> {
     }
 
     fn on_response(&mut self, now: Now, completed: &CompletedRequest) {
+        // Only the first poll after a loss of data shows the uptime.
+        if matches!(&completed.reply.response, VoterResponse::Observed(shown) if shown.uptime.is_some())
+            && let Some(known) = self.in_flight.known(completed.sent.voter)
+        {
+            self.core.share_outage(&known);
+        }
         let CompletedRequest { sent, reply: Reply { response, received, .. } } = completed;
         self.debug_log.response(completed, self.core.is_electing(), &self.reporter);
         if let (Some(repeated), Some(releasing)) =

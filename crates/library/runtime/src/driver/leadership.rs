@@ -306,7 +306,7 @@ fn explain_loss(reason: EndReason, reporter: &Reporter) -> (String, &'static str
             );
         }
         EndReason::Lost => (
-            "a majority of voters no longer holds the lease, as after their restart, flush or failover",
+            "a majority of voters no longer holds the lease, as after their restart, flush or failover, or a first backup",
             "the work stops; voters that lost their data elect a leader again after about one TTL",
         ),
         EndReason::ClockDiverged => {

@@ -252,7 +252,7 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
             "there is one voter",
             match report.trust_servers {
                 quorate_proto::TrustServers::None => {
-                    "nobody leads while it is down, and for about one TTL after each of its restarts"
+                    "nobody leads while it is down, and for about one TTL after a failover or a slow restart"
                 }
                 _ => "nobody leads while it is down",
             },

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use super::own_lease::OwnLease;
 use crate::candidate::context::Context;
+use crate::candidate::optimistic_grant::KnownVoter;
 use crate::candidate::voters::Voters;
 use crate::event::{ResetPolicy, VoterIndex};
-use crate::planted::Bug;
+use crate::planted::{Bug, Mutation};
 use crate::record::{ClockReading, Observation};
 use crate::time::Moment;
 use crate::trust::TrustServers;
@@ -49,54 +50,62 @@ impl Recovery {
         }
     }
 
-    /// The deadline of the recovery that is under way, or of one that begins now.
-    pub(super) fn deadline_or_new(self, cx: &Context<'_>) -> Moment {
-        self.deadline().unwrap_or_else(|| cx.now().plus(cx.timing().voter_timeout))
+    /// The deadline of a poll or an adoption that is sent now.
+    pub(super) fn new_deadline(cx: &Context<'_>) -> Moment {
+        cx.now().plus(cx.timing().voter_timeout)
     }
 
     pub(super) fn is_adopting(self) -> bool {
         matches!(self, Self::Adopting { .. })
     }
 
-    pub(super) fn has_failed(self, cx: &Context<'_>) -> bool {
-        let is_overdue = self.deadline().is_some_and(|deadline| !cx.now().is_before(deadline));
-        self == Self::Failed || is_overdue && !cx.planted().has(Bug::RecoveryWithoutDeadline)
+    pub(super) fn has_failed(self, at: Moment, planted: Mutation) -> bool {
+        let is_overdue = self.deadline().is_some_and(|deadline| !at.is_before(deadline));
+        self == Self::Failed || is_overdue && !planted.has(Bug::RecoveryWithoutDeadline)
     }
 }
 
-/// Whether nobody can have been elected since the lease's last renewal (rules R1 to R4). `shown` is the first
-/// observation of the voter's new data, and must not have been stored yet.
-pub(super) fn rules_out_newer_leader(
+/// Why another candidate may have been elected since the lease's last renewal; `None` if rules R1 to R4 exclude that.
+/// `shown` is this leader's first observation of the voter's new data, and must not have been stored yet.
+pub(super) fn obstacle(
     cx: &Context<'_>,
     lease: &OwnLease,
     voter: VoterIndex,
     shown: &Observation,
     reading: &ClockReading,
-) -> bool {
+    shared: Option<&KnownVoter>,
+) -> Option<&'static str> {
     let tracked = &cx.voters[voter];
-    let (Some(renewed), Some(before), Some(incarnation), Some(last_reading)) = (
-        lease.confirmed_at(voter),
-        tracked.observation(),
-        tracked.incarnation(),
-        tracked.clock.last_reading(),
-    ) else {
-        return false;
+    let renewed = lease.confirmed_at(voter).unwrap_or_default();
+    // Data that was first seen after the last renewal is not the data that had the lease.
+    let had_lease = tracked.incarnation().is_some_and(|seen| seen.since.is_at_or_before(renewed));
+    let Some(before) = tracked.observation().filter(|_| had_lease) else {
+        return Some("the voter has lost its data twice since the last renewal");
     };
-    // The last reading counts only if it came from the data that had the lease.
-    let had_lease = incarnation.since.is_at_or_before(renewed);
-    let last_seen = if had_lease { renewed.latest(last_reading.sent) } else { renewed };
-    let outage = reading.received.leader_elapsed(last_seen);
+    let last_seen = tracked.clock.last_reading().map_or(renewed, |last| renewed.latest(last.sent));
+    let unseen = reading.received.leader_elapsed(last_seen);
+    let shared_outage =
+        shared.and_then(|known| known.outage_between(before.memory.instance, shown.memory.instance));
+    let outage = shared_outage.map_or(unseen, |outage| outage.min(unseen));
 
     let is_same_server = shown.run.process == before.run.process
-        || shown.uptime.is_some_and(|uptime| uptime <= outage + UPTIME_ROUNDING);
+        || shown.uptime.is_some_and(|uptime| uptime <= unseen + UPTIME_ROUNDING);
     let clocks_agree = tracked.clock.has_agreed_since(renewed, reading);
     // A rival has at least half this TTL, and waits for as long before it uses new data.
     let is_brief = outage < cx.validity() / 2;
-    let is_unused = shown.seen.version == 0;
-
-    let planted = cx.planted();
-    (is_same_server || planted.has(Bug::RecoveryAtAnotherServer))
-        && (clocks_agree || planted.has(Bug::RecoveryWithoutClockCheck))
-        && (is_brief || planted.has(Bug::RecoveryAfterLongOutage))
-        && (is_unused || planted.has(Bug::RecoveryOverGrant))
+    let rules = [
+        (
+            is_same_server,
+            Bug::RecoveryAtAnotherServer,
+            "the address leads to another server, as after a failover",
+        ),
+        (
+            clocks_agree,
+            Bug::RecoveryWithoutClockCheck,
+            "the server's clock and this host's have not advanced alike",
+        ),
+        (is_brief, Bug::RecoveryAfterLongOutage, "the voter was out of reach for half a TTL"),
+        (shown.seen.version == 0, Bug::RecoveryOverGrant, "the voter may have granted the name since"),
+    ];
+    rules.into_iter().find(|&(holds, bug, _)| !holds && !cx.planted().has(bug)).map(|(.., cause)| cause)
 }
