@@ -316,9 +316,13 @@ data:
             remedy='leave it empty, or write the previous password into it in UTF-8, and nothing else'
         done
     }
-    # Prints one line that changes with the content of these files.
+    # Sets $mounted to one word that changes with the content of these files.
     fingerprint() { # files…
-        sha256sum "$@" 2>&1 | while read -r sum _; do printf %s "$sum"; done
+        mounted=
+        sums=$(exec sha256sum "$@" 2>&1) || :
+        while read -r sum _; do mounted=$mounted$sum; done <<END
+    $sums
+    END
     }
     password_fingerprint() { fingerprint "$SECRETS/password" "$SECRETS/previousPassword"; }
     certificate_fingerprint() { fingerprint "$CERTIFICATE/tls.crt" "$CERTIFICATE/tls.key"; }
@@ -335,9 +339,9 @@ data:
     }
     umask 077
     # A fingerprint is taken before its files are read, so that the probe notices a change in between.
-    seen=$(password_fingerprint)
+    password_fingerprint
     read_rules || refuse "$problem"
-    printf '%s\n' "$seen" "$rules" '' >/tmp/loaded-passwords
+    printf '%s\n' "$mounted" "$rules" '' >/tmp/loaded-passwords
     
     # The password of the user pod never leaves this container. 64 random lines have about 2,000 letters and digits.
     password=$(printf %.48s "$(sed 64q /dev/urandom | tr -dc a-z0-9)")
@@ -369,7 +373,8 @@ data:
         for key in tls.crt tls.key; do
             [ -s "$CERTIFICATE/$key" ] || refuse "the key $key of the TLS Secret is empty or missing; make it with kubectl create secret tls"
         done
-        printf '%s\n' "$(certificate_fingerprint)" >/tmp/loaded-certificate
+        certificate_fingerprint
+        echo "$mounted" >/tmp/loaded-certificate
         # Copies, so that the probe can go back from a renewal that does not work.
         copy_certificate "$CERTIFICATE/tls" /tmp/served
         copy_certificate /tmp/served /tmp/working
@@ -415,15 +420,32 @@ data:
     fi
     ask_as() { (exec_client "$asked" --no-auth-warning --user "$@"); }
     ask() { ask_as "$reader" "$@"; }
+    # Sets $state to all that the probe needs from the server. Starting processes is most of the probe's CPU time, so one client sends
+    # all commands, and the shell parses the responses.
+    read_state() {
+        state=$(exec_client "$asked" --no-auth-warning --user "$reader" 2>&1 <<END
+    ping
+    hmget $KEY_PREFIX:memory :instance :waited :age :told :lost :floor
+    info server
+    info stats
+    END
+        ) || return 1
+        case $state in PONG*pubsub_channels:*) ;; *) return 1 ;; esac
+    }
+    logs_in_as_pod() {
+        [ -z "${VOTER_HOST-}" ] && [ -e /tmp/pod-login ] && read -r server_pid password </tmp/pod-login || return 1
+        export REDISCLI_AUTH="$password"
+        read_state
+    }
     response='the Secret has no usable password'
-    logs_in() {
+    logs_in_with() { # key
+        read_password "$1" && [ -n "$password" ] || return 1
         export REDISCLI_AUTH="$password"
         response=$(ask ping 2>&1) && [ "$response" = PONG ]
     }
-    logs_in_with() { read_password "$1" && [ -n "$password" ] && logs_in; } # key
     reader=pod
     writer=pod
-    if ! { [ -z "${VOTER_HOST-}" ] && [ -e /tmp/pod-login ] && read -r server_pid password </tmp/pod-login && logs_in; }; then
+    if ! logs_in_as_pod; then
         # Another voter, or a server that an earlier chart has started. Either may not have the new password yet.
         reader=${VOTERS_USER:-probe}
         writer=quorate
@@ -443,7 +465,7 @@ data:
     # The file is written last, so the next probe repeats the work of one that has failed or timed out.
     follow_passwords() {
         { read -r seen; read -r loaded; read -r replaced; } </tmp/loaded-passwords
-        mounted=$(password_fingerprint)
+        password_fingerprint
         first_end=${replaced%%#*}
         if [ "$mounted" != "$seen" ]; then
             if read_rules; then
@@ -491,7 +513,7 @@ data:
     # /tmp/loaded-certificate has the fingerprint of the Secret and, if that was unusable, when to try it again.
     follow_certificate() {
         read -r seen retry_at </tmp/loaded-certificate
-        mounted=$(certificate_fingerprint)
+        certificate_fingerprint
         if [ "$mounted" = "$seen" ] && { [ -z "$retry_at" ] || [ "$clock" -lt "$retry_at" ]; }; then return 0; fi
         # If this probe times out, the next one loads the Secret, even if that has been put back meanwhile.
         echo loading >/tmp/loaded-certificate
@@ -521,16 +543,21 @@ data:
         ;;
     esac
     
-    while IFS=: read -r name value; do
-        case $name in
-        uptime_in_seconds) uptime=$value ;;
-        server_time_usec) now=$value ;;
-        run_id) run=$value ;;
-        pubsub_channels) listened_to=$value ;;
+    if [ "$writer" != pod ] && ! read_state; then
+        echo "cannot read the voter: $state"
+        exit 1
+    fi
+    # `read` would make a system call for each byte. Each line of INFO ends with a carriage return.
+    set -f
+    for line in $state; do
+        case $line in
+        uptime_in_seconds:*) line=${line%?} && uptime=${line#*:} ;;
+        server_time_usec:*) line=${line%?} && now=${line#*:} ;;
+        run_id:*) line=${line%?} && run=${line#*:} ;;
+        pubsub_channels:*) line=${line%?} && listened_to=${line#*:} ;;
         esac
-    done <<END
-    $(ask info | tr -d '\r')
-    END
+    done
+    set +f
     if [ "${1-}" = unused ]; then
         [ "$listened_to" = 0 ]
         exit
@@ -627,9 +654,9 @@ data:
         exit 1
     }
     
-    # A line each, empty if there is none.
-    { read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
-    $(ask hmget "$KEY_PREFIX:memory" :instance :waited :age :told :lost :floor)
+    # After PONG, each field has a line, which is empty if the field is missing.
+    { read -r _; read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
+    ${state%%# Server*}
     END
     if [ -n "$instance" ]; then
         if [ -z "$floor" ]; then
@@ -945,7 +972,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 124654e838d270f08938f30d3230784bf7c5eb51cb4d4467984392708df69631
+        quorate.dev/configuration: 20950db75f134ec903bf334ee045627c32ce7aa04926fda6d27fe6c643561b92
         # A Secret that is immutable, and was created anew, reaches only new pods.
         quorate.dev/password-rotation: "0"
     spec:

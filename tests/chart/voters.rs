@@ -418,6 +418,34 @@ fn members() -> [Boxed; 3] {
     voters
 }
 
+/// Starting processes is most of the CPU time of a probe, which runs every 2 s.
+#[test]
+fn the_probe_of_a_member_runs_one_client_and_one_checksum() {
+    for voter in members() {
+        let client = format!("{}-cli", voter.program);
+        // The probe finds no other program.
+        let only = voter.folder.path().join("only");
+        fs::create_dir(&only).unwrap();
+        for (name, real) in [("sh", "sh"), ("sha256sum", "sha256sum"), (&client, "redis-cli")] {
+            symlink(which(real), only.join(name)).unwrap();
+        }
+        let connections = || -> u64 {
+            let stats = voter.cli("probe", "sesame", &["info", "stats"]);
+            stats
+                .lines()
+                .find_map(|line| line.strip_prefix("total_connections_received:"))
+                .unwrap()
+                .parse()
+                .unwrap()
+        };
+        let before = connections();
+        let mut probe = script(&voter.folder, voter.port, voter.program, "voter-may-vote.sh");
+        let output = probe.env("PATH", only).env("FORGOTTEN_AFTER", "3600").output().unwrap();
+        assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+        assert_eq!(connections() - before, 2, "one of the probe, and one to count them");
+    }
+}
+
 fn stop_hook(voters: &[Boxed; 3], number: usize, timeout: u64) -> Running {
     let addresses = voters.each_ref().map(|voter| format!("127.0.0.1:{}", voter.port));
     let Boxed { folder, port, program, .. } = &voters[number];

@@ -30,15 +30,32 @@ if [ "${1-}" = responds ]; then
 fi
 ask_as() { (exec_client "$asked" --no-auth-warning --user "$@"); }
 ask() { ask_as "$reader" "$@"; }
+# Sets $state to all that the probe needs from the server. Starting processes is most of the probe's CPU time, so one client sends
+# all commands, and the shell parses the responses.
+read_state() {
+    state=$(exec_client "$asked" --no-auth-warning --user "$reader" 2>&1 <<END
+ping
+hmget $KEY_PREFIX:memory :instance :waited :age :told :lost :floor
+info server
+info stats
+END
+    ) || return 1
+    case $state in PONG*pubsub_channels:*) ;; *) return 1 ;; esac
+}
+logs_in_as_pod() {
+    [ -z "${VOTER_HOST-}" ] && [ -e /tmp/pod-login ] && read -r server_pid password </tmp/pod-login || return 1
+    export REDISCLI_AUTH="$password"
+    read_state
+}
 response='the Secret has no usable password'
-logs_in() {
+logs_in_with() { # key
+    read_password "$1" && [ -n "$password" ] || return 1
     export REDISCLI_AUTH="$password"
     response=$(ask ping 2>&1) && [ "$response" = PONG ]
 }
-logs_in_with() { read_password "$1" && [ -n "$password" ] && logs_in; } # key
 reader=pod
 writer=pod
-if ! { [ -z "${VOTER_HOST-}" ] && [ -e /tmp/pod-login ] && read -r server_pid password </tmp/pod-login && logs_in; }; then
+if ! logs_in_as_pod; then
     # Another voter, or a server that an earlier chart has started. Either may not have the new password yet.
     reader=${VOTERS_USER:-probe}
     writer=quorate
@@ -58,7 +75,7 @@ REPLACED_PASSWORD_SECONDS=180
 # The file is written last, so the next probe repeats the work of one that has failed or timed out.
 follow_passwords() {
     { read -r seen; read -r loaded; read -r replaced; } </tmp/loaded-passwords
-    mounted=$(password_fingerprint)
+    password_fingerprint
     first_end=${replaced%%#*}
     if [ "$mounted" != "$seen" ]; then
         if read_rules; then
@@ -106,7 +123,7 @@ load_certificate() { # path without .crt and .key
 # /tmp/loaded-certificate has the fingerprint of the Secret and, if that was unusable, when to try it again.
 follow_certificate() {
     read -r seen retry_at </tmp/loaded-certificate
-    mounted=$(certificate_fingerprint)
+    certificate_fingerprint
     if [ "$mounted" = "$seen" ] && { [ -z "$retry_at" ] || [ "$clock" -lt "$retry_at" ]; }; then return 0; fi
     # If this probe times out, the next one loads the Secret, even if that has been put back meanwhile.
     echo loading >/tmp/loaded-certificate
@@ -136,16 +153,21 @@ stays) [ "$(ask_as "$writer" pttl "$stopping")" = -2 ] || exit 1 ;;
     ;;
 esac
 
-while IFS=: read -r name value; do
-    case $name in
-    uptime_in_seconds) uptime=$value ;;
-    server_time_usec) now=$value ;;
-    run_id) run=$value ;;
-    pubsub_channels) listened_to=$value ;;
+if [ "$writer" != pod ] && ! read_state; then
+    echo "cannot read the voter: $state"
+    exit 1
+fi
+# `read` would make a system call for each byte. Each line of INFO ends with a carriage return.
+set -f
+for line in $state; do
+    case $line in
+    uptime_in_seconds:*) line=${line%?} && uptime=${line#*:} ;;
+    server_time_usec:*) line=${line%?} && now=${line#*:} ;;
+    run_id:*) line=${line%?} && run=${line#*:} ;;
+    pubsub_channels:*) line=${line%?} && listened_to=${line#*:} ;;
     esac
-done <<END
-$(ask info | tr -d '\r')
-END
+done
+set +f
 if [ "${1-}" = unused ]; then
     [ "$listened_to" = 0 ]
     exit
@@ -242,9 +264,9 @@ cannot_vote() { # reason
     exit 1
 }
 
-# A line each, empty if there is none.
-{ read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
-$(ask hmget "$KEY_PREFIX:memory" :instance :waited :age :told :lost :floor)
+# After PONG, each field has a line, which is empty if the field is missing.
+{ read -r _; read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
+${state%%# Server*}
 END
 if [ -n "$instance" ]; then
     if [ -z "$floor" ]; then

@@ -65,9 +65,13 @@ read_rules() {
         remedy='leave it empty, or write the previous password into it in UTF-8, and nothing else'
     done
 }
-# Prints one line that changes with the content of these files.
+# Sets $mounted to one word that changes with the content of these files.
 fingerprint() { # files…
-    sha256sum "$@" 2>&1 | while read -r sum _; do printf %s "$sum"; done
+    mounted=
+    sums=$(exec sha256sum "$@" 2>&1) || :
+    while read -r sum _; do mounted=$mounted$sum; done <<END
+$sums
+END
 }
 password_fingerprint() { fingerprint "$SECRETS/password" "$SECRETS/previousPassword"; }
 certificate_fingerprint() { fingerprint "$CERTIFICATE/tls.crt" "$CERTIFICATE/tls.key"; }
@@ -84,9 +88,9 @@ refuse() { # reason and remedy
 }
 umask 077
 # A fingerprint is taken before its files are read, so that the probe notices a change in between.
-seen=$(password_fingerprint)
+password_fingerprint
 read_rules || refuse "$problem"
-printf '%s\n' "$seen" "$rules" '' >/tmp/loaded-passwords
+printf '%s\n' "$mounted" "$rules" '' >/tmp/loaded-passwords
 
 # The password of the user pod never leaves this container. 64 random lines have about 2,000 letters and digits.
 password=$(printf %.48s "$(sed 64q /dev/urandom | tr -dc a-z0-9)")
@@ -118,7 +122,8 @@ if [ -n "${CERTIFICATE-}" ]; then
     for key in tls.crt tls.key; do
         [ -s "$CERTIFICATE/$key" ] || refuse "the key $key of the TLS Secret is empty or missing; make it with kubectl create secret tls"
     done
-    printf '%s\n' "$(certificate_fingerprint)" >/tmp/loaded-certificate
+    certificate_fingerprint
+    echo "$mounted" >/tmp/loaded-certificate
     # Copies, so that the probe can go back from a renewal that does not work.
     copy_certificate "$CERTIFICATE/tls" /tmp/served
     copy_certificate /tmp/served /tmp/working
