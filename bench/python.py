@@ -1,4 +1,4 @@
-"""Redis locks for Python side by side: on one server, in the same minutes. Prints one table.
+"""Redis locks for Python side by side: on one server, in the same minutes. Prints tables.
 
 usage: make bench-python [SAMPLES=2000]
 """
@@ -128,26 +128,32 @@ def quantiles(columns, part):
     return ", ".join(f"{sorted(times)[len(times) * part // 100] * 1000:.2f}" for times in columns)
 
 
-def measure(kind, url, turn):
-    """One thread, each time a fresh name: how long it took to take each lock, and to release it."""
+def name_of(kind, thread, names, turn, number):
+    """The name that a thread locks next. `names` is "reused" or "new"."""
+    own = f"{kind.__name__}-{thread}"
+    return own if names == "reused" else f"{own}-{turn}-{number}"
+
+
+def measure(kind, url, turn, names):
+    """One thread: how long it took to take each lock, and to release it."""
     lock, times = kind(url), []
     for number in range(SAMPLES // TURNS + 50):
         begun = time.perf_counter()
-        lock.acquire(f"{kind.__name__}-{turn}-{number}")
+        lock.acquire(name_of(kind, "alone", names, turn, number))
         held = time.perf_counter()
         lock.release()
         times.append((held - begun, time.perf_counter() - held))
     return times[50:]
 
 
-def measure_threads(kind, url, turn):
+def measure_threads(kind, url, turn, names):
     """Locks per second of several threads, each with names of its own."""
     each = SAMPLES // TURNS // THREADS
 
     def work(thread):
         lock = kind(url)
         for number in range(each):
-            lock.acquire(f"{kind.__name__}-{turn}-{thread}-{number}")
+            lock.acquire(name_of(kind, thread, names, turn, number))
             lock.release()
 
     threads = [threading.Thread(target=work, args=(thread,)) for thread in range(THREADS)]
@@ -157,6 +163,23 @@ def measure_threads(kind, url, turn):
     for thread in threads:
         thread.join()
     return each * THREADS / (time.perf_counter() - begun)
+
+
+def compare(url, names):
+    """Prints the times and rates of all kinds."""
+    print(f"\n| {names} names: take, release | locks | min | p50 | p99 | max | target | by 1 and 8 threads |")
+    print("|---|---|---|---|---|---|---|---|")
+    times, rates = {kind: [] for kind in KINDS}, {kind: [] for kind in KINDS}
+    for turn in range(TURNS):
+        for kind in KINDS:
+            times[kind] += measure(kind, url, turn, names)
+            rates[kind].append(measure_threads(kind, url, turn, names))
+    for kind in KINDS:
+        columns = list(zip(*times[kind]))
+        middle, slow = (quantiles(columns, part) for part in (50, 99))
+        by_one, by_threads = len(times[kind]) / sum(map(sum, columns)), statistics.median(rates[kind])
+        speed = f"{by_one:.0f}, {by_threads:.0f} locks/s"
+        print(row(kind, len(times[kind]), "", middle, f"{slow} ms", "", "", speed))
 
 
 def hold(kind, url):
@@ -195,20 +218,9 @@ def main():
             time.sleep(0.5)
             # A new server grants nothing for a ttl.
             quorate.Voters(url).lock("first").acquire().release()
-            print(f"{SAMPLES} locks each, {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}\n")
-            print("| take, release | locks | min | p50 | p99 | max | target | by 1 and 8 threads |")
-            print("|---|---|---|---|---|---|---|---|")
-            times, rates = {kind: [] for kind in KINDS}, {kind: [] for kind in KINDS}
-            for turn in range(TURNS):
-                for kind in KINDS:
-                    times[kind] += measure(kind, url, turn)
-                    rates[kind].append(measure_threads(kind, url, turn))
-            for kind in KINDS:
-                columns = list(zip(*times[kind]))
-                middle, slow = (quantiles(columns, part) for part in (50, 99))
-                by_one, by_threads = len(times[kind]) / sum(map(sum, columns)), statistics.median(rates[kind])
-                speed = f"{by_one:.0f}, {by_threads:.0f} locks/s"
-                print(row(kind, len(times[kind]), "", middle, f"{slow} ms", "", "", speed))
+            print(f"{SAMPLES} locks each, {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}")
+            for names in ("reused", "new"):
+                compare(url, names)
             print("\n| | after a pause, first | at the release |\n|---|---|---|")
             for kind in KINDS:
                 print(row(kind, *measure_pause(kind, url)))

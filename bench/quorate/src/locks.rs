@@ -1,4 +1,4 @@
-//! Locks on new names, compared with one bare round each: a script that sets or deletes a key, sent to all five servers
+//! Locks on free names, compared with one bare round each: a script that sets or deletes a key, sent to all five servers
 //! at the same time, until three have responded. No lock on five servers can do with less.
 
 use std::time::Duration;
@@ -26,14 +26,18 @@ pub fn measure(urls: &[String]) -> Result<()> {
         let bare =
             locking::measure("one bare round each", "anything", Bare::new(urls).await?, FEW_TASKS).await?;
         let ours = locking::measure("Quorate", "", Quorate::on_five(voters), FEW_TASKS).await?;
-        locking::measure(OUR_THREE_SERVERS, "", Quorate::on_three(urls).await?, &[64]).await?;
+        locking::measure(OUR_THREE_SERVERS, "", Quorate::on_three(urls).await?, &[1, 64]).await?;
+        let trying = Quorate { wait: Duration::ZERO, ..Quorate::on_three(urls).await? };
+        locking::measure(&format!("{OUR_THREE_SERVERS}, no wait"), "", trying, &[1, 64]).await?;
         if round_trip_ms() > 0 {
             return Ok(());
         }
-        let take = ours[0].take_p50_ms / bare[0].take_p50_ms;
-        let release = ours[0].release_p50_ms / bare[0].release_p50_ms;
-        report_figure_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
-        report_figure_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
+        for (ours, bare) in ours.iter().zip(&bare).filter(|(ours, _)| ours.at_once == 1) {
+            let what = |step| format!("one lock on a {} name: {step}, p50 over a bare round", ours.names);
+            report_figure_in("times", &what("take"), ours.take_p50_ms / bare.take_p50_ms, 4.0)?;
+            report_figure_in("times", &what("release"), ours.release_p50_ms / bare.release_p50_ms, 1.5)?;
+        }
+        Ok(())
     })
 }
 
@@ -54,16 +58,18 @@ pub async fn connect(urls: &[String]) -> Result<Voters> {
 struct Quorate {
     voters: Voters,
     key_prefix: &'static str,
+    wait: Duration,
 }
 
 impl Quorate {
     fn on_five(voters: Voters) -> Self {
-        Self { voters, key_prefix: "quorate" }
+        Self { voters, key_prefix: "quorate", wait: START_LIMIT }
     }
 
     /// As many servers as etcd has members. Another list of voters needs another key prefix.
     async fn on_three(urls: &[String]) -> Result<Self> {
-        let three = Self { voters: Voters::new(NAMES.into_iter().zip(urls).take(3))?, key_prefix: "three" };
+        let voters = Voters::new(NAMES.into_iter().zip(urls).take(3))?;
+        let three = Self { voters, key_prefix: "three", wait: START_LIMIT };
         three.take("first".to_owned()).await?.release().await;
         Ok(three)
     }
@@ -73,7 +79,7 @@ impl Locker for Quorate {
     type Lock = Lock;
 
     async fn take(&self, name: String) -> Result<Lock> {
-        Ok(self.voters.lock(name).key_prefix(self.key_prefix).ttl(TTL).wait(START_LIMIT).take().await?)
+        Ok(self.voters.lock(name).key_prefix(self.key_prefix).ttl(TTL).wait(self.wait).take().await?)
     }
 
     async fn release(&self, lock: Lock) -> Result<()> {

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"slices"
 	"sync"
 	"time"
 )
 
-// Locks on new names, measured as bench/rivals/src/locking.rs measures and explains it.
+// Locks on free names, measured as bench/rivals/src/locking.rs measures and explains it.
 var (
 	fewTasks  = []int{1, 8, 64}
 	manyTasks = []int{640, 6400, 64000}
@@ -20,6 +22,14 @@ const (
 	warmUpTasks = 8
 )
 
+// Which names a task locks.
+type names string
+
+const (
+	reusedNames names = "reused"
+	newNames    names = "new"
+)
+
 // What the tasks of one run have done.
 type outcome struct {
 	take, release []time.Duration
@@ -27,21 +37,31 @@ type outcome struct {
 }
 
 func measureLocks(who, lacks string, lock locker, tasks []int) {
-	run(lock, warmUpTasks, warmUp)
-	for _, atOnce := range tasks {
+	measure := func(kind names, atOnce int) {
 		began, used := time.Now(), readProcessorTime()
-		done := run(lock, atOnce, beginFor)
+		done := run(lock, kind, atOnce, beginFor)
 		line := newFigure(who, used, len(done.take))
 		line["per_second"] = float64(len(done.take)) / time.Since(began).Seconds()
-		line["at_once"], line["failed"], line["lacks"] = atOnce, done.failed, lacks
+		line["names"], line["at_once"], line["failed"], line["lacks"] = kind, atOnce, done.failed, lacks
 		line["take_p50_ms"], line["take_p99_ms"] = quantile(done.take, 0.5), quantile(done.take, 0.99)
 		line["release_p50_ms"], line["release_p99_ms"] = quantile(done.release, 0.5), quantile(done.release, 0.99)
 		line.print("locks")
 	}
+	run(lock, newNames, warmUpTasks, warmUp)
+	for _, atOnce := range tasks {
+		if slices.Contains(fewTasks, atOnce) {
+			// The first use of each name is not counted.
+			run(lock, reusedNames, atOnce, 0)
+			measure(reusedNames, atOnce)
+		}
+	}
+	for _, atOnce := range tasks {
+		measure(newNames, atOnce)
+	}
 }
 
 // A task ends at its first error.
-func run(lock locker, atOnce int, beginFor time.Duration) outcome {
+func run(lock locker, kind names, atOnce int, beginFor time.Duration) outcome {
 	// Not a deadline, which the client would send to the servers.
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer time.AfterFunc(limit, giveUp).Stop()
@@ -51,8 +71,12 @@ func run(lock locker, atOnce int, beginFor time.Duration) outcome {
 	began := time.Now()
 	for task := range atOnce {
 		tasks.Go(func() {
+			name := fmt.Sprintf("lock-%d-%d", os.Getpid(), task)
 			for number := 0; number == 0 || time.Since(began) < beginFor; number++ {
-				take, release, err := takeAndRelease(ctx, lock, fmt.Sprintf("lock-%d-%d-%d", began.UnixNano(), task, number))
+				if kind == newNames {
+					name = fmt.Sprintf("lock-%d-%d-%d", began.UnixNano(), task, number)
+				}
+				take, release, err := takeAndRelease(ctx, lock, name)
 				guard.Lock()
 				if err == nil {
 					done.take, done.release = append(done.take, take), append(done.release, release)

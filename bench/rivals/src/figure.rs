@@ -2,8 +2,8 @@
 //!
 //! Shared by the two programs that measure, so that their figures are summarised in the same way.
 
-use std::env;
 use std::time::Duration;
+use std::{env, fmt};
 
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
@@ -45,12 +45,32 @@ pub struct Figure {
     pub p50_of_slices_ms: (f64, f64),
 }
 
-/// Locks on new names, by several tasks at the same time.
+/// Which names a task locks. No two tasks share a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Names {
+    /// The same name again and again, as in most programs.
+    Reused,
+    /// An unused name each time, which is Quorate's best case.
+    New,
+}
+
+impl fmt::Display for Names {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::Reused => "reused",
+            Self::New => "new",
+        })
+    }
+}
+
+/// Locks on free names, by several tasks at the same time.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LockFigure {
     /// The program or library that locks.
     pub who: String,
     pub round_trip_ms: u32,
+    pub names: Names,
     pub at_once: usize,
     pub per_second: f64,
     /// Tasks that ended with an error, or lost their lock.

@@ -1,10 +1,11 @@
-//! Locks on new names, measured in the same way for all: each of several tasks takes an unused name and releases it.
+//! Locks on free names, measured in the same way for all: each of several tasks takes a name of its own and releases it.
 //!
 //! Each task takes at least one lock, and further ones for [`BEGIN_FOR`]. The rate counts until the last has ended, so
 //! a library gains nothing by leaving tasks waiting. Shared by the two programs that measure; `go/locking.go` is the
 //! same for Go.
 
 use std::future::Future;
+use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -12,7 +13,7 @@ use anyhow::{Context, Result};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
-use crate::figure::{Line, LockFigure, quantile, samples};
+use crate::figure::{Line, LockFigure, Names, quantile, samples};
 use crate::setting::{ProcessorTime, round_trip_ms};
 
 /// How many tasks run at the same time: as in a service, and as in a burst.
@@ -52,7 +53,7 @@ pub fn block_on<T>(measuring: impl Future<Output = Result<T>>) -> Result<T> {
     measured
 }
 
-/// Prints and returns a figure for each number of tasks. `lacks` is what the locker does not promise.
+/// Prints and returns a figure for each number of tasks and kind of names. `lacks` is what the locker does not promise.
 pub async fn measure<L: Locker>(
     who: &str,
     lacks: &str,
@@ -61,16 +62,24 @@ pub async fn measure<L: Locker>(
 ) -> Result<Vec<LockFigure>> {
     let locker = Arc::new(locker);
     let mut figures = Vec::new();
-    run(&locker, WARM_UP_TASKS, WARM_UP).await?;
-    for &at_once in tasks {
+    run(&locker, Names::New, WARM_UP_TASKS, WARM_UP).await?;
+    // In a burst, few tasks get to a second lock.
+    let reused =
+        tasks.iter().filter(|at_once| FEW_TASKS.contains(at_once)).map(|&at_once| (Names::Reused, at_once));
+    for (names, at_once) in reused.chain(tasks.iter().map(|&at_once| (Names::New, at_once))) {
+        if names == Names::Reused {
+            // The first use of each name is not counted.
+            run(&locker, names, at_once, Duration::ZERO).await?;
+        }
         let began = Instant::now();
         let used = ProcessorTime::now()?;
         let Outcome { take_ms, release_ms, failed } =
-            run(&locker, at_once, samples(BEGIN_FOR.0, BEGIN_FOR.1)).await?;
+            run(&locker, names, at_once, samples(BEGIN_FOR.0, BEGIN_FOR.1)).await?;
         let (client_cpu_ms, servers_cpu_ms) = used.since_for_each(take_ms.len())?;
         let figure = LockFigure {
             who: who.to_owned(),
             round_trip_ms: round_trip_ms(),
+            names,
             at_once,
             per_second: f64::from(u32::try_from(take_ms.len())?) / began.elapsed().as_secs_f64(),
             failed,
@@ -89,9 +98,15 @@ pub async fn measure<L: Locker>(
 }
 
 /// A task ends at its first error.
-async fn run<L: Locker>(locker: &Arc<L>, at_once: usize, begin_for: Duration) -> Result<Outcome> {
+async fn run<L: Locker>(
+    locker: &Arc<L>,
+    names: Names,
+    at_once: usize,
+    begin_for: Duration,
+) -> Result<Outcome> {
     let began = Instant::now();
     let run = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
+    let process = process::id();
     let outcome = Arc::new(Mutex::new(Outcome::default()));
     let mut tasks = JoinSet::new();
     for task in 0..at_once {
@@ -99,7 +114,11 @@ async fn run<L: Locker>(locker: &Arc<L>, at_once: usize, begin_for: Duration) ->
         let outcome = Arc::clone(&outcome);
         tasks.spawn(async move {
             for number in 0_u64.. {
-                let took = take_and_release(&*locker, format!("lock-{run}-{task}-{number}")).await;
+                let name = match names {
+                    Names::Reused => format!("lock-{process}-{task}"),
+                    Names::New => format!("lock-{run}-{task}-{number}"),
+                };
+                let took = take_and_release(&*locker, name).await;
                 let mut outcome = outcome.lock().unwrap_or_else(PoisonError::into_inner);
                 let Ok((take, release)) = took else {
                     outcome.failed += 1;

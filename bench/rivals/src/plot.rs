@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
 
-use crate::figure::{Line, LockFigure};
+use crate::figure::{Line, LockFigure, Names};
 use crate::locking::{FEW_TASKS, MANY_TASKS};
 use crate::table::read_lines;
 
@@ -22,6 +22,8 @@ const BOTTOM: f64 = 48.0;
 pub fn print_plot() -> Result<()> {
     let of_locks = |line| if let Line::Locks(figure) = line { Some(figure) } else { None };
     let mut figures: Vec<_> = read_lines()?.into_iter().filter_map(of_locks).collect();
+    // Bursts are measured only on new names.
+    figures.retain(|figure| figure.names == Names::New);
     figures.sort_by_key(|figure| figure.at_once);
     let bursts = figures.iter().filter(|figure| MANY_TASKS.contains(&figure.at_once));
     let distances: BTreeSet<_> = bursts.map(|figure| figure.round_trip_ms).collect();

@@ -1,7 +1,7 @@
 //! Targets that compare the figures of several parts. A ratio is left out if the run lacks one of its figures.
 
 use crate::figure::{
-    ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, OUR_THREE_SERVERS,
+    ETCD_HAND_OVER, Figure, LockFigure, Names, OUR_HAND_OVER, OUR_HAND_OVER_ON_THREE, OUR_THREE_SERVERS,
     WaiterFigure,
 };
 
@@ -16,17 +16,24 @@ enum Target {
 }
 
 pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterFigure]) {
-    let rate = |who: &str, tasks| {
-        let is_it = |one: &&LockFigure| one.who == who && one.at_once == tasks && one.round_trip_ms == 0;
+    let rate = |who: &str, names, tasks| {
+        let is_it = |one: &&LockFigure| {
+            one.who == who && one.names == names && one.at_once == tasks && one.round_trip_ms == 0
+        };
         locks.iter().find(is_it).map(|one| one.per_second)
     };
-    let ours = rate("Quorate", TASKS);
-    for (servers, ours) in [("three", rate(OUR_THREE_SERVERS, TASKS)), ("five", ours)] {
-        let what = format!("locks a second, 64 tasks, {servers} servers, to etcd's three");
-        print_ratio(&what, ours, rate("etcd", TASKS), &Target::AtLeast(2.5));
+    for names in [Names::Reused, Names::New] {
+        for (ours, servers, theirs, min) in [
+            (OUR_THREE_SERVERS, "three", "etcd", 2.5),
+            ("Quorate", "five", "etcd", 2.5),
+            ("Quorate", "five", "rslock", 0.25),
+        ] {
+            let what = format!("locks/s, 64 tasks, {names} names, {servers} servers, to {theirs}'s");
+            print_ratio(&what, rate(ours, names, TASKS), rate(theirs, names, TASKS), &Target::AtLeast(min));
+        }
     }
-    print_ratio("locks a second, 64 tasks, to rslock's", ours, rate("rslock", TASKS), &Target::AtLeast(0.25));
-    print_ratio("locks a second, 64,000 tasks, to 64", rate("Quorate", 64_000), ours, &Target::AtLeast(0.7));
+    let ours = |tasks| rate("Quorate", Names::New, tasks);
+    print_ratio("locks/s, 64,000 tasks, to 64", ours(64_000), ours(TASKS), &Target::AtLeast(0.7));
 
     let p99 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p99_ms);
     print_ratio("handover p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));

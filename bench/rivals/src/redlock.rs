@@ -56,7 +56,7 @@ fn locks(ports: &[u16]) -> Result<()> {
     Figure::of("rslock lock, free, no contender", &took)?.print()
 }
 
-/// Locks on new names, to compare with other libraries.
+/// Locks on free names, to compare with other libraries.
 pub fn measure_locks(ports: &[u16], tasks: &[usize]) -> Result<()> {
     let lacks = "renewal, a fencing token, safety when servers restart or clocks step, release notifications";
     locking::block_on(locking::measure("rslock", lacks, manager(ports), tasks)).map(drop)

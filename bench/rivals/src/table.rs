@@ -63,14 +63,15 @@ pub fn print_table() -> Result<()> {
     Ok(())
 }
 
-/// Sorted by the distance and the number of tasks, so that comparable rows are together.
+/// Sorted by the distance, the kind of names and the number of tasks, so that comparable rows are together.
 fn print_locks(figures: &[LockFigure]) {
     let mut figures: Vec<_> = figures.iter().collect();
-    figures.sort_by_key(|figure| (figure.round_trip_ms, figure.at_once));
+    figures.sort_by_key(|figure| (figure.round_trip_ms, figure.names, figure.at_once));
     if !figures.is_empty() {
         println!(
-            "\n{:<20} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
-            "locks on fresh names",
+            "\n{:<32} {:>6} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
+            "free locks",
+            "names",
             "away ms",
             "at once",
             "a second",
@@ -85,6 +86,7 @@ fn print_locks(figures: &[LockFigure]) {
         let LockFigure {
             who,
             round_trip_ms,
+            names,
             at_once,
             per_second,
             failed,
@@ -97,8 +99,8 @@ fn print_locks(figures: &[LockFigure]) {
             lacks,
         } = figure;
         println!(
-            "{who:<20} {round_trip_ms:>7} {at_once:>7} {per_second:>9.0} {failed:>7} {take_p50_ms:>9.2} {take_p99_ms:>9.2} \
-             {release_p50_ms:>9.2} {release_p99_ms:>9.2} {client_cpu_ms:>15.3} {servers_cpu_ms:>8.3}"
+            "{who:<32} {names:>6} {round_trip_ms:>7} {at_once:>7} {per_second:>9.0} {failed:>7} {take_p50_ms:>9.2} \
+             {take_p99_ms:>9.2} {release_p50_ms:>9.2} {release_p99_ms:>9.2} {client_cpu_ms:>15.3} {servers_cpu_ms:>8.3}"
         );
         lacking.insert(who, lacks);
     }
