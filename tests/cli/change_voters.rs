@@ -71,7 +71,13 @@ fn from_three_voters_to_five() {
 #[test]
 fn from_five_voters_to_three() {
     let said = the_leader_keeps_its_term("abcde", "cde", None);
-    says(&said, &["1. turn off a and b", "2. see that no old configuration can reach c, d and e"]);
+    says(
+        &said,
+        &[
+            "1. take away Quorate's access to a and b",
+            "2. see that no old configuration can reach c, d and e",
+        ],
+    );
 }
 
 #[test]
@@ -79,7 +85,7 @@ fn from_five_voters_to_three() {
 fn to_three_other_voters() {
     says(
         &the_leader_keeps_its_term("abc", "def", None),
-        &["1. turn off a, b and c", "2. remove formerVoters"],
+        &["1. take away Quorate's access to a, b and c", "2. remove formerVoters"],
     );
 }
 

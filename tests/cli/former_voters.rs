@@ -137,7 +137,7 @@ fn status_and_check_lead_through_a_change() {
     let found = servers.findings();
     says(
         &found,
-        &["warning a is retired, but still runs", "failure b is retired", "turn off a, b, then remove"],
+        &["warning a is retired, but still runs", "failure b is retired", "access to a, b, then remove"],
     );
     servers.0.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let (code, checked) = servers.run(&["check"], BOTH);

@@ -72,6 +72,21 @@ fn the_members_of_a_list_are_not_told_to_follow_a_client_that_has_used_one_of_th
 }
 
 #[test]
+fn check_leads_from_one_voter_to_three_without_a_restart_or_a_new_name() {
+    let mut voters = Voters::new(2);
+    voters.servers.extend(Voters::experienced(1, STEADY).servers);
+    let check = |more: &[&str]| {
+        let output = tolerant_quorate(&["check"], &voters).args(more).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let text = check(&[]);
+    assert!(text.contains("keep the name a for this server, and give it as formerVoters"), "{text}");
+    assert!(!text.contains("restart this voter"), "{text}");
+    let text = check(&[&format!("--former-voter=c={}", voters.servers[2].url())]);
+    assert!(text.contains("call this server a, so give it that name in formerVoters"), "{text}");
+}
+
+#[test]
 fn wait_names_a_wrong_password_once() {
     let voters = Voters::new(1);
     let url = voters.servers[0].url().replace("://", "://me:hunter2@");

@@ -98,15 +98,15 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
     let mut steps = Vec::new();
     if !retired.is_empty() {
         steps.push(format!(
-            "turn off {} for good: old voters that restart empty can elect a second leader among candidates with \
-             only the old list",
+            "take away Quorate's access to {} for good: old voters that lose their data can elect a second leader among \
+             candidates with only the old list",
             names(retired)
         ));
     }
     if !staying.is_empty() {
         let together = if *are_staying_a_quorum { "" } else { ", together with a retired voter" };
         steps.push(format!(
-            "see that no old configuration can reach {}, for example by a new password: after a loss of data \
+            "see that no old configuration can reach {}: after a loss of data \
              there{together}, a candidate with only the old list could lead next to the real leader",
             names(staying)
         ));
@@ -115,4 +115,5 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
     let numbered: Vec<_> =
         steps.iter().zip(1..).map(|(step, number)| format!("\n  {number}. {step}")).collect();
     numbered.concat()
+        + "\nOther programs can keep using these servers: see docs/operate/redis.md#lock-out-old-candidates"
 }

@@ -55,7 +55,7 @@ fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_
         &said,
         &["would wait for d, e and f to join", "would wait for old (", "(needs +scan): records of format 1"],
     );
-    says(&said, &["dry run: nothing was written", "turn off a, b and c"]);
+    says(&said, &["dry run: nothing was written", "access to a, b and c"]);
     assert!(!said.contains("+hscan") && !said.contains("secret"), "{said}");
     let said = of("modest").succeeds(&["change-voters", "--dry-run", "--election=orders"]);
     says(&said, &["not checked at a, b and c (needs +hscan)", "would wait for old ("]);

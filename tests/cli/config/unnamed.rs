@@ -56,6 +56,7 @@ fn several_urls_get_the_same_named_line_in_any_order() {
 #[test]
 fn the_named_line_keeps_the_name_of_a_former_voter() {
     let three = || with_voters(&["redis://x", "redis://y", "redis://z"]);
+    three().refused_with(&["if none of these servers has voted yet", "a lone URL is called a"]);
     three().flags(&["--former-voter=redis://z"]).refused_with(&["a=redis://z --voter b=redis://x"]);
     three().flags(&["--former-voter=redis://old"]).refused_with(&["  --voter b=redis://x"]);
 }

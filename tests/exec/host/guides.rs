@@ -5,6 +5,7 @@ use std::fs;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::manual::{Shown, blocks};
 use quorate_testkit::process::said;
+use redis::TypedCommands;
 
 use super::machine::{Machine, Started};
 use super::on_own_host;
@@ -127,20 +128,94 @@ fn two_hosts_share_the_shards_as_the_guide_shows() {
     });
 }
 
+const ONE_VOTER: &str =
+    "--voter redis://redis-a:6379 --password-file /etc/quorate/password --election billing";
+/// Some are as close to Quorate's keys as they can be.
+const APPLICATION_KEYS: [&str; 7] =
+    ["shop:cart:1", "", "q", "queue:mail", "quorate", "quorate2:memory", "Quorate:memory"];
+
+/// Runs the blocks of the guide to Redis that have these words, as the server's administrator.
+fn administer(machine: &Machine, words: &str) {
+    let script: String =
+        blocks("operate/redis.md", "sh").into_iter().filter(|block| block.contains(words)).collect();
+    let responses = said(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
+    assert!(
+        !responses.is_empty() && responses.lines().all(|line| ["OK", "0", "1"].contains(&line)),
+        "{responses}"
+    );
+}
+
+fn start_worker(machine: &Machine, flags: &str) -> Started {
+    machine.start(&mut machine.shell(&format!("exec quorate exec {flags} -- worker")))
+}
+
+/// Follows the five steps next to an application. Returns the leader, and the application's only connection.
+fn change_from_one_voter_to_three(machine: &Machine) -> (Started, redis::Connection) {
+    let mut application = redis::Client::open("redis://:SECRET@127.0.1.1").unwrap().get_connection().unwrap();
+    for key in APPLICATION_KEYS {
+        application.set(key, 1).unwrap();
+    }
+    let lead = |flags| {
+        let mut worker = start_worker(machine, flags);
+        worker.until("the worker runs", |log| log.contains("command started"));
+        worker
+    };
+    fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+    let leader = lead(ONE_VOTER);
+
+    fs::write("/etc/quorate/password-a", "NEW\n").unwrap();
+    fs::write("/etc/quorate/password-bc", "SECRET\n").unwrap();
+    administer(machine, "SETUSER quorate on");
+    let both_lists = &blocks("operate/redis.md", "yaml")[0];
+    machine.configure(both_lists);
+    leader.stop();
+    let leader = lead("--election billing");
+    follow(machine, &Shown::on("operate/redis.md", "change"));
+    administer(machine, "SETUSER default");
+    machine.configure(both_lists.split_once('\n').unwrap().1);
+    assert_eq!(leader.stop().matches("command started").count(), 1);
+    (lead("--election billing"), application)
+}
+
 #[test]
 #[ignore = "takes long"]
-fn a_voter_is_replaced_as_the_guide_shows() {
+fn an_application_keeps_its_keys_and_connection_while_quorate_grows_and_is_removed() {
+    on_own_host(|| {
+        let machine = set_up();
+        let (leader, mut application) = change_from_one_voter_to_three(&machine);
+        leader.stop();
+        administer(&machine, "as_quorate");
+        for key in APPLICATION_KEYS {
+            assert_eq!(application.incr(key, 1).unwrap(), 2, "{key:?}");
+        }
+        let left = application.keys("*").unwrap();
+        assert_eq!(left.len(), APPLICATION_KEYS.len(), "{left:?}");
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
     on_own_host(|| {
         let mut machine = set_up();
-        start_leader(&machine).stop();
-        machine.start_next_voter();
-        let common = &blocks("hosts/systemd.md", "yaml")[0];
-        let others = common.lines().filter(|line| line.starts_with("election:") || line.starts_with("auth:"));
-        let lists = &blocks("operate/redis.md", "yaml")[0];
-        let lists = lists.lines().filter_map(|line| line.strip_prefix("   "));
-        machine.configure(&others.chain(lists).collect::<Vec<_>>().join("\n"));
-        let _leader = start_leader(&machine);
-        follow(&machine, &Shown::on("operate/redis.md", "change"));
+        // Nobody else writes a list to the empty server.
+        change_from_one_voter_to_three(&machine).0.stop();
+        machine.restart_first_voter();
+        fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
+        let mut forgotten = start_worker(&machine, ONE_VOTER);
+        forgotten
+            .until("it is refused or leads", |log| log.contains("NOPERM") || log.contains("command started"));
+        assert!(!forgotten.stop().contains("command started"));
+        let checked = printed(&machine, &format!("quorate check {ONE_VOTER}"));
+        assert!(
+            checked.contains("the user lacks ~quorate:*") && checked.contains("was locked out"),
+            "{checked}"
+        );
+        let _worker = start_worker(&machine, "--config quorate.yaml --election billing");
+        said(
+            &mut machine
+                .shell("quorate wait --voters-back --timeout 60s --config quorate.yaml --election billing"),
+        );
     });
 }
 

@@ -17,9 +17,8 @@ use quorate_testkit::process::{Process, said};
 use tempfile::TempDir;
 
 const UNIT: &str = include_str!("../../../deploy/quorate@.service");
-/// The last one is a spare.
-const VOTERS: [(&str, &str); 4] =
-    [("redis-a", "127.0.1.1"), ("redis-b", "127.0.1.2"), ("redis-c", "127.0.1.3"), ("redis-d", "127.0.1.4")];
+const VOTERS: [(&str, &str); 3] =
+    [("redis-a", "127.0.1.1"), ("redis-b", "127.0.1.2"), ("redis-c", "127.0.1.3")];
 /// Stands for each program that the samples run. It notes its variables, and whether it sees the processes of the host.
 const WORKER: &str = r#"#!/bin/sh
 [ "$(readlink /proc/self/ns/pid)" = "$TEST_NAMESPACE" ] && echo "sees the host" >>"$HOME/ran"
@@ -46,20 +45,24 @@ impl Machine {
         fs::write(home.path().join("redis.conf"), &blocks("hosts/systemd.md", "conf")[0]).unwrap();
         said(Command::new("sh").args(["-c", "echo host-1 >/proc/sys/kernel/hostname"]));
         let mut machine = Self { home, voters: Vec::new() };
-        (0..3).for_each(|_| machine.start_next_voter());
+        machine.voters = VOTERS.map(|voter| machine.start_voter(voter)).into();
         replace_system_directories(machine.home.path());
         machine.configure(&blocks("hosts/systemd.md", "yaml")[0]);
         machine
     }
 
-    pub fn start_next_voter(&mut self) {
-        let (name, address) = VOTERS[self.voters.len()];
+    fn start_voter(&self, (name, address): (&str, &str)) -> Process {
         let mut command = Command::new(Version::Redis70.binary());
         // The voters share one network here. The socket is for host-2.
         command.arg(self.path("redis.conf")).args(["--bind", address, "--unixsocket"]).arg(self.path(name));
-        self.voters
-            .push(Process(command.current_dir(self.home.path()).stdout(Stdio::null()).spawn().unwrap()));
+        let voter = Process(command.current_dir(self.home.path()).stdout(Stdio::null()).spawn().unwrap());
         eventually("a voter listens", || TcpStream::connect((address, 6379)).is_ok());
+        voter
+    }
+
+    pub fn restart_first_voter(&mut self) {
+        drop(self.voters.remove(0));
+        self.voters.insert(0, self.start_voter(VOTERS[0]));
     }
 
     pub fn stop_last_voter(&mut self) {

@@ -49,7 +49,8 @@ pub enum Error {
     #[error(
         "the voters serve this election for other voters ({theirs}) than the configured ones ({ours}): correct \
          the list or its names, as `quorate check` advises. If a stray client wrote to \
-         one voter, which that command names, restart that voter empty"
+         one voter, which that command names, delete Quorate's data at that voter \
+         (docs/operate/redis.md#delete-quorates-data)"
     )]
     OtherVoters {
         /// The list of voters that is stored in the voter's record.

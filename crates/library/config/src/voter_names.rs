@@ -17,7 +17,15 @@ const RULE: &str = "needs a name for each of several servers, because the names 
 pub(super) fn check(present: &WrittenVoters, former: Option<&WrittenVoters>, problems: &mut Problems) {
     let lacks_names = |list: &WrittenVoters| list.voters.iter().any(|voter| voter.get("name").is_none());
     if lacks_names(present) {
-        let remedy = match named(&present.voters, former.map_or(&[], |former| &former.voters)) {
+        let in_use: &[WrittenVoter] = former.map_or(&[], |former| &former.voters);
+        let remedy = match named(&present.voters, in_use) {
+            // Only the former list shows which names the servers already have.
+            Some(named) if in_use.is_empty() => format!(
+                "if none of these servers has voted yet, {}\n\
+                 Otherwise that list may rename a server. Keep the names in use (a lone URL is called a). To change a list \
+                 that is in use, give it as formerVoters and run this again for the right names",
+                remedy(&named, present)
+            ),
             Some(named) => remedy(&named, present),
             None => "write name=url, or name and url in the file".to_owned(),
         };
@@ -70,8 +78,5 @@ fn remedy(named: &[(String, String)], written: &WrittenVoters) -> String {
         if line.contains(MASK) { format!(", with your own text in place of {MASK}") } else { String::new() };
     let has_more = |voter: &WrittenVoter| voter.entries.keys().any(|key| !["name", "url"].contains(key));
     let kept = if written.voters.iter().any(has_more) { ", and keep each voter's other keys" } else { "" };
-    format!(
-        "give all candidates this list{masked}{kept}\n  {line}\n\
-         A server that votes already keeps its name. To change a list that is in use, give that one as formerVoters, too"
-    )
+    format!("give all candidates this list{masked}{kept}\n  {line}")
 }

@@ -151,7 +151,7 @@ impl VoterLists {
             ListStage::Present if has_former => {
                 tracing::info!(
                     voters,
-                    "the voters have been changed: turn off the retired ones, then remove formerVoters"
+                    "the voters have been changed: lock out old candidates, then remove formerVoters"
                 );
             }
             ListStage::Former | ListStage::Present => {}

@@ -5,6 +5,13 @@ use std::iter;
 
 use quorate_runtime::Leader;
 
+/// The remedy for a voter with wrong data. Other programs may use its server, so no remedy restarts or flushes it.
+pub(crate) const DELETE_DATA: &str =
+    "delete Quorate's data at this voter (docs/operate/redis.md#delete-quorates-data)";
+/// The remedy for a retired voter that still responds.
+pub(crate) const LOCK_OUT: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
+                                   (docs/operate/redis.md#lock-out-old-candidates)";
+
 /// The maximum number of names that [`some_of`] prints.
 const NAMED: usize = 5;
 

@@ -31,7 +31,12 @@ impl VoterError {
         let is_changing = list.contains('>') || configured.contains('>');
         let is_retired = !list.split(',').any(|member| member == name);
         let is_used_alone = configured == &*scope.voter;
-        let remedy = if is_changing || is_retired {
+        let was_used_alone = configured.split_once('>').is_some_and(|(former, _)| former == &*scope.voter);
+        let remedy = if was_used_alone && list == name && name != &*scope.voter {
+            format!(
+                "its other clients call this server {name}, so give it that name in formerVoters, and in voters if it stays"
+            )
+        } else if is_changing || is_retired {
             return self;
         } else if is_used_alone && list == name {
             format!(
@@ -42,8 +47,12 @@ impl VoterError {
         } else if list == name {
             // Do not advise adopting the stored settings. A misconfigured client may have written them, and
             // following it would split the voters into separate elections.
-            "a client has used this server alone. If that was a mistake, stop that client and restart this voter empty; if its \
-             elections are other ones, give this list its own key prefix".to_owned()
+            format!(
+                "a client has used this server alone. If this list is new and replaces that one voter, keep the name {name} \
+                 for this server, and give it as formerVoters, too (docs/operate/redis.md#change-the-list-of-voters). If the \
+                 client's elections are other ones, give this list its own key prefix. If the client is a mistake, stop it \
+                 and delete Quorate's data at this voter (docs/operate/redis.md#delete-quorates-data)"
+            )
         } else if name != &*scope.voter {
             format!(
                 "if all servers store the voters {list}, use those names: write this one as {name}={endpoint}"

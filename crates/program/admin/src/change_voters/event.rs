@@ -126,7 +126,7 @@ pub struct ChangeSummary {
     pub to: Vec<String>,
     /// The former voters that are permanently off.
     pub gone: Vec<String>,
-    /// The voters that are only in the former list. They must be turned off.
+    /// The voters that are only in the former list. Candidates must lose their access to them.
     pub retired: Vec<String>,
     /// The voters that are in both lists. Candidates that still have the old configuration must not reach them any more.
     pub staying: Vec<String>,

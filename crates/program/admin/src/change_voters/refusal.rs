@@ -12,7 +12,7 @@ use super::client::ChangeClient;
 use super::text::{self, listed};
 use crate::format_1;
 use crate::voters::duplicates;
-use crate::wording::with_causes;
+use crate::wording::{DELETE_DATA, with_causes};
 
 /// Why a change has stopped. Elections continue, and the change can be run again.
 #[derive(Debug, thiserror::Error)]
@@ -140,7 +140,7 @@ fn gone_answers(client: &ChangeClient) -> Option<String> {
     }
     let name = client.name(client.gone.iter().find(answers)?);
     Some(format!(
-        "--gone {name}: its server still answers; run the command without that, or turn the server off"
+        "--gone {name}: its server still answers; run the command without that, or make the server unreachable for all candidates"
     ))
 }
 
@@ -176,7 +176,8 @@ fn second_installation(client: &ChangeClient) -> Option<String> {
         format!(
             "a new voter shows that the new list decides, but the old list is still stored at {at}, so each list may \
              have a leader. If the change was finished before, stop the candidates that have only the old list, and \
-             turn the retired voters off. If not, the new voters hold the data of another installation; {START_EMPTY}"
+             lock them out of the retired voters. If not, the new voters hold the data of another installation; \
+             {START_EMPTY}"
         )
     })
 }
@@ -250,7 +251,7 @@ fn odd(client: &ChangeClient, voter: VoterIndex) -> String {
                 ),
                 (true, None, _) => format!(
                     "the data at {name} belongs to the voters {theirs}; formerVoters must be the list that decides now. \
-                     If only this voter differs, restart it empty"
+                     If only this voter differs, {DELETE_DATA}"
                 ),
             }
         }

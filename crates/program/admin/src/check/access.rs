@@ -35,11 +35,19 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     let Inspection { failing, subscription_error: deaf, .. } = inspection;
     let lacking = inspection.lacking_to_vote();
     if !lacking.is_empty() {
+        let unless = if lacking.iter().any(|right| right.starts_with('~')) {
+            ". But if this user was locked out after a change of voters, use the new configuration instead"
+        } else {
+            ""
+        };
         findings.failure(
             Topic::Rights,
             format!("the user lacks {}", lacking.join(" ")),
             "the scripts of an election need these rights, and without them the voter does not vote",
-            &format!("{}; the whole line is in docs/operate/redis.md", grant(voter, &lacking.join(" "))),
+            &format!(
+                "{}; the whole line is in docs/operate/redis.md{unless}",
+                grant(voter, &lacking.join(" "))
+            ),
         );
     }
     if !inspection.may_clean_up {

@@ -13,9 +13,7 @@ use super::finding::{Findings, Topic};
 use crate::status::change::from_to;
 use crate::status::report::Report;
 use crate::status::voter::Condition;
-use crate::wording::some_of;
-
-const TURN_OFF: &str = "turn it off, or take away the login that former configurations have";
+use crate::wording::{LOCK_OUT, some_of};
 
 /// The candidates of the configured elections that have responded recently.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
@@ -44,7 +42,7 @@ pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
             "is retired, but still runs and stores the former list",
             "it lacks the mark of the change, so candidates with only the former list can use it. With a majority of that \
              list they lead next to the real leader",
-            &format!("{TURN_OFF}; give all candidates the new list"),
+            &format!("{LOCK_OUT}; give all candidates the new list"),
         );
     } else if runs(voter) {
         findings.warning(
@@ -52,7 +50,7 @@ pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
             "is retired, but still runs",
             "once a majority of the former voters have lost their data, a candidate with only the former list can lead \
              next to the real leader",
-            TURN_OFF,
+            LOCK_OUT,
         );
     }
 }
@@ -133,7 +131,7 @@ fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Fin
             Topic::VoterChange,
             what,
             "without `formerVoters` this check no longer sees the retired voters",
-            &format!("turn off {}, then remove `formerVoters`", running.join(", ")),
+            &format!("take away Quorate's access to {}, then remove `formerVoters`", running.join(", ")),
         );
     } else if list.at(ListVersion::first(true)).is_quorum(staying) {
         findings.note(
@@ -141,15 +139,15 @@ fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Fin
             format!("{what}: `formerVoters` can be removed"),
             "the voters that stay are a majority of the former list. If they lose their data, a candidate with only that \
              list can lead next to the real leader",
-            "make sure that no candidate with the former list can start, or change the password of the voters that stay; \
-             then remove `formerVoters` at all candidates",
+            "make sure that the login of former configurations cannot use Quorate's keys at the voters that stay \
+             (docs/operate/redis.md#lock-out-old-candidates); then remove `formerVoters` at all candidates",
         );
     } else {
         findings.note(
             Topic::VoterChange,
             format!("{what}: `formerVoters` can be removed"),
             "all voters store the new list, and no retired voter answers",
-            "remove it at all candidates, one by one, and keep the retired voters off",
+            "remove it at all candidates, one by one, and keep candidates locked out of the retired voters",
         );
     }
 }

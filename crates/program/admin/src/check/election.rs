@@ -16,6 +16,7 @@ use crate::status::long_ttl::LongTtl;
 use crate::status::report::{Report, SharedNode, State};
 use crate::status::voter::{Condition, VoterReport};
 use crate::voters::duplicates;
+use crate::wording::DELETE_DATA;
 
 /// A leader and a candidate may differ in TTL by this factor at most.
 const TTL_FACTOR: u64 = 2;
@@ -117,7 +118,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
          holder of their election, or while no majority stores their list of voters",
         &format!(
             "{change} both lists of voters are meant to stay in use: stop all candidates of one list, give them a `keyPrefix` of \
-             their own, start them. If a stray client wrote to this voter alone: stop that client, and restart this voter empty. \
+             their own, start them. If a stray client wrote to this voter alone: stop that client, and {DELETE_DATA}. \
              Else give the configuration that wrote it; or stop all candidates and run `quorate reset`, which erases all \
              elections of the key prefix"
         ),
@@ -210,7 +211,7 @@ fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str,
     let history = (
         "replication history",
         "one is a copy or a replica of the other, so they are not independent",
-        "start one of them empty",
+        "replace one of them with a new, empty server",
     );
     other(owner_in_cluster, cluster)
         .or_else(|| other(|voter| voter.fact("run_id"), server))
@@ -256,7 +257,7 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
                 }
                 _ => "nobody leads while it is down",
             },
-            "use three or more if that is too much",
+            "use three or more if that is too much (docs/operate/redis.md#change-the-list-of-voters)",
         );
     } else if answering < voters && report.list.spare(report.answering) == Some(0) {
         findings.warning(

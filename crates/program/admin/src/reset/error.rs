@@ -113,7 +113,8 @@ pub enum ResetRefusal {
     /// A server whose elections cannot be listed has had a write during the wait before the removal.
     #[error(
         "something was written to {voter} while it was watched. Whether it was a candidate cannot be seen, because rights \
-         are missing (+hscan +scan): grant them, or stop everything that writes there, and reset again"
+         are missing (+hscan +scan): grant them and reset again, or delete the data by hand \
+         (docs/operate/redis.md#delete-quorates-data)"
     )]
     Written { voter: String },
     /// A voter has stopped responding during the wait before the removal.

@@ -5,6 +5,7 @@ use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
 
 use super::report::Report;
 use super::voter::PollResult;
+use crate::wording::DELETE_DATA;
 
 /// The role of a voter in a change of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,10 +70,11 @@ pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
             "a change of voters is under way: give {to} as `voters` and {from} as `formerVoters`, and finish it with \
              `quorate change-voters`"
         ),
-        None if is_new_list => "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, and may lead next to the real leader: give \
-            that candidate `formerVoters`, then restart this voter empty. If nobody uses the former voters any more, remove \
-            `formerVoters`"
-            .to_owned(),
+        None if is_new_list => format!(
+            "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, and may lead \
+             next to the real leader: give that candidate `formerVoters`, then {DELETE_DATA}. If nobody uses the former \
+             voters any more, remove `formerVoters`"
+        ),
         None if number > 1 => format!(
             "the voters have been changed to {theirs}: give these as `voters`. To change them again, give them as \
              `formerVoters` and run `quorate change-voters`"

@@ -4,6 +4,7 @@ use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
 
 use super::change::{Part, remedy_for_other_list};
 use super::voter::{Condition, PollResult, same_server, why_not_back};
+use crate::wording::LOCK_OUT;
 
 /// Builds the messages about all voters. Each message begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
@@ -83,7 +84,7 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
 fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {
     match condition {
         Condition::Member => None,
-        Condition::Retired => poll.round_trip.map(|_| "is retired, but still runs; turn it off".to_owned()),
+        Condition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {LOCK_OUT}")),
         Condition::Joining => Some(
             "is new or lost its data; running candidates let it rejoin after about one TTL, and until then it \
              counts for the present leader only"

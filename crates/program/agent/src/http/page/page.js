@@ -100,7 +100,7 @@ const showChange = (change) => {
   put(find('change'), {
     prepared: `The voters are to change from ${from} to ${to}. The former ones decide until you run quorate change-voters. This candidate needs a majority of both lists.`,
     joint: `The voters are changing from ${from} to ${to}. A leader needs a majority of each list.`,
-    finished: `The voters have changed from ${from} to ${to}. Turn off the retired ones, then remove formerVoters.`,
+    finished: `The voters have changed from ${from} to ${to}. Lock out old candidates, then remove formerVoters.`,
   }[change?.stage] ?? '');
 };
 
