@@ -25,6 +25,8 @@ const SUBSCRIPTION_FAILED: &str =
     "cannot subscribe to release notifications of this voter, so a release there is noticed at the next poll";
 pub(super) const HIDDEN_SENTINELS: &str =
     "one Sentinel decides which server is this voter's primary, so a partition may make two leaders";
+const CAUSES_OF_DATA_LOSS: &str =
+    "a restart, a flush, a failover, or a backup, which changes the replication id";
 const UNREADABLE: &str = "using the last password that could be read";
 
 #[allow(clippy::struct_excessive_bools, reason = "each is what was last seen or told of one thing")]
@@ -401,7 +403,7 @@ impl VoterEntry {
     ) {
         if source.is_first(&self.log, ("data", "lost"), at) {
             tracing::warn!(election = %source.election, voter = %self.name,
-                possible_causes = "a restart, a flush, a failover, or a backup, which changes the replication id",
+                possible_causes = CAUSES_OF_DATA_LOSS,
                 "voter lost its data; it cannot vote until it has rejoined");
         }
         report.record(MetricEvent::Amnesia { voter });
