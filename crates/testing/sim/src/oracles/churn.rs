@@ -205,7 +205,8 @@ fn loses_data(history: &History, span: &Span) -> bool {
     Health::of_all(history).felt_in(span).any(|fault| matches!(fault, Fault::VoterRestart(..)))
 }
 
-/// How often a process that felt a fault has held several voters without beginning its work. Others may take it for a leader.
+/// How often a process that felt a fault has held several voters, or the only one, without beginning its work. Others may
+/// take it for a leader.
 fn holders_without_work(history: &History, scrape: &Scrape) -> usize {
     let is_idle = |grant: &&Grant| {
         grant.name == scrape.name
@@ -218,6 +219,9 @@ fn holders_without_work(history: &History, scrape: &Scrape) -> usize {
                 .any(|tenure| is_of(grant, tenure) && overlap(&grant.span, &tenure.span))
     };
     let idle: Vec<_> = history.grants.iter().filter(is_idle).collect();
+    if history.present_voters.len() == 1 {
+        return idle.len();
+    }
     let is_second = |&index: &usize| {
         let grant = idle[index];
         idle[..index]
