@@ -113,15 +113,20 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     let voters = Voters::experienced(3, ttl);
     let a = Host::new("a", &voters, ttl);
     let mut lease = a.take(&lock());
+    let floor = (std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 1).to_string();
     // It must not give the empty voters a floor itself.
     a.agent.signal(Signal::SIGSTOP);
     for server in &voters.servers {
         assert_eq!(server.command(&["FLUSHALL"]).unwrap(), "OK");
     }
     voters.educate(ttl);
+    // The holder could re-admit voters whose terms are below its own.
+    for server in &voters.servers {
+        server.command(&["HSET", "quorate:memory", ":floor", &floor, ":highest", &floor]).unwrap();
+    }
     a.agent.signal(Signal::SIGCONT);
     let rival = a.rival(&lock());
-    while lease.keep(ttl).code == 200 && lease.reason.is_none() {}
+    eventually("the lease is lost", || lease.keep(ttl).code != 200 || lease.reason.is_some());
     rival.follows(0, lease.times.ends_at());
 }
 
