@@ -44,9 +44,10 @@ ifeq ($(PROFILE),quick)
 override PROFILE = release
 endif
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
-# The flags of .cargo/config.toml, without the one for the simulation.
-SHIPPED_FLAGS = $(if $(filter Linux,$(shell uname)),--cfg=getrandom_backend="linux_getrandom")
-AS_SHIPPED = $(if $(filter dev,$(PROFILE)),,RUSTFLAGS='$(SHIPPED_FLAGS) $(RUSTFLAGS)')
+# An unoptimised program shares its compiled dependencies with the tests.
+DEV_FEATURES = --features quorate/test-features
+PROFILE_OPTIONS = --profile '$(PROFILE)' $(if $(filter dev,$(PROFILE)),$(DEV_FEATURES))
+BUILD = cargo build --locked $(DEV_FEATURES)
 SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
     printf 'This program is not optimised: it is for trying Quorate. For production, run make without PROFILE=dev.\n'
 
@@ -61,7 +62,7 @@ help: ## say what there is (this)
 .PHONY: build
 build: ## the program, not optimised: target/debug/quorate
 	@scripts/tools.sh rust
-	scripts/budget.sh calibrate cargo build --locked
+	scripts/budget.sh calibrate $(BUILD)
 
 .PHONY: demo
 demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
@@ -82,7 +83,7 @@ FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-
 CARGO_TEST = cargo test --locked
 # With `--package`, cargo would choose other features for the dependencies, and compile them again. This second package has nothing
 # to test, and brings the features of the program.
-ONE_CRATE = --package bench-quorate --features quorate/default
+ONE_CRATE = --package bench-quorate $(DEV_FEATURES)
 SIM_TESTS = --package quorate-sim $(ONE_CRATE) --tests
 BOUNDED = scripts/bounded.sh $(TEST_LIMIT)
 # Its first argument names the tiers.
@@ -201,7 +202,7 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
 	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
 	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
-	    $(AS_SHIPPED) .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
+	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
 
 .PHONY: test-python
 test-python: PROFILE = dev
@@ -209,7 +210,7 @@ test-python: WHEELS = target/python
 test-python: ## the Python package: types, style, tests with real servers and packages (FULL=yes: on three Pythons)
 	@scripts/tools.sh rust redis neighbours python maturin $(if $(FULL),oldest newest)
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
-	cargo build --locked
+	$(BUILD)
 	@scripts/dependencies.sh put
 	$(UNPACK)
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
@@ -235,7 +236,7 @@ check-macos: ## that the Rust library and the Python package compile for macOS, 
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
 	@$(MAKE) --no-print-directory released
-	cargo build --locked
+	$(BUILD)
 	$(BOUNDED) scripts/go.sh test '$(TESTS)' '$(if $(FULL),,a473ba2|./a473ba2|./fff6d756|./00119d87)'
 
 .PHONY: test-gates
@@ -381,7 +382,7 @@ lint-clients: ## the part of `make lint` that checks the example clients for Nod
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine
 	@scripts/tools.sh rust server etcd golang wrappers apiserver
-	$(AS_SHIPPED) bench/run.sh
+	bench/run.sh
 
 .PHONY: bench-plot
 bench-plot: ## draw the rate of locks over the number of tasks from the last results: docs/design/locks-over-tasks.svg
@@ -401,13 +402,18 @@ bench-python: wheel ## Redis locks for Python side by side: alone, after a pause
 SHRINK_DEV = $(if $(filter dev-x86_64,$(PROFILE)-$(shell uname -m)),-C link-arg=-Wl$(COMMA)--icf=all -C relocation-model=static)
 COMMA = ,
 
+# RUSTFLAGS replaces the flags of .cargo/config.toml, and a static program needs this one.
+ifneq ($(origin RUSTFLAGS),undefined)
+static: override export RUSTFLAGS += --cfg=getrandom_backend="linux_getrandom"
+endif
+
 # Only the last step differs from the dynamic program, which finds names that need a library of the host's.
 .PHONY: static
 static: ## a binary that needs no C library, for any image: target/static/quorate
 	@scripts/tools.sh rust static
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
-	$(AS_SHIPPED) cargo rustc --locked --profile '$(PROFILE)' --package quorate --bin quorate -- -C target-feature=+crt-static \
+	cargo rustc --locked $(PROFILE_OPTIONS) --package quorate --bin quorate -- -C target-feature=+crt-static \
 	    -C strip=symbols -C link-arg=$(CURDIR)/target/built-in-names.o $(SHRINK_DEV)
 	install -D $(BUILT)/quorate target/static/quorate
 	target/static/quorate version
@@ -452,7 +458,7 @@ test-dist: ## install from target/dist into an empty root, and run a worker ther
 .PHONY: recording
 recording: ## play the live demo and record it: docs/demo.svg
 	@scripts/tools.sh rust server recording
-	cargo build --locked
+	$(BUILD)
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" PYTHONPATH=.tools/recording \
 	    .tools/recording/python scripts/record-demo.py target/debug/quorate docs/demo.svg
 
@@ -510,7 +516,7 @@ install: ## the program, its manual, completions and pages, below PREFIX (/usr/l
 	    { printf 'install: cannot write to %s. Give PREFIX=$$HOME/.local, or put this before the command: %s\n' \
 	        '$(DESTDIR)$(PREFIX)/bin' 'sudo --preserve-env env "PATH=$$PATH"' >&2; exit 1; }
 	@scripts/tools.sh rust
-	$(AS_SHIPPED) cargo build --locked --profile '$(PROFILE)'
+	cargo build --locked $(PROFILE_OPTIONS)
 	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'
 	@$(SAY_IF_UNOPTIMISED)
 

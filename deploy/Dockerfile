@@ -5,8 +5,7 @@ WORKDIR /build
 COPY . .
 # Static, so that it runs in an empty root: as `make static` builds it.
 RUN cc -c -O2 -o /built-in-names.o scripts/built-in-names.c \
-    && RUSTFLAGS='--cfg=getrandom_backend="linux_getrandom"' \
-        cargo rustc --release --locked --package quorate --bin quorate -- -C target-feature=+crt-static -C link-arg=/built-in-names.o \
+    && cargo rustc --release --locked --package quorate --bin quorate -- -C target-feature=+crt-static -C link-arg=/built-in-names.o \
     && cp target/release/quorate /quorate
 RUN scripts/notices.py quorate --static --authorities >LICENSE-THIRD-PARTY
 

@@ -52,9 +52,7 @@ def read(path: Path) -> str:
 
 def crates(package: str) -> Iterator[Part]:
     """The crates of the bill of materials. `cargo metadata` alone would add those of tests and of unused features."""
-    # The flags of .cargo/config.toml would add crates for the tests, too.
-    cargo = ["env", "RUSTFLAGS=", "cargo"]
-    tree = output(*cargo, "tree", "--locked", "--package", package, "--edges=normal", "--prefix=none", "--format={p}")
+    tree = output("cargo", "tree", "--locked", "--package", package, "--edges=normal", "--prefix=none", "--format={p}")
     built = {tuple(line.split()[:2]) for line in tree.splitlines()}
     host = output("rustc", "--print", "host-tuple")
     known = json.loads(output("cargo", "metadata", "--locked", "--format-version=1", "--filter-platform", host))

@@ -15,8 +15,7 @@ export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
     --describe binaries --no-build-deps --target "$(rustc -vV | sed -n 's/^host: //p')")
 mkdir -p "$(dirname "$1")"
 # It also lists optional dependencies of dependencies that cargo leaves out.
-# Without the flags of .cargo/config.toml, which add crates for the tests.
-RUSTFLAGS='' cargo tree --locked --package quorate --edges normal --prefix none --format '{p}' >"$scratch/built"
+cargo tree --locked --package quorate --edges normal --prefix none --format '{p}' >"$scratch/built"
 sed "s|path+file://${scratch}[^#]*#|cargo:|" "$scratch/quorate_bin.cdx.json" | python3 -c '
 import json, sys
 

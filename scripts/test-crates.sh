@@ -56,14 +56,15 @@ check_contents() { # folder of a package
     ! find "$1" -type f -printf '%P\n' | grep -vE "$expected" || die "$name has the files above, which its users do not need"
 }
 
-# The patches stand in for the registry. The pins, flags and profile are the checkout's, so that its compiled dependencies serve.
+# The patches stand in for the registry. The pins, flags, features and profile are the checkout's, to reuse its dependencies.
 write_project() {
     local folder
     install -D -m 644 examples/lock.rs "$project/src/main.rs"
     cp -R .cargo Cargo.lock rust-toolchain.toml "$project"
     {
         printf '[package]\nname = "quorate-user"\nedition = "2024"\n\n'
-        printf '[dependencies]\nquorate = "%s"\ntokio = { version = "1", features = ["macros", "rt-multi-thread", "time"] }\n\n' "$version"
+        printf '[dependencies]\nquorate = { version = "%s", features = ["test-features"] }\n' "$version"
+        printf 'tokio = { version = "1", features = ["macros", "rt-multi-thread", "time"] }\n\n'
         sed -n '/^\[profile.dev\]/,/^$/p' Cargo.toml
         printf '[patch.crates-io]\n'
         for folder in "$project"/packages/*; do

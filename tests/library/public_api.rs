@@ -107,7 +107,7 @@ fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
     for arguments in [&[][..], &["--package=quorate-python"], &["--package=bench-quorate"]] {
         let tree = built_with(arguments);
         assert!(tree.contains("quorate-proto"), "{tree}");
-        for unwanted in ["planted-bugs", "quorate-fakes", "quorate-testkit"] {
+        for unwanted in ["planted-bugs", "quorate-fakes", "quorate-testkit", "test-support", "test-util"] {
             assert!(!tree.contains(unwanted), "{unwanted} with {arguments:?}");
         }
     }

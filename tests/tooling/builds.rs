@@ -9,8 +9,7 @@ use quorate_testkit::process::said;
 fn packages(options: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["tree", "--locked", "--prefix=none", "--format={p} {f}"]).args(options);
-    // The flags of .cargo/config.toml count.
-    let tree = said(cargo.env_remove("RUSTFLAGS").current_dir(env!("CARGO_MANIFEST_DIR")));
+    let tree = said(cargo.current_dir(env!("CARGO_MANIFEST_DIR")));
     let lines = tree.lines().filter(|line| !line.is_empty());
     lines.map(|line| line.trim_end_matches("(*)").trim_end().to_owned()).collect()
 }
@@ -21,12 +20,12 @@ fn names(packages: &BTreeSet<String>) -> BTreeSet<&str> {
 
 #[test]
 fn the_tests_change_the_features_of_few_packages_that_the_demo_has_compiled() {
-    let changed = &packages(&["--edges=no-dev"]) - &packages(&[]);
-    // These two get planted bugs, which the demo's program must not have.
+    let changed = &packages(&["--edges=no-dev", "--features=test-features"]) - &packages(&[]);
+    // The first has that feature. The other two get planted bugs, which the demo's program must not have.
     assert_eq!(
         Vec::from_iter(names(&changed)),
-        ["quorate-agent", "quorate-supervisor"],
-        "turn on the tests' features of any other package in crates/program/demo/Cargo.toml"
+        ["quorate", "quorate-agent", "quorate-supervisor"],
+        "add the tests' features of any other package to `test-features` in Cargo.toml"
     );
 }
 
