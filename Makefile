@@ -490,9 +490,10 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 	cp charts/quorate/files/alerts.yaml deploy/hosts/alerts.yaml
 
 .PHONY: pages
-pages: ## write the generated parts of docs/reference from the code
+pages: ## regenerate what comes from the code: parts of docs/reference, and the lists of flags
 	@scripts/tools.sh rust
 	QUORATE_WRITE_PAGES=1 $(CARGO_TEST) --tests documented
+	scripts/share-templates.sh
 
 .PHONY: doc
 doc: ## the library's documentation, in target/doc

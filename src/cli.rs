@@ -28,6 +28,7 @@ mod registry_flags;
 mod reset;
 mod resign;
 mod run;
+mod since;
 mod status;
 mod switchover;
 mod variables;

@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod flag_lists;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

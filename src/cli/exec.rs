@@ -20,37 +20,39 @@ use quorate_supervisor::isolation::PidNamespace;
 
 use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
+use super::since::{self, SINCE_0_2, SINCE_0_3};
 use super::variables::{self, Variables};
 use super::{Exit, Supervision, campaigning, output};
 
 /// Run a command while leading, never longer, and nowhere else at the same time
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::in_help)]
+#[command(after_help = EXAMPLES, mut_args = variables::in_help, groups = since::groups())]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
-    #[arg(long)]
+    #[arg(long, group = SINCE_0_3)]
     once: bool,
     /// The signal that asks the command to stop. A shell passes none on: let it start a server by `exec`, above all for WINCH,
     /// which does not even end the shell [default: TERM]
-    #[arg(long, value_name = "SIGNAL", value_parser = signal)]
+    #[arg(long, env = "QUORATE_STOP_SIGNAL", value_name = "SIGNAL", value_parser = signal)]
     stop_signal: Option<Signal>,
     /// After the command has ended by itself: hand over, campaign and run it again; or, after exit code 0, restart it at
     /// once under the same lease; or exit with its exit code; or go on leading without it [default: release]
-    #[arg(long, value_enum)]
+    #[arg(long, env = "QUORATE_ON_EXIT", value_enum)]
     on_exit: Option<WhenExited>,
     /// After the command has exited with an error, or has failed a probe or hook: do as after any other end;
     /// or hand over and exit with its exit code, so that a container restarts. Of several elections, none ends the others.
     /// With --once, exit also skips the hold, so that a retry can begin
     #[arg(long, value_enum, default_value_t = WhenFailed::Continue)]
+    #[arg(env = "QUORATE_ON_FAILURE", group = SINCE_0_2)]
     on_failure: WhenFailed,
     /// A directory that outlives this process, for the count of its crashes and for which revisions are proven
-    #[arg(long, value_name = "DIRECTORY")]
+    #[arg(long, group = SINCE_0_2, value_name = "DIRECTORY")]
     state_dir: Option<PathBuf>,
     /// After leadership was lost: campaign again, or exit with 75. A leader that was killed because it could not run in
     /// time exits with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit: exit, also after a
     /// handover, so that a job never begins twice]
-    #[arg(long, value_enum)]
+    #[arg(long, env = "QUORATE_ON_LOST", value_enum)]
     on_lost: Option<WhenLost>,
     /// Give up with 75 if another candidate leads after this time [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
@@ -71,13 +73,16 @@ pub(super) struct ExecArguments {
     /// Stop the command after this time, and kill it timing.stopGrace later, so that work that hangs does not keep the
     /// lease. It then counts as having exited with 124 [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
+    #[arg(env = "QUORATE_HOLD_AT_MOST")]
     hold_at_most: Option<Duration>,
     /// After the command has ended by itself, keep the lease for up to this time while processes that it has started
     /// finish. Then stop them, with a warning [default: 30s for a job; 1s for a service, and as process 1 of a container]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
+    #[arg(env = "QUORATE_CHILDREN_TIMEOUT", group = SINCE_0_3)]
     children_timeout: Option<Duration>,
     #[arg(
         long,
+        env = "QUORATE_LIMIT",
         help = "Let up to N processes run the command at a time, 1 to 64. Each has a slot of its own, from 0 to N - 1, \
                 which the command finds in QUORATE_SLOT",
         default_value = "1",
@@ -89,7 +94,7 @@ pub(super) struct ExecArguments {
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
     /// one can be made, shows no more of /proc than this process sees, and no probe or hook is a command. In a namespace
     /// the command cannot see or signal other processes of the host [default: auto]
-    #[arg(long, value_enum)]
+    #[arg(long, env = "QUORATE_PID_NAMESPACE", value_enum)]
     pid_namespace: Option<Namespace>,
     #[command(flatten)]
     roles: roles::RoleFlags,

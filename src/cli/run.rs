@@ -6,12 +6,13 @@ use quorate_config::Loaded;
 
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
+use super::since::{self, SINCE_0_3};
 use super::variables::{self, Variables};
 use super::{Exit, Supervision, output};
 
 /// Campaign for leadership, and report over HTTP who leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::in_help)]
+#[command(after_help = EXAMPLES, mut_args = variables::in_help, groups = since::groups())]
 pub(super) struct RunArguments {
     /// Print the effective configuration as YAML, passwords masked, and exit
     #[arg(long)]
@@ -19,7 +20,7 @@ pub(super) struct RunArguments {
     #[command(flatten)]
     health: HealthFlags,
     /// The host of a --health-probe that names none
-    #[arg(long, value_name = "HOST", default_value = "localhost")]
+    #[arg(long, group = SINCE_0_3, value_name = "HOST", default_value = "localhost")]
     probe_host: String,
     #[command(flatten)]
     pub(super) config: ConfigFlags,

@@ -1,7 +1,7 @@
 //! Turns the variables of [`SERVICE_FLAGS`] into flags of `exec` and `run`, so that clap checks both by the same rules.
 //!
-//! clap's own `env` does not fit. It takes an empty variable for a value, names the flag in errors, and refuses
-//! `--health-tcp` next to `QUORATE_HEALTH_HTTP`, where the flag has to win.
+//! A flag declares its variable by clap's `env`, but clap does not read it. It would take an empty variable for a value, name
+//! the flag in errors, and refuse `--health-tcp` next to `QUORATE_HEALTH_HTTP`, where the flag has to win.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
@@ -87,10 +87,12 @@ fn rename(message: &str, flags: &[&str]) -> String {
     pieces.collect()
 }
 
-/// Adds the environment variable to a flag's help, if the flag has a variable.
+/// Moves a flag's `env` into its help, so that [`Variables`] reads the variable, and clap does not.
 pub(super) fn in_help(argument: Arg) -> Arg {
-    let flag = format!("--{}", argument.get_long().unwrap_or_default());
-    if SERVICE_FLAGS.contains(&flag.as_str()) { with_variable(argument, &variable(&flag)) } else { argument }
+    match argument.get_env().map(|name| name.display().to_string()) {
+        Some(name) => with_variable(argument.env(None), &name),
+        None => argument,
+    }
 }
 
 /// Names the variable in the long help of a flag.

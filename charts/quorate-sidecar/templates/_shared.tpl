@@ -280,6 +280,65 @@ values of an earlier version have no list. Returns a JSON list. */}}
   {{- regexSplit `[\s,]+` (default list . | join ",") -1 | compact | uniq | toJson -}}
 {{- end -}}
 
+{{/* The variable of each flag of the configuration. Written by `make pages`: change the flag, not this. */}}
+{{- define "quorate-sidecar.flagVariables" -}}
+--election: QUORATE_ELECTION
+--election-file: QUORATE_ELECTION_FILE
+--priority: QUORATE_PRIORITY
+--voter: QUORATE_VOTERS
+--former-voter: QUORATE_FORMER_VOTERS
+--allow-single-voter: QUORATE_ALLOW_SINGLE_VOTER
+--trust-servers: QUORATE_TRUST_SERVERS
+--key-prefix: QUORATE_KEY_PREFIX
+--identity: QUORATE_IDENTITY
+--cluster: QUORATE_CLUSTER
+--advertise: QUORATE_ADVERTISE
+--username: QUORATE_AUTH_USERNAME
+--password-file: QUORATE_AUTH_PASSWORD_FILE
+--password-env: QUORATE_AUTH_PASSWORD_ENV
+--sentinel-username: QUORATE_AUTH_SENTINEL_USERNAME
+--sentinel-password-file: QUORATE_AUTH_SENTINEL_PASSWORD_FILE
+--sentinel-password-env: QUORATE_AUTH_SENTINEL_PASSWORD_ENV
+--ca-file: QUORATE_TLS_CA_FILE
+--cert-file: QUORATE_TLS_CERT_FILE
+--key-file: QUORATE_TLS_KEY_FILE
+--preset: QUORATE_TIMING_PRESET
+--ttl: QUORATE_TIMING_TTL
+--readiness: QUORATE_READINESS
+--watchdog: QUORATE_WATCHDOG
+--hard-fence: QUORATE_HARD_FENCE
+--status-file: QUORATE_STATUS_FILE
+--listen: QUORATE_HTTP_LISTEN
+--socket: QUORATE_SOCKET
+--socket-mode: QUORATE_SOCKET_MODE
+--log-format: QUORATE_LOG_FORMAT
+--log-level: QUORATE_LOG_LEVEL
+--config: QUORATE_CONFIG
+{{- end -}}
+
+{{/* The first version with each flag of `exec` that 0.1.0 lacks. Written by `make pages`: change the flag, not this. */}}
+{{- define "quorate-sidecar.flagVersions" -}}
+--once: 0.3.0
+--on-failure: 0.2.0
+--state-dir: 0.2.0
+--children-timeout: 0.3.0
+--health-probe: 0.3.0
+--startup-probe: 0.2.0
+--liveness-probe: 0.2.0
+--readiness-probe: 0.2.0
+--other-container-probe: 0.2.0
+--post-start: 0.2.0
+--pre-stop: 0.2.0
+--probe-host: 0.2.0
+--revision: 0.2.0
+--workload: 0.2.0
+--min-ready: 0.2.0
+--trials: 0.3.0
+--trial-timeout: 0.2.0
+--unready-timeout: 0.2.0
+--termination-log: 0.3.0
+{{- end -}}
+
 {{/* The checks of values that both charts need. */}}
 
 {{/* Refuses the names that candidates refuse: an upgrade would take the correction for another election. Takes the root and the path
@@ -548,25 +607,16 @@ down: restarting a candidate would not help. Takes the root, the port, and the t
 {{/* The `env` of a candidate, with a variable for each flag of the configuration among its options. `quorate status` in its container
 sees the variables and the file, but not the candidate's flags. Takes the variables and the options. */}}
 {{- define "quorate-sidecar.withFlagVariables" -}}
-  {{- $names := dict "--config" "CONFIG" "--election" "ELECTION" "--election-file" "ELECTION_FILE" "--priority" "PRIORITY"
-      "--voter" "VOTERS" "--former-voter" "FORMER_VOTERS" "--allow-single-voter" "ALLOW_SINGLE_VOTER" "--trust-servers" "TRUST_SERVERS"
-      "--key-prefix" "KEY_PREFIX" "--identity" "IDENTITY" "--cluster" "CLUSTER" "--advertise" "ADVERTISE"
-      "--username" "AUTH_USERNAME" "--password-file" "AUTH_PASSWORD_FILE" "--password-env" "AUTH_PASSWORD_ENV"
-      "--sentinel-username" "AUTH_SENTINEL_USERNAME" "--sentinel-password-file" "AUTH_SENTINEL_PASSWORD_FILE"
-      "--sentinel-password-env" "AUTH_SENTINEL_PASSWORD_ENV" "--ca-file" "TLS_CA_FILE" "--cert-file" "TLS_CERT_FILE"
-      "--key-file" "TLS_KEY_FILE" "--preset" "TIMING_PRESET" "--ttl" "TIMING_TTL" "--readiness" "READINESS" "--watchdog" "WATCHDOG"
-      "--hard-fence" "HARD_FENCE" "--status-file" "STATUS_FILE" "--listen" "HTTP_LISTEN" "--socket" "SOCKET"
-      "--socket-mode" "SOCKET_MODE" "--log-format" "LOG_FORMAT" "--log-level" "LOG_LEVEL" -}}
+  {{- $names := include "quorate-sidecar.flagVariables" . | fromYaml -}}
   {{- $options := default list (last .) -}}
   {{- $values := dict -}}
   {{- range $index, $option := $options -}}
     {{- $parts := splitn "=" 2 $option -}}
-    {{- with get $names $parts._0 -}}
-      {{- $name := print "QUORATE_" . -}}
+    {{- with $name := get $names $parts._0 -}}
       {{- $value := contains "=" $option | ternary $parts._1 (index (append $options "") (add1 $index)) -}}
       {{- if and (eq $option "--allow-single-voter") (ne $value "false") }}{{ $value = "true" }}{{ end -}}
       {{- /* A repeated flag is a list. Names of elections may have commas, so the program separates them by U+001E. */ -}}
-      {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq . "ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
+      {{- if hasKey $values $name }}{{ $value = print (get $values $name) (eq $name "QUORATE_ELECTION" | ternary "\x1e" ",") $value }}{{ end -}}
       {{- /* A flag that refers to its own variable needs that variable as it is. */ -}}
       {{- if not (contains (printf "$(%s)" $name) $value) }}{{ $_ := set $values $name $value }}{{ end -}}
     {{- end -}}

@@ -156,7 +156,7 @@ the value, and the value. */}}
 {{- define "quorate.handler" -}}
   {{- $name := index . 1 -}}
   {{- $known := include "quorate.knownHandler" (list (first .) (last .) (hasSuffix "Probe" $name)) | fromJson -}}
-  {{- with $known.newer }}{{ include "quorate.needs03" (list (first $) (print $name "." .)) }}{{ end -}}
+  {{- with $known.newer }}{{ include "quorate.needs" (list (first $) "0.3.0" (print $name "." .)) }}{{ end -}}
   {{- $handler := $known.handler -}}
   {{- $ports := dict -}}
   {{- range (first .).Values.work.ports }}{{ $_ := set $ports .name .containerPort }}{{ end -}}
@@ -220,7 +220,7 @@ Returns JSON with these keys:
           {{- $_ := set $kept $field $value -}}
         {{- else if and (last $) (ne $value (get $choices $field | first)) -}}
           {{- $_ := set $kept $field $value -}}
-          {{- if include "quorate.olderProgram" (first $) }}{{ $newer = print $kind "." $field }}{{ end -}}
+          {{- if include "quorate.olderProgram" (list (first $) "0.3.0") }}{{ $newer = print $kind "." $field }}{{ end -}}
         {{- end -}}
       {{- end -}}
       {{- if $newer }}{{ $_ := set $handler "tcpSocket" (pick $kept "host" "port") }}{{ else }}{{ $_ := set $handler $kind $kept }}{{ end -}}

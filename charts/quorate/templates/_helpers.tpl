@@ -93,23 +93,22 @@ none. Only released tags count, because users number their own images as they li
   {{- end -}}
 {{- end -}}
 
-{{/* The setting that shows the program to be older than Quorate 0.3.0; empty if there is none. `work.wrapping=0.1` does not show
-that, because it also serves to keep the old Pods with a new image. */}}
+{{/* The setting that shows the program to be older than a version; empty if there is none. `work.wrapping=0.1` does not show
+that, because it also serves to keep the old Pods with a new image. Takes the root and the version. */}}
 {{- define "quorate.olderProgram" -}}
-  {{- $setting := include "quorate.olderThan" (list . "0.3.0") -}}
+  {{- $setting := include "quorate.olderThan" . -}}
   {{- if ne $setting "work.wrapping=0.1" }}{{ $setting }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty if the injector has only the features of Quorate 0.2.0, the first version with an injector. */}}
 {{- define "quorate.isFor02" -}}
-  {{- if include "quorate.olderProgram" . }}true{{ end -}}
+  {{- if include "quorate.olderProgram" (list . "0.3.0") }}true{{ end -}}
 {{- end -}}
 
-{{/* Refuses a feature if the program is older than Quorate 0.3.0. Takes the root and the feature's name; an empty name refuses
-nothing. */}}
-{{- define "quorate.needs03" -}}
-  {{- if and (last .) (include "quorate.olderProgram" (first .)) -}}
-    {{- fail (printf "quorate: %s needs Quorate 0.3.0, and does not go with %s: remove one of the two" (last .) (include "quorate.olderProgram" (first .))) -}}
+{{/* Refuses a feature if the program is older than the version that has added it. Takes the root, the version and the feature's name. */}}
+{{- define "quorate.needs" -}}
+  {{- with include "quorate.olderProgram" (initial .) -}}
+    {{- fail (printf "quorate: %s needs Quorate %s, and does not go with %s: remove one of the two" (last $) (index $ 1) .) -}}
   {{- end -}}
 {{- end -}}
 

@@ -74,13 +74,16 @@ needs a message with a remedy. */ -}}
   {{- end -}}
 {{- end -}}
 {{- if include "quorate.trialCount" . -}}
-  {{- include "quorate.needs03" (list . "a number in work.trials") -}}
+  {{- include "quorate.needs" (list . "0.3.0" "a number in work.trials") -}}
   {{- with include "quorate.olderThan" (list . "0.2.0") }}{{ fail (printf "quorate: work.trials has a number, and with %s there are no trials: remove one of the two" .) }}{{ end -}}
 {{- end -}}
-{{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs03" (list . "--on-exit restart") }}{{ end -}}
+{{- if include "quorate.restartsInPlace" . }}{{ include "quorate.needs" (list . "0.3.0" "--on-exit restart") }}{{ end -}}
 {{- range $work.options -}}
-  {{- include "quorate.needs03" (list $ (regexFind "^--(once|trials|termination-log|children-timeout|health-probe)(=|$)" . | trimSuffix "=")) -}}
-  {{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs03" (list $ "a probe or hook with protocol or mode") }}{{ end -}}
+  {{- $flag := splitList "=" . | first -}}
+  {{- $since := get (include "quorate.flagVersions" $ | fromYaml) $flag -}}
+  {{- /* Released charts have accepted the flags of 0.2.0 with any tag. */ -}}
+  {{- if and $since (ne $since "0.2.0") }}{{ include "quorate.needs" (list $ $since $flag) }}{{ end -}}
+  {{- if regexMatch `(?s)^(--[a-z-]+=)?\s*\{.*"(protocol|mode)"\s*:` . }}{{ include "quorate.needs" (list $ "0.3.0" "a probe or hook with protocol or mode") }}{{ end -}}
 {{- end -}}
 {{- with (($hooks.preStop).sleep).seconds -}}
   {{- $drain := include "quorate.fittedDrain" $ | default $.Values.timing.drainTimeout | default "30s" -}}

@@ -13,14 +13,15 @@ use crate::cli::flags::positive;
 )]
 pub(super) struct RoleFlags {
     /// Run this with sh -c when elected; code 0: the command is promoted, else hand over
-    #[arg(long, requires = "demote", value_name = "LINE")]
+    #[arg(long, env = "QUORATE_PROMOTE", requires = "demote", value_name = "LINE")]
     promote: Option<String>,
     /// Run this with sh -c when leadership ends; unless it exits with 0 in time, the command is killed before anybody else can
     /// lead. Also runs without the command: after it has crashed, and at the start with the term 0
-    #[arg(long, requires = "promote", value_name = "LINE")]
+    #[arg(long, env = "QUORATE_DEMOTE", requires = "promote", value_name = "LINE")]
     demote: Option<String>,
     /// A promotion that takes longer has failed
     #[arg(long, requires = "promote", allow_hyphen_values = true, value_name = "DURATION", default_value = "1m", value_parser = positive)]
+    #[arg(env = "QUORATE_PROMOTE_TIMEOUT")]
     promote_timeout: Duration,
 }
 

@@ -1,11 +1,16 @@
 //! The flags of `quorate inject` for Quorate's image, and for the manifests that its version can run.
 
+use std::cmp::Reverse;
+
 use clap::Args;
 use quorate_inject::{Mode, Settings, Traffic, Wrapping, default_image, field_unknown_to_0_2};
 
 use super::values::{image, name};
+use crate::cli::exec::ExecArguments;
+use crate::cli::run::RunArguments;
+use crate::cli::since::{self, SINCE_0_2, SINCE_0_3};
 
-/// The options that take a probe or hook. Version 0.1.0 lacks them.
+/// The options of version 0.2.0 that take a probe or hook.
 const HANDLER_OPTIONS: [&str; 6] = [
     "--startup-probe",
     "--liveness-probe",
@@ -14,18 +19,6 @@ const HANDLER_OPTIONS: [&str; 6] = [
     "--post-start",
     "--pre-stop",
 ];
-const OTHER_OPTIONS_SINCE_0_2: [&str; 8] = [
-    "--probe-host",
-    "--on-failure",
-    "--state-dir",
-    "--revision",
-    "--workload",
-    "--min-ready",
-    "--trial-timeout",
-    "--unready-timeout",
-];
-const OPTIONS_SINCE_0_3: [&str; 5] =
-    ["--once", "--trials", "--termination-log", "--children-timeout", "--health-probe"];
 
 /// The earlier Quorate versions, as `--wrapping` names them. Each was released with the image tag `VERSION.0`.
 const VERSIONS: [(Wrapping, &str); 4] = [
@@ -106,13 +99,14 @@ impl WrappingFlags {
                 "--traffic leader needs Quorate 0.2.0, and does not go with {cause}: give --readiness leader instead"
             ));
         }
-        let (flag, needed) = match (self.flag_since_0_3(settings), self.flag_since_0_2(settings)) {
-            (Some(flag), _) => (flag, Wrapping::Version03),
-            (None, Some(flag)) => (flag.to_owned(), Wrapping::Version02),
-            (None, None) => return Ok(()),
+        let given =
+            self.newer_wrapping().into_iter().chain(newer_flags(settings)).chain(newer_value(settings));
+        // The first of those that need the newest version.
+        let Some((flag, since)) = given.min_by_key(|(_, since)| Reverse(parse(Some(since)))) else {
+            return Ok(());
         };
-        let [since, tag, wrapping] =
-            [needed, self.of_tag(), self.of_flag()].map(|one| version(one).unwrap_or_default());
+        let needed = parse(Some(since));
+        let [tag, wrapping] = [self.of_tag(), self.of_flag()].map(|one| version(one).unwrap_or_default());
         if self.of_tag() < needed {
             return Err(format!(
                 "{flag} needs Quorate {since}.0, and the image has the tag {tag}.0: give a newer --image"
@@ -128,30 +122,14 @@ impl WrappingFlags {
         Ok(())
     }
 
-    /// The first of the given flags that version 0.2.0 has added.
-    fn flag_since_0_2(&self, settings: &Settings) -> Option<&'static str> {
-        if self.of_flag() == Wrapping::Version02 {
-            return Some("--wrapping 0.2");
-        }
-        HANDLER_OPTIONS.into_iter().chain(OTHER_OPTIONS_SINCE_0_2).find(|option| settings.has_option(option))
-    }
-
-    /// The first of the given flags that version 0.2.0 lacks.
-    fn flag_since_0_3(&self, settings: &Settings) -> Option<String> {
-        let wrapping = match self.of_flag() {
-            Wrapping::Version03 => Some("--wrapping 0.3"),
-            Wrapping::Version04 => Some("--wrapping 0.4"),
-            _ => None,
+    /// The given `--wrapping`, with the first version that can run its manifests.
+    fn newer_wrapping(&self) -> Option<(String, &'static str)> {
+        let since = match self.of_flag() {
+            Wrapping::Version02 => SINCE_0_2,
+            Wrapping::Version03 | Wrapping::Version04 => SINCE_0_3,
+            Wrapping::Version01 | Wrapping::Current => return None,
         };
-        let option = OPTIONS_SINCE_0_3.into_iter().find(|option| settings.has_option(option));
-        let has_host = settings.mode == Mode::Sidecar && settings.has_option("--probe-host");
-        let option = option.or(has_host.then_some("--probe-host"));
-        let restarts = settings.option_values("--on-exit").any(|value| value == "restart");
-        let field = HANDLER_OPTIONS.into_iter().find_map(|flag| {
-            let unknown = |json| field_unknown_to_0_2(json, flag.ends_with("-probe"));
-            Some(format!("{} in {flag}", settings.option_values(flag).find_map(unknown)?))
-        });
-        wrapping.or(option).or(restarts.then_some("--on-exit restart")).map(str::to_owned).or(field)
+        Some((format!("--wrapping {}", self.wrapping.as_deref()?), since))
     }
 
     fn cause_of_0_1(&self) -> Option<&'static str> {
@@ -170,6 +148,27 @@ impl WrappingFlags {
         let tagged = self.image().split('@').next().unwrap_or_default();
         parse(tagged.rsplit_once(':').and_then(|(_, tag)| tag.strip_suffix(".0")))
     }
+}
+
+/// The flags in `--options` that version 0.1.0 lacks, each with the version that has added it.
+fn newer_flags(settings: &Settings) -> Vec<(String, &'static str)> {
+    let mut flags = since::flags::<ExecArguments>();
+    if settings.mode == Mode::Sidecar {
+        flags.extend(since::flags::<RunArguments>());
+    }
+    flags.retain(|(flag, _)| settings.has_option(flag));
+    flags
+}
+
+/// The first value in `--options` that is newer than its flag, with the version that has added it.
+fn newer_value(settings: &Settings) -> Option<(String, &'static str)> {
+    if settings.option_values("--on-exit").any(|value| value == "restart") {
+        return Some(("--on-exit restart".to_owned(), SINCE_0_3));
+    }
+    HANDLER_OPTIONS.into_iter().find_map(|flag| {
+        let unknown = |json| field_unknown_to_0_2(json, flag.ends_with("-probe"));
+        Some((format!("{} in {flag}", settings.option_values(flag).find_map(unknown)?), SINCE_0_3))
+    })
 }
 
 /// Maps one of [`VERSIONS`] to its manifest format. Any other version counts as current.

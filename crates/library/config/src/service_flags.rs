@@ -1,29 +1,9 @@
 //! The flags of `exec` and `run` that have an environment variable but no configuration key. Their values differ
 //! between services, while all services and cron jobs of a host share one configuration file.
 
-/// All flags of `exec`, except for the flags for jobs and the flags that `inject` writes for a pod.
-pub const SERVICE_FLAGS: &[&str] = &[
-    "--stop-signal",
-    "--on-exit",
-    "--on-failure",
-    "--on-lost",
-    "--hold-at-most",
-    "--children-timeout",
-    "--limit",
-    "--pid-namespace",
-    "--promote",
-    "--demote",
-    "--promote-timeout",
-    "--health-http",
-    "--health-tcp",
-    "--health-cmd",
-    "--health-probe",
-    "--health-interval",
-    "--health-timeout",
-    "--health-failures",
-    "--health-start-period",
-    "--health-backoff",
-];
+mod generated;
+
+pub use generated::SERVICE_FLAGS;
 
 /// The variable of a flag: `QUORATE_HEALTH_HTTP` for `--health-http`.
 #[must_use]

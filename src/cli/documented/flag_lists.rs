@@ -1,0 +1,56 @@
+//! Generates the lists of flags for the parts that cannot ask clap: the crate of the configuration, and the charts.
+
+use std::fmt::Write as _;
+
+use clap::{Args, Command};
+use quorate_config::keys::{CONFIG_ENVIRONMENT, KEYS, environment_name};
+use quorate_config::service_flags::variable;
+use quorate_testkit::manual::sync_page;
+
+use super::is_shared;
+use crate::cli::exec::ExecArguments;
+use crate::cli::since;
+
+const SERVICE_FLAGS_START: &str = "\
+//! Written by `make pages` from the flags in src/cli: change those, not this.
+
+/// The flags that declare an `env`. The libraries need them, too, to tell their variables from misspelt ones.
+pub const SERVICE_FLAGS: &[&str] = &[
+";
+
+#[test]
+fn the_configuration_knows_each_flag_with_a_variable() {
+    let exec = ExecArguments::augment_args(Command::new("exec"));
+    let mut text = SERVICE_FLAGS_START.to_owned();
+    for argument in exec.get_arguments().filter(|argument| !is_shared(argument)) {
+        let help = argument.get_long_help().map(ToString::to_string).unwrap_or_default();
+        let Some((_, declared)) = help.rsplit_once("[env: ") else { continue };
+        let flag = format!("--{}", argument.get_long().unwrap());
+        assert_eq!(declared.trim_end_matches(']'), variable(&flag), "a variable has the name of its flag");
+        writeln!(text, "    {flag:?},").unwrap();
+    }
+    sync_page("../crates/library/config/src/service_flags/generated.rs", &(text + "];\n"));
+}
+
+#[test]
+fn the_charts_know_the_variables_and_versions_of_the_flags() {
+    let of_keys = KEYS.iter().filter_map(|key| Some((key.flag?.to_owned(), environment_name(key.path))));
+    let variables = of_keys.chain([("--config".to_owned(), CONFIG_ENVIRONMENT.to_owned())]);
+    let versions =
+        since::flags::<ExecArguments>().into_iter().map(|(flag, since)| (flag, format!("{since}.0")));
+    let parts = [
+        template("flagVariables", "The variable of each flag of the configuration", variables),
+        template("flagVersions", "The first version with each flag of `exec` that 0.1.0 lacks", versions),
+    ];
+    sync_page("../charts/quorate/templates/shared/_flags.tpl", &parts.join("\n"));
+}
+
+/// A named template of Helm that renders a map in YAML.
+fn template(name: &str, meaning: &str, entries: impl Iterator<Item = (String, String)>) -> String {
+    let mut text = format!("{{{{/* {meaning}. Written by `make pages`: change the flag, not this. */}}}}\n");
+    writeln!(text, "{{{{- define \"quorate.{name}\" -}}}}").unwrap();
+    for (flag, value) in entries {
+        writeln!(text, "{flag}: {value}").unwrap();
+    }
+    text + "{{- end -}}\n"
+}
