@@ -8,7 +8,7 @@ set -euo pipefail
 if [ "$1" != inside ]; then
     scratch=$(mktemp -d)
     trap 'rm -rf "$scratch"' EXIT
-    unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc "$0" inside "$1" "$scratch"
+    "$(dirname "$0")/unshare.sh" --net --mount --pid --fork --kill-child --mount-proc "$0" inside "$1" "$scratch"
     exit
 fi
 

@@ -86,7 +86,7 @@ cargo fetch --quiet --target "$(rustc --print host-tuple)"
 export CARGO_BUILD_BUILD_DIR=$checkout/target CARGO_INCREMENTAL=0
 # The servers have a network of their own, and end with their namespace. They start before the build, because new ones grant no lock.
 # shellcheck disable=SC2016 # The inner shell expands it.
-output=$(unshare --map-root-user --net --pid --fork --kill-child --mount-proc sh -ec '
+output=$("$checkout/scripts/unshare.sh" --net --pid --fork --kill-child --mount-proc sh -ec '
     ip link set lo up
     for port in 7001 7002 7003; do
         redis-server --port "$port" --bind 127.0.0.1 --save "" --repl-backlog-ttl 0 >>redis.log &

@@ -19,7 +19,7 @@ if [ "${1:-}" != inside ]; then
     [ -e "$dist/SHA256SUMS" ] || die 'there is nothing to install: make dist'
     scratch=$(mktemp -d)
     trap 'rm -rf "$scratch"' EXIT
-    unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc "$0" inside "$scratch"
+    scripts/unshare.sh --net --mount --pid --fork --kill-child --mount-proc "$0" inside "$scratch"
     exit
 fi
 

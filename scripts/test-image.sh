@@ -9,16 +9,21 @@ if [ "$1" != inside ]; then
     scratch=$(mktemp -d)
     # Podman keeps folders that their owner may not change.
     trap 'chmod --recursive u+w "$scratch"; rm -rf "$scratch"' EXIT
-    unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc "$0" inside "$(realpath "$1")" "$scratch"
+    # The user namespace confines the daemons. In it, root cannot enter another user's home, so they get copies.
+    cp "$0" "$scratch/script"
+    cp "$1" "$scratch/image.tar"
+    docker=$(dirname "$0")/../.tools/docker/usr
+    [ ! -d "$docker" ] || cp --recursive "$docker" "$scratch"
+    unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc --wd="$scratch" bash script inside "$scratch"
     exit
 fi
 
-archive=$2 scratch=$3
-cd "$(dirname "$0")/.."
+scratch=$2
+archive=$scratch/image.tar
 # scripts/test-dist.sh checks this name.
 image=$(tar --extract --to-stdout --file "$archive" manifest.json | sed 's/.*"RepoTags": \["\([^"]*\).*/\1/')
 # Client and daemon of one version.
-PATH=$PWD/.tools/docker/usr/bin:$PWD/.tools/docker/usr/sbin:$PATH
+PATH=$scratch/usr/bin:$scratch/usr/sbin:$PATH
 export HOME=$scratch XDG_RUNTIME_DIR=/run
 
 die() {

@@ -185,7 +185,7 @@ namespaces() {
 }
 
 root() {
-    [ "$(id -u)" -eq 0 ] || die "the test cluster needs root. Put this before the command: sudo --preserve-env env \"PATH=\$PATH\""
+    [ "$(id -u)" -eq 0 ] || die "these tests need root. Put this before the command: sudo --preserve-env env \"PATH=\$PATH\""
 }
 
 nextest() { have cargo-nextest || ! have micromamba || conda cargo-nextest=0.9.132 nextest; }
@@ -575,10 +575,11 @@ alertmanager() {
     from_path prometheus-alertmanager "$program" || from_path alertmanager "$program" && return
     namespaces
     unpacked prometheus-alertmanager "$tools/chart/alertmanager"
+    cp scripts/unshare.sh "$tools/chart/alertmanager/usr"
     cat >"$program" <<'SCRIPT'
 #!/bin/sh
 own=$(cd "$(dirname "$0")/../alertmanager/usr" && pwd)
-exec unshare --map-root-user --mount sh -c \
+exec "$own/unshare.sh" --mount sh -c \
     'mount --bind "$0/share" /usr/share && exec "$0/bin/prometheus-alertmanager" "$@"' "$own" "$@"
 SCRIPT
     chmod 755 "$program"

@@ -28,7 +28,9 @@ except quorate.NotAcquiredError as error:
 #: Another host: a time namespace with other offsets. It has to be entered before the package starts threads.
 ELSEWHERE = f"""
 import os, sys
-namespaces = ["--user", "--map-root-user", "--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"]
+namespaces = ["--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"]
+if os.system("unshare --uts true 2>/dev/null") != 0:
+    namespaces.append("--map-root-user")
 os.execvp("unshare", ["unshare", *namespaces, sys.executable, "-u", "-c", {JOB!r}, *sys.argv[1:]])
 """
 #: On a busy machine a server may answer too late to count as unused, so each way gets several sets of servers.

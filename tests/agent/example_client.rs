@@ -13,7 +13,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Voters, body, boot, eventually, since, throughout};
-use quorate_testkit::process::{Process, outcome};
+use quorate_testkit::process::{Process, outcome, unshare_options};
 use serde_json::{Value, json};
 
 use self::clients::Language::{Java, Node, Python};
@@ -207,7 +207,7 @@ fn node_ends_in_time_with_a_blocked_event_loop() {
 #[ignore = "needs Node.js"]
 fn node_refuses_to_lead_as_process_1() {
     let mut unshare = Command::new("unshare");
-    unshare.args(["--map-root-user", "--pid", "--kill-child", "node"]);
+    unshare.args(unshare_options(&["--pid", "--kill-child", "node"]));
     unshare.arg(source("examples/leases/node/main.mjs")).arg("not a URL");
     let error = outcome(unshare.output().unwrap()).unwrap_err();
     assert!(error.contains("process 1 cannot kill itself"), "{error}");

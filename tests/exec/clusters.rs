@@ -6,19 +6,22 @@ use std::process::Command;
 use quorate_testkit::candidate::{Agent, Launch, eventually, throughout};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::not_tested;
-use quorate_testkit::process::said;
+use quorate_testkit::process::{said, unshare_options};
 
 use crate::STEADY;
 use crate::harness::{Stage, tolerant_quorate};
 use crate::trials::{QUICK, STAYS, pod, ready, status};
 
 const WARNING: &str = "#several-clusters";
-const UNSHARE: [&str; 4] = ["--map-root-user", "--mount", "sh", "-ec"];
+const UNSHARE: [&str; 3] = ["--mount", "sh", "-ec"];
 const MOUNT: &str = "mount -t tmpfs none /var/run; mkdir -p /var/run/secrets/kubernetes.io";
 
 fn can_mount() -> bool {
-    let can =
-        Command::new("unshare").args(UNSHARE).arg(MOUNT).output().is_ok_and(|done| done.status.success());
+    let can = Command::new("unshare")
+        .args(unshare_options(&UNSHARE))
+        .arg(MOUNT)
+        .output()
+        .is_ok_and(|done| done.status.success());
     if !can {
         not_tested("the files of a service account: allow user namespaces");
     }
@@ -41,7 +44,7 @@ fn mounted(stage: &Stage, name: &str, api_host: &str) -> Launch {
         .environment("POD_NAME", name)
         .environment("POD_NAMESPACE", "shop")
         .environment("KUBERNETES_SERVICE_HOST", api_host)
-        .under("unshare", &[&UNSHARE[..], &[&line, &stage.file(name)]].concat())
+        .under("unshare", &[&unshare_options(&UNSHARE)[..], &[&line, &stage.file(name)]].concat())
 }
 
 fn counts_elsewhere(agent: &Agent, able: u8, unable: u8) {

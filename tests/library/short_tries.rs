@@ -8,18 +8,17 @@ use std::time::Duration;
 use quorate::{Error, NotAcquired, Voters};
 use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, boot, count, eventually, lines, since};
-use quorate_testkit::process::quorate;
+use quorate_testkit::process::{quorate, unshare_options};
 use quorate_testkit::{RIGHTS, Version, start};
 
 use crate::{TTL, WAIT_TIMEOUT, block_on, connect, soon};
 
-const OTHER_HOST: [&str; 7] =
-    ["--user", "--map-root-user", "--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
+const OTHER_HOST: [&str; 5] = ["--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
 const JOB: [&str; 4] = ["--acquire-timeout", "0", "--on-exit", "exit"];
 
 /// Ubuntu 24.04, a chroot and most containers refuse user namespaces.
 fn has_other_host() -> bool {
-    let tried = Command::new("unshare").args(OTHER_HOST).arg("true").output();
+    let tried = Command::new("unshare").args(unshare_options(&OTHER_HOST)).arg("true").output();
     let can = tried.is_ok_and(|output| output.status.success());
     if !can {
         quorate_testkit::not_tested("the clocks of another host: allow user and time namespaces");
@@ -98,7 +97,8 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
         return;
     }
     let servers = Servers::experienced(3, TTL);
-    let elsewhere = |name| job(&servers, TTL).election(name).under("unshare", &OTHER_HOST).start();
+    let elsewhere =
+        |name| job(&servers, TTL).election(name).under("unshare", &unshare_options(&OTHER_HOST)).start();
     crash(Launch::new("crashed", servers.urls(), TTL).election("unmarked"), &servers);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
     let (code, log) = elsewhere("orders").ended();
@@ -183,20 +183,12 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
     if !has_other_host() {
         return;
     }
-    let container = ["--user", "--map-root-user", "--pid", "--fork", "--mount-proc"];
+    let container = unshare_options(&["--pid", "--fork", "--mount-proc"]);
     assert_eq!(id_under("unshare", &container), own);
-    let elsewhere = id_under("unshare", &OTHER_HOST);
+    let elsewhere = id_under("unshare", &unshare_options(&OTHER_HOST));
     assert_ne!(elsewhere, own);
-    assert_eq!(id_under("unshare", &OTHER_HOST), elsewhere);
-    let hide = [
-        "--user",
-        "--map-root-user",
-        "--mount",
-        "sh",
-        "-c",
-        "mount -t tmpfs none /proc && exec \"$@\"",
-        "sh",
-    ];
+    assert_eq!(id_under("unshare", &unshare_options(&OTHER_HOST)), elsewhere);
+    let hide = unshare_options(&["--mount", "sh", "-c", "mount -t tmpfs none /proc && exec \"$@\"", "sh"]);
     let without_proc = id_under("unshare", &hide);
     assert!(without_proc != own && without_proc != id_under("unshare", &hide));
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use nix::sched::{CloneFlags, setns};
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::process::{Process, said, unshare_options};
 
 const NOBODY: &str = "02:00:00:00:00:01";
 /// Set for a test that runs in its own namespace. It names a file to create when the test has passed.
@@ -118,15 +118,11 @@ pub fn in_namespace(test: &str, environment: &[(&str, &str)], body: impl FnOnce(
         File::create(passed).unwrap();
         return true;
     }
-    // An ordinary user becomes root in a user namespace, if the system allows that.
-    let may_already = Command::new("unshare").args(["--net", "true"]).stderr(Stdio::null()).status().unwrap();
-    let as_root: &[&str] = if may_already.success() { &[] } else { &["--user", "--map-root-user"] };
     let directory = tempfile::tempdir().unwrap();
     let passed = directory.path().join("passed");
     let (output, input) = std::io::pipe().unwrap();
     let inside = Command::new("unshare")
-        .args(as_root)
-        .args(["--net", "--"])
+        .args(unshare_options(&["--net", "--"]))
         .arg(std::env::current_exe().unwrap())
         .args(["--nocapture", "--include-ignored", "--exact", test])
         .envs(environment.iter().copied())
