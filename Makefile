@@ -439,7 +439,7 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 .PHONY: test-release
 test-release: PROFILE = dev
 test-release: ## the demo, `make install`, the files of `make dist`, and the packaged crates
-	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom servers helm images systemd
+	@scripts/tools.sh root rust static notices dpkg namespaces network maturin sbom servers helm images systemd
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
 	$(MAKE) --no-print-directory install PROFILE='$(PROFILE)' DESTDIR=target/installed PREFIX=/usr
@@ -450,7 +450,7 @@ test-release: ## the demo, `make install`, the files of `make dist`, and the pac
 
 .PHONY: test-dist
 test-dist: ## install from target/dist into an empty root, and run a worker there (after `make dist`)
-	@scripts/tools.sh namespaces servers helm network images systemd sbom
+	@scripts/tools.sh root namespaces servers helm network images systemd sbom
 	scripts/test-dist.sh
 	scripts/test-image.sh target/dist/quorate-*-image-*.tar
 	scripts/test-compose.sh target/dist/quorate-*-image-*.tar

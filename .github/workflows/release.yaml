@@ -51,9 +51,9 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make dist
       - uses: mamba-org/setup-micromamba@v3
-      # The tools of this test are packaged for amd64 only.
+      # The tools of this test are packaged for amd64 only. Its containers need root.
       - if: matrix.architecture == 'amd64'
-        run: make test-dist
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make test-dist
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.architecture }}
