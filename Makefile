@@ -468,9 +468,10 @@ deny: ## licences, duplicates and sources of everything that is built in
 	.tools/deny/bin/cargo-deny --locked check bans licenses sources
 
 .PHONY: advisories
-advisories: ## known vulnerabilities of the Rust dependencies; fetches the RustSec database
+advisories: ## known vulnerabilities of the dependencies in Rust and Go; needs a network
 	@scripts/tools.sh rust deny
 	.tools/deny/bin/cargo-deny --locked --workspace check advisories
+	scripts/go.sh advisories
 
 .PHONY: sbom
 sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.json

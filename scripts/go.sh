@@ -4,6 +4,7 @@
 # usage: scripts/go.sh compile              what `test` would have to compile first: minutes, the first time
 #        scripts/go.sh test [NAME [SKIP]]   formatting, go vet, a build without `replace`, and the tests; needs target/debug/quorate
 #        scripts/go.sh bench                controllers with Quorate and with a Lease, as JSON lines; needs target/release/quorate
+#        scripts/go.sh advisories           known vulnerabilities in the packages that the modules import; needs a network
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -69,6 +70,11 @@ case ${1:-} in
         check "${2:-}" "${3:-}"
         ;;
     bench) bench ;;
+    advisories)
+        for module in "${MODULES[@]}"; do
+            go -C "$module" run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -scan package "${@:2}" ./...
+        done
+        ;;
     *)
         sed -n '/^# usage/,/^set/{s/^# //p}' "$0" >&2
         exit 2

@@ -1,4 +1,4 @@
-# Checks Cargo.lock against the RustSec database each day. A new advisory needs no change of the code, so it fails no pull request.
+# Checks the dependencies in Rust and Go each day. A new advisory needs no change of the code, so it fails no pull request.
 name: advisories
 on:
   schedule:
