@@ -29,7 +29,7 @@ CHAOS_SEED ?= 1
 # Where `make install` puts things, and before which root (for packages).
 PREFIX ?= /usr/local
 DESTDIR ?=
-# Part of a test's name; empty runs all. `make test` also takes a folder, such as tests/exec.
+# Part of a test's name; empty runs all.
 TESTS ?=
 # Not empty: a target also runs what only the full run has, such as older releases, other Pythons and all tests on a cluster.
 FULL ?=
@@ -62,7 +62,7 @@ help: ## say what there is (this)
 .PHONY: build
 build: ## the program, not optimised: target/debug/quorate
 	@scripts/tools.sh rust
-	scripts/budget.sh calibrate $(BUILD)
+	$(BUILD)
 
 .PHONY: demo
 demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
@@ -86,8 +86,11 @@ CARGO_TEST = cargo test --locked
 ONE_CRATE = --package bench-quorate $(DEV_FEATURES)
 SIM_TESTS = --package quorate-sim $(ONE_CRATE) --tests
 BOUNDED = scripts/bounded.sh $(TEST_LIMIT)
-# Its first argument names the tiers.
-RUN_TESTS = $(BOUNDED) scripts/test.sh
+# A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.
+TEST_ENV = env --default-signal PATH="$$PATH:$(CURDIR)/.tools/nextest/bin"
+# The profiles are in .config/nextest.toml.
+NEXTEST = $(BOUNDED) $(TEST_ENV) cargo nextest run --locked
+TIER = --profile $(if $(FULL)$(TESTS),full,landing)
 BUSY = scripts/busy.sh '$(RUNS)'
 
 # A test that needs another server fails here, even on a machine that has it.
@@ -97,28 +100,26 @@ test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-
 .PHONY: test
 test: ## unit tests, the protocol's rules, a short simulation, and the commands on this machine's redis-server
 	@scripts/tools.sh basics rust
-	@scripts/tools.sh nextest || echo 'going on without cargo-nextest, which is slower'
+	@! type -P micromamba >/dev/null || scripts/tools.sh nextest || echo 'going on with cargo test, which is slower'
 	@mkdir -p target && rm -f target/not-tested && touch target/not-tested
-ifeq ($(TESTS),)
-	scripts/budget.sh run 1.2 $(BOUNDED) sh -c 'cargo build --locked --profile test --tests --examples && scripts/test.sh 1 --tests --'
+	cargo build --locked --profile test --tests --examples
 	@scripts/dependencies.sh put
-	@printf 'The first tier has passed. The skipped tests are in the other two: see tests/README.md.\n'
-else
-	$(BOUNDED) scripts/test-named.sh $(TESTS)
-endif
+	@if $(TEST_ENV) cargo nextest --version >/dev/null 2>&1; then $(NEXTEST) --tests --status-level slow -- $(TESTS); \
+	    else $(BOUNDED) $(TEST_ENV) $(CARGO_TEST) --tests --quiet --no-fail-fast -- $(TESTS); fi
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
+	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n'
 
 .PHONY: test-slow
 test-slow: ## the slower tests on this machine's redis-server, and the examples of the API
 	@scripts/tools.sh basics rust nextest
 	$(CARGO_TEST) --no-run
-	$(RUN_TESTS) 2 --tests -- $(TESTS)
+	$(NEXTEST) --profile landing --run-ignored only --tests -- --skip upgrade:: $(TESTS)
 	$(CARGO_TEST) --doc --quiet -- $(TESTS)
 
 .PHONY: test-sim
 test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the long runs)
 	@scripts/tools.sh rust nextest
-	NEXTEST_TEST_THREADS=num-cpus $(RUN_TESTS) $(if $(FULL),123,12) $(SIM_TESTS) -- $(TESTS)
+	$(NEXTEST) $(TIER) --run-ignored all --test-threads num-cpus $(SIM_TESTS) -- $(TESTS)
 
 MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resources registry chart network browser mdbook nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
@@ -135,7 +136,7 @@ released: ## compile the last release for the tests of upgrades (FULL=yes: all r
 test-upgrades: ## this version next to the last release (FULL=yes: all releases)
 	@scripts/tools.sh rust nextest servers helm
 	@$(BUILD_RELEASED)
-	$(RUN_TESTS) 3 --test agent -- $(SKIP_OLDER) $(or $(TESTS),upgrade::)
+	$(NEXTEST) $(TIER) --run-ignored only --test agent -- $(SKIP_OLDER) $(or $(TESTS),upgrade::)
 
 .PHONY: test-more
 test-more: ## the Rust tests that take long, or need other servers, a browser or other languages
@@ -144,14 +145,16 @@ test-more: ## the Rust tests that take long, or need other servers, a browser or
 	@# For the simulated server.
 	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@scripts/dependencies.sh put
-	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) 3 --tests -- --skip upgrade:: $(TESTS)
+	CHAOS_SEED='$(CHAOS_SEED)' $(NEXTEST) --profile landing --ignore-default-filter --filterset 'not default()' \
+	    --run-ignored only --tests -- --skip upgrade:: $(TESTS)
 
 .PHONY: test-chart
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (FULL=yes: also for pods of the last release)
 	@scripts/tools.sh rust servers chart
 	$(CARGO_TEST) --test chart --no-run
 	$(if $(FULL),@$(BUILD_RELEASED))
-	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 $(if $(FULL),--include-ignored) $(TESTS)
+	@# Not by nextest: these tests share one validator of manifests, which is slow to start.
+	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 --include-ignored $(if $(FULL),,--skip for_processes_of_) $(TESTS)
 
 .PHONY: test-proof
 test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
@@ -165,14 +168,14 @@ test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-m
 	$(CARGO_TEST) --no-run
 	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@$(BUILD_RELEASED)
-	$(BUSY) $(RUN_TESTS) 123 --tests -- $(SKIP_OLDER) $(TESTS)
+	$(BUSY) $(NEXTEST) --profile full --run-ignored all --tests -- $(SKIP_OLDER) $(TESTS)
 
 # The tests name three servers: these take their places.
-SERVER_TESTS = $(RUN_TESTS) 123 --test voter --
+SERVER_TESTS = $(NEXTEST) --profile full --run-ignored all --test voter --
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
-	@scripts/tools.sh rust servers newer
+	@scripts/tools.sh rust nextest servers newer
 	shopt -s nullglob; \
 	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
 	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1 --skip simulated; \
@@ -247,7 +250,7 @@ test-gates: ## the injector, a controller of kube-rs, and what the leader shows 
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; \
 	    trap 'scripts/cluster.sh logs "$${QUORATE_TEST_LOGS:-target/test-logs}"' ERR; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) $(BOUNDED) \
-	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
+	    $(CARGO_TEST) --test kubernetes -- --include-ignored --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 
 PROOF := cargo run --locked --profile proof --quiet --package quorate-proof --
 
@@ -310,13 +313,9 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
-TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(CLUSTER_THREADS) \
-    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) 1 --test cluster -- $(SELECTED)
+TEST_CLUSTER = $(NEXTEST) $(TIER) --run-ignored all --test-threads $(CLUSTER_THREADS) --test cluster -- $(SELECTED)
 # These run no Quorate.
 TESTBED_TESTS = lifecycle:: compared::kubernetes_alone
-# Those of a landing: the README's path, the guide's path to an alert, an upgrade, a killed elector, and a node that is cut off.
-LANDING_CLUSTER_TESTS = first_steps::by_the_readme injected::by_the_page rollouts::an_upgrade_from_the_released_chart \
-    work::exec_whose_elector_is_killed faults::the_leader_of_a_node_that_is_cut_off
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -330,7 +329,8 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 .PHONY: test-cluster
 .PHONY: test-testbed
 test-cluster test-testbed: TEST_LIMIT = 75m
-test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(if $(FULL),$(addprefix --skip ,$(TESTBED_TESTS)),$(LANDING_CLUSTER_TESTS)))
+test-cluster: SELECTED = $(SKIP_OLDER) $(or $(TESTS),$(addprefix --skip ,$(TESTBED_TESTS)))
+test-testbed: TIER = --profile full
 test-testbed: SELECTED = $(or $(TESTS),$(TESTBED_TESTS))
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file; FULL=yes: all tests)
 test-testbed: ## what those tests rely on: the scripts of that cluster, and how Kubernetes behaves without Quorate

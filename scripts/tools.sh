@@ -14,7 +14,7 @@
 #   redis       redis-server and redis-cli, of any version                      (what `make test` needs)
 #   scripting   Python, and what else the commands of tests call                (what `make test` needs)
 #   basics      those two and a C compiler, in one step                         (what `make test` needs)
-#   nextest     cargo-nextest, if there is a micromamba                         (what runs the tests faster)
+#   nextest     cargo-nextest                                                   (what selects the tiers of tests)
 #   servers     that one, Redis 6.2 and Valkey 8.1                              (what the tests need)
 #   newer       Redis 7.2, 7.4 and 8.8 and Valkey 9.1, if there is a micromamba (what the tests of servers need)
 #   neighbours  other people's Redis locks, for Python                          (what the tests need)
@@ -188,7 +188,12 @@ root() {
     [ "$(id -u)" -eq 0 ] || die "these tests need root. Put this before the command: sudo --preserve-env env \"PATH=\$PATH\""
 }
 
-nextest() { have cargo-nextest || ! have micromamba || conda cargo-nextest=0.9.132 nextest; }
+nextest() {
+    have cargo-nextest && return
+    have micromamba ||
+        die "cargo-nextest is missing. Run 'cargo install --locked cargo-nextest', or install micromamba (https://mamba.readthedocs.io), which fetches it"
+    conda cargo-nextest=0.9.132 nextest
+}
 
 version_of() { "$1" --version 2>/dev/null | sed -n 's/.* v=\([0-9.]*\).*/\1/p'; }
 

@@ -14,5 +14,8 @@ fn the_core_keeps_its_rules_in_directed_tests_and_in_a_short_simulation() {
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .status()
         .unwrap();
-    assert!(status.success(), "the failure is above; `make test TESTS=its_name` runs one test again");
+    assert!(
+        status.success(),
+        "the failure is above; `cargo test -p quorate-proto -p quorate-proof ITS_NAME` runs one test again"
+    );
 }

@@ -1,7 +1,7 @@
 //! The public API of the library, pinned: what programs rely on changes only on purpose.
 //!
 //! `tests/library/public_api.txt` is the API as Rust without bodies. After an intended change, renew it with
-//! `QUORATE_RENEW=1 make test TESTS=public_api`, so that the difference is reviewed with the change. `syn` reads it
+//! `QUORATE_RENEW=1 cargo test --test library public_api`, so that the difference is reviewed with the change. `syn` reads it
 //! from the source, because `cargo public-api` needs a nightly toolchain. It follows the `pub use` at the crate's root,
 //! not macros, of which there are none.
 
@@ -32,7 +32,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
     assert!(
         seen == pinned,
         "the public surface changed at line {} of {PINNED}: {:?} instead of {:?}. If that is meant, say so in \
-         CHANGELOG.md and renew it: QUORATE_RENEW=1 make test TESTS=public_api",
+         CHANGELOG.md and renew it: QUORATE_RENEW=1 cargo test --test library public_api",
         line + 1,
         shown(&seen),
         shown(&pinned),

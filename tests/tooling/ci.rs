@@ -15,10 +15,10 @@ $(LANDING_STAGES) $(FULL_STAGES):
 const ALL: &str = "lint deny test test-chart test-go";
 
 fn repository() -> Checkout {
-    let checkout = Checkout::with(&[".ci/run", ".gitignore", "scripts/budget.sh"]);
+    let checkout = Checkout::with(&[".ci/run", ".gitignore"]);
     fs::write(checkout.path("Makefile"), MAKEFILE).unwrap();
     checkout.run(
-        "mkdir go; for name in tools cluster bounded; do ln -s /bin/true scripts/$name.sh; done
+        "mkdir go scripts; for name in tools cluster bounded; do ln -s /bin/true scripts/$name.sh; done
          git init; git add --all; git -c user.name=test -c user.email=test@example.invalid commit -m start",
     );
     checkout
@@ -128,7 +128,7 @@ fn the_summary_has_the_processor_time_of_each_stage() {
     let summary = expect(&repository(), busy, true, ALL);
     let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
     assert!(row.split_whitespace().nth(2).unwrap().parse::<u32>().unwrap() >= 1, "{summary}");
-    assert!(summary.contains("budget in cold builds of the demo: 6"), "{summary}");
+    assert!(summary.ends_with(" s of CPU time\n"), "{summary}");
 }
 
 #[test]

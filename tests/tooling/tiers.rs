@@ -1,73 +1,92 @@
-//! Which tests the scripts select, and what they report of a budget.
+//! Which tests the targets select, with the real Makefile and profiles on a small workspace.
 
 use std::fs;
 use std::path::Path;
 
+use quorate_testkit::process::outcome;
+
 use crate::Checkout;
 
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+/// The profile of a landing leaves out the module `campaigns`.
 const TESTS: &str = r#"
-#[test] fn first() {}
-#[test] #[ignore = "tier 2: slow"] fn first_but_slow() {}
-#[test] #[ignore = "tier 2: slow"] #[should_panic] fn panics() { panic!() }
-#[test] #[ignore = "needs a browser"] fn first_but_slow_page() {}
+fn note() { std::fs::write(format!("ran/{}", std::thread::current().name().unwrap()), "").unwrap(); }
+#[test] fn first() { note(); assert!(std::env::var("BROKEN").is_err(), "two lead"); }
+#[test] #[ignore = "any words"] fn slow() { note() }
+mod campaigns {
+    #[test] fn first() { super::note() }
+    #[test] #[ignore = "slow"] fn long() { super::note() }
+}
+mod upgrade {
+    #[test] #[ignore = "needs a release"] fn last() { super::note() }
+    #[test] #[ignore = "needs a release"] fn from_a473ba2() { super::note() }
+}
 "#;
 
-/// A package with the tests above, and with a test program that does not compile.
-fn package() -> Checkout {
-    let checkout = Checkout::with(&["Makefile", "scripts/test.sh", "scripts/test-named.sh"]);
-    checkout.run("mkdir -p tests/good tests/broken; echo '#[test] fn other(' >tests/broken/main.rs");
-    fs::write(checkout.path("Cargo.toml"), "[package]\nname = 'tiers'\nedition = '2024'\n").unwrap();
-    fs::write(checkout.path("tests/good/main.rs"), TESTS).unwrap();
-    passed(&checkout, "cargo generate-lockfile").unwrap();
+/// It has each package and test program that a profile may name, because nextest refuses unknown ones.
+fn workspace() -> Checkout {
+    let checkout = Checkout::with(&["Makefile", ".config/nextest.toml", "scripts/bounded.sh"]);
+    checkout.run(&format!(
+        r#"mkdir -p bin src sim/src tests; touch src/lib.rs sim/src/lib.rs
+        for folder in '{ROOT}'/tests/*/; do touch "tests/$(basename "$folder").rs"; done
+        for name in tools dependencies released; do ln -s /bin/true scripts/$name.sh; done
+        echo 'package = {{ name = "quorate-sim", edition = "2024" }}' >sim/Cargo.toml
+        printf '%s\n' 'package = {{ name = "quorate", edition = "2024" }}' 'workspace.members = ["sim"]' >Cargo.toml"#
+    ));
+    fs::write(checkout.path("tests/agent.rs"), TESTS).unwrap();
+    run(&checkout, "cargo generate-lockfile").unwrap();
     checkout
 }
 
-/// The tests that a line has run, unless it has failed.
-fn passed(checkout: &Checkout, line: &str) -> Option<String> {
+fn run(checkout: &Checkout, line: &str) -> Result<String, String> {
     let toolchain = Path::new(env!("CARGO")).parent().unwrap().display();
-    let output = checkout.shell(line).env("PATH", format!("{toolchain}:/usr/bin:/bin")).output().unwrap();
-    eprintln!("{line}: {output:?}");
-    let text = String::from_utf8(output.stdout).unwrap();
-    let results = text.lines().filter(|line| line.ends_with("... ok"));
-    let mut names: Vec<&str> = results.filter_map(|line| line.split(' ').nth(1)).collect();
-    names.sort_unstable();
-    output.status.success().then(|| names.join(" "))
+    let path = format!("{toolchain}:{}:{ROOT}/.tools/nextest/bin", std::env::var("PATH").unwrap());
+    let mut shell = checkout.shell(&format!("rm -rf ran; mkdir ran; {line} 2>&1"));
+    outcome(shell.env("PATH", path).output().unwrap())
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
-fn each_test_is_in_exactly_one_tier() {
-    let checkout = package();
-    for (tier, names) in [(1, "first"), (2, "first_but_slow panics"), (3, "first_but_slow_page")] {
-        assert_eq!(passed(&checkout, &format!("scripts/test.sh {tier} --test good --")).unwrap(), names);
+#[ignore = "slow"]
+fn an_ignored_test_runs_at_a_landing_unless_the_profile_moves_it_to_the_full_run() {
+    let checkout = workspace();
+    for (target, names) in [
+        ("test", "campaigns::first first"),
+        ("test-slow", "slow"),
+        ("test-upgrades", "upgrade::last"),
+        ("test-upgrades FULL=yes", "upgrade::from_a473ba2 upgrade::last"),
+        ("test-more SIM_TESTS=", "campaigns::long"),
+    ] {
+        run(&checkout, &format!("make {target}")).unwrap();
+        assert_eq!(checkout.run("ls ran | xargs").trim(), names, "{target}");
     }
-    assert_eq!(passed(&checkout, "scripts/test.sh 1 --test good -- page"), None);
-    assert_eq!(passed(&checkout, "scripts/test.sh 1 --test good -- first renamed"), None);
+    assert!(run(&checkout, "make test-slow TESTS=misspelt").unwrap_err().contains("no tests to run"));
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
-fn a_name_or_a_folder_compiles_only_its_test_program_and_fails_if_nothing_has_run() {
-    let checkout = package();
-    let named = |wanted| passed(&checkout, &format!("scripts/test-named.sh {wanted}"));
-    assert_eq!(named("first").unwrap(), "first first_but_slow");
-    assert_eq!(named("./tests/good/").unwrap(), "first first_but_slow panics");
-    for wanted in ["misspelt", "page", "other", "tests/goo", "first misspelt"] {
-        assert_eq!(named(wanted), None, "{wanted}");
+#[ignore = "slow"]
+fn make_test_names_only_failed_tests_with_nextest_and_without() {
+    let checkout = workspace();
+    checkout.run("ln -s /bin/false bin/cargo-nextest");
+    for make in ["make test", "PATH=$PWD/bin:$PATH make test"] {
+        let text = run(&checkout, make).unwrap();
+        assert!(text.contains("2 passed") && !text.contains("campaigns::"), "{text}");
+        assert!(text.ends_with("have passed.\n"), "{text}");
+        let text = run(&checkout, &format!("BROKEN=yes {make}")).unwrap_err();
+        assert!(text.contains("two lead") && !text.contains("have passed"), "{text}");
     }
 }
 
+/// On a cluster, a landing runs only the tests that the profile names. So a renamed one would drop out.
 #[test]
-#[ignore = "tier 2: slow"]
-fn only_a_cold_build_sets_the_unit_of_a_budget_and_only_the_command_can_fail_a_run() {
-    let checkout = Checkout::with(&["scripts/budget.sh"]);
-    let report = || checkout.run("scripts/budget.sh report 6 30");
-    checkout.run("! scripts/budget.sh calibrate false && ! scripts/budget.sh run 6 false");
-    assert!(report().contains("has not measured"));
-    let build = "mkdir -p target/debug; (ulimit -t 2; while :; do :; done) || :";
-    checkout.run(&format!("scripts/budget.sh calibrate bash -c '{build}'"));
-    checkout.run("scripts/budget.sh calibrate true");
-    let report = report();
-    // The build has taken about 2 s, which are rounded down.
-    assert!(report.contains("15.0 cold builds") || report.contains("30.0 cold builds"), "{report}");
+fn the_tests_that_a_landing_runs_on_a_cluster_exist() {
+    let lines = include_str!("../../.config/nextest.toml").lines();
+    let names: Vec<_> =
+        lines.filter_map(|line| line.trim().strip_prefix("- test(=")?.strip_suffix(')')).collect();
+    assert!(!names.is_empty());
+    for name in names {
+        let (module, test) = name.rsplit_once("::").unwrap();
+        let source = fs::read_to_string(format!("{ROOT}/tests/cluster/{}.rs", module.replace("::", "/")));
+        assert!(source.unwrap().contains(&format!("fn {test}(")), "rename {name} in .config/nextest.toml");
+    }
 }

@@ -22,6 +22,7 @@ fn a_missing_tool_is_named_with_its_remedy() {
         ("rust", "get rustup"),
         ("redis", "sudo dnf install valkey-compat-redis"),
         ("helm", "into PATH as helm-3 and helm-4"),
+        ("nextest", "cargo install --locked cargo-nextest"),
         ("notices", "export LIBC_NOTICES="),
         ("namespaces", "apparmor_restrict_unprivileged_userns=0"),
     ] {

@@ -21,7 +21,7 @@ impl Alone {
     pub fn new() -> Self {
         // nextest gives each test a process of its own, so the lock keeps none of them out.
         if let Ok(group) = std::env::var("NEXTEST_TEST_GROUP") {
-            assert_eq!(group, "alone", "add this test to that group in tests/cluster/nextest.toml");
+            assert_eq!(group, "alone", "add this test to that group in .config/nextest.toml");
         }
         // A test that failed has released them, too.
         let nodes = NODES.write().unwrap_or_else(PoisonError::into_inner);
