@@ -57,7 +57,7 @@ fn the_debug_log_explains_that_a_majority_of_voters_is_down() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_debug_log_explains_that_the_lease_of_a_crashed_leader_has_not_expired() {
     let (_voters, urls) = voters_with_password(TTL);
     let leader = Launch::new("web-1", urls.clone(), TTL).start();

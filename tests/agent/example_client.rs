@@ -183,7 +183,7 @@ for_node_and_java!(
 );
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends() {
     never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(Python);
 }

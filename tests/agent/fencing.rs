@@ -119,7 +119,7 @@ fn anyone_who_claims_first_reads_what_stays_so() {
 
 /// A service that forgets the largest term forgets to refuse.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_service_remembers_the_largest_term_over_a_restart() {
     let mut service = Service::start();
     assert!(service.send_request(12, &["write", "9"]).0);

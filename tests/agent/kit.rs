@@ -7,7 +7,7 @@ use quorate_testkit::{TEST_TIMEOUT, TTL};
 const ROUNDS: usize = 20;
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_log_has_the_line_of_a_state_that_was_seen() {
     let voters = Voters::experienced(3, TTL);
     for _ in 0..ROUNDS {

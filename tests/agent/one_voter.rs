@@ -114,20 +114,20 @@ fn a_voter_restarted_empty_has_no_leader_until_the_former_one_cannot_believe_any
 
 /// What it wrote down may be older than what it said.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_voter_restarted_with_its_data_has_no_leader_for_as_long() {
     after(|voter| voter.restart(RestartData::Saved).unwrap());
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_voter_that_was_flushed_has_no_leader_for_as_long() {
     after(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
 }
 
 /// The leader knows nothing of it: only the wait keeps the other one from leading alongside it.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_leader_that_is_cut_off_while_the_voter_is_flushed_is_alone_until_it_has_stopped() {
     let voters = Voters::experienced(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
@@ -164,7 +164,7 @@ fn with_old_replica() -> World {
 
 /// The replica knows nothing of the leadership at all, and neither do the candidates that find it.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_smaller_term() {
     let world = with_old_replica();
     world.split(0);
@@ -186,7 +186,7 @@ fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_small
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
     let world = with_old_replica();
     let primary = &world.voters.servers[0];
@@ -219,7 +219,7 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
 /// The same process again, without the leadership that it had written down: nobody spoke with the replica, and anyone who
 /// comes now has seen nothing before. Only its history is another.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_somebody_believes_in() {
     let world = with_old_replica();
     world.split(0);

@@ -178,7 +178,7 @@ fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_with_swapped_urls_takes_no_voter_even_between_two_uses() {
     let mut deployment = Deployment::new(3, KINDS[0]);
     deployment.candidate.take().map(Agent::end);

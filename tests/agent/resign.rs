@@ -54,7 +54,7 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_as_it_was_told() {
     const STAND_BACK: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(5, TTL);

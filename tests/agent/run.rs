@@ -387,7 +387,7 @@ fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
     let voters = Voters::experienced(5, WATCHED_TTL);
     let agent = Launch::new("one", voters.urls(), WATCHED_TTL).start();

@@ -65,7 +65,7 @@ fn events(agent: &Agent, path: &str) -> impl Iterator<Item = (String, String)> +
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
     let voters = Voters::experienced(3, TTL);
     let [one, two] = pair(&voters);
@@ -109,7 +109,7 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
     // Any other voter that timed out would be logged, too.
     const TTL: Duration = Duration::from_secs(10);
@@ -187,7 +187,7 @@ fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     const AWAY: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(3, TTL);
@@ -236,7 +236,7 @@ fn more_elections_than_may_have_series_of_their_own_have_none() {
 
 /// The second to join has the larger weight: without it, nothing would give it more than half.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_keeps_all() {
     let voters = Voters::experienced(3, TTL);
     let join = |identity: &str, variable: &str, value: &str| {
@@ -262,7 +262,7 @@ fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_k
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
     let voters = Voters::experienced(3, TTL);
     let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
@@ -291,7 +291,7 @@ fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
 
 /// Each reads of a pause when its time has come, and nobody tells it.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
     let voters = Voters::experienced(3, TTL);
     let one = candidate("one", &voters);
@@ -362,7 +362,7 @@ fn a_file_of_comments_is_not_an_election_and_an_empty_file_keeps_the_names() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_watcher_hears_of_hundreds_of_names_that_are_added_at_once() {
     let voters = Voters::experienced(3, TTL);
     let (agent, file) = with_file(&voters, "first\n");
@@ -379,7 +379,7 @@ fn a_watcher_hears_of_hundreds_of_names_that_are_added_at_once() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn commands_about_all_elections_or_the_voters_need_no_name() {
     let voters = Voters::experienced(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).start();

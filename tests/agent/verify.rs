@@ -89,7 +89,7 @@ fn the_response_names_the_promised_time_and_other_answers_promise_none() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
     let voters = Voters::experienced(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
@@ -110,7 +110,7 @@ fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_waits_for_the_promise() {
     let voters = Voters::experienced(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
@@ -124,7 +124,7 @@ fn a_switchover_waits_for_the_promise() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_waits_for_the_promise() {
     let voters = Voters::experienced(3, TTL);
     let [leader, _standby] = pair(&voters, TTL);

@@ -252,7 +252,7 @@ fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_young_memory_is_checked_for_the_configured_ttl() {
     let voters = Voters::experienced(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();

@@ -86,7 +86,7 @@ fn says(text: &str, all: &[&str]) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn status_and_check_lead_through_a_change() {
     let mut servers = Servers::new();
     let old = servers.candidate("old", OLD);
@@ -169,7 +169,7 @@ fn prepared() -> Servers {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
     let mut servers = prepared();
     servers.mark("abcde", JOINT);
@@ -196,7 +196,7 @@ fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_reset_after_a_change_needs_the_new_list_alone() {
     let servers = prepared();
     servers.mark("abcd", FINISHED);

@@ -108,7 +108,7 @@ fn a_leader_is_not_forgotten_whether_it_is_seen_to_listen_or_to_renew() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
     const TTL: Duration = Duration::from_secs(3);
     let voters = with_modest_user(3);
@@ -130,7 +130,7 @@ fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_terms_still_grow() {
     let voters = Voters::experienced(3, TTL);
     let first = candidate("first", &voters.urls());
@@ -232,7 +232,7 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
 
 /// Somebody has edited the record of each voter, and the longest ttl that it knows.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so_long() {
     let voters = Voters::experienced(3, TTL);
     // A number that Lua carries exactly.
@@ -313,7 +313,7 @@ fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
     let options =
         || Version::Redis70.options().line(format!("user quorate on >secret {RIGHTS} +pubsub|numsub +scan"));
@@ -341,7 +341,7 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn max_ttl_replaces_the_ttl_that_voters_assume_and_no_other() {
     for (told, watched) in [(MAX_TTL, "for 2.1 s,"), (3 * TTL, "for 3.1 s,")] {
         let voters = Voters::experienced(3, TTL);

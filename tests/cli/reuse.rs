@@ -150,7 +150,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40, rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     fn reusing_the_settings_changes_nothing(
         kind in "Deployment|StatefulSet|Job",
         voters in prop::sample::select(vec![

@@ -123,7 +123,7 @@ fn the_voters_can_be_changed_from_one_service_to_another() {
 
 /// With `all` a lease key that is missing frees the name, and the holder's is in another slot now.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_lease_outlasts_the_sharding_of_its_database() {
     for trust in ["data", "all"] {
         let service = Service::new(Hashing::Off, trust);

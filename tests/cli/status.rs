@@ -313,7 +313,7 @@ async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
 }
 
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
     let trio = Trio::led().await;
     let run = |line: &[&str]| {

@@ -89,7 +89,7 @@ fn plant(server: &LocalServer, arguments: &[&str]) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn elections_sets_and_locks_are_listed_with_the_documented_rights() {
     let prefix = Prefix::with_rights(RIGHTS);
     prefix.shows(&["none with the key prefix quorate"]);
@@ -167,7 +167,7 @@ fn a_minority_that_is_behind_or_down_neither_hides_nor_adds_an_election() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn thousands_of_names_among_other_keys_take_few_commands_and_no_keys() {
     let prefix = Prefix::new();
     for server in &prefix.voters.servers {

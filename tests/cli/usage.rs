@@ -74,7 +74,7 @@ fn help_of_every_command_shows_examples_and_ends_well() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
     for command in COMMANDS {
         let short = quorate(&[command, "-h"]);
@@ -106,7 +106,7 @@ fn what_people_type_is_accepted() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
     let of_candidates = ["--status-file", "--listen", "--log-level", "--watchdog"];
     for command in

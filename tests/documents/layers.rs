@@ -41,20 +41,20 @@ fn assert_independent(folder: &str, forbidden: &BTreeSet<String>) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_library_depends_on_no_crate_of_the_program_or_for_tests() {
     assert_independent("library", &(&packages("program") | &packages("testing")));
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_program_depends_on_no_crate_for_tests() {
     assert_independent("program", &packages("testing"));
 }
 
 /// Neither of them runs any work.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn admin_and_injector_depend_on_neither_the_agent_nor_the_supervisor() {
     for name in ["quorate-admin", "quorate-injector"] {
         let found = dependencies(name);

@@ -17,7 +17,7 @@ fn written_by(script: &str) -> TempDir {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_installed_manual_has_no_dead_link() {
     let folder = written_by("scripts/manual.sh");
     let mut pages = texts_below(folder.path(), &[""]);

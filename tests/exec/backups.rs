@@ -33,7 +33,7 @@ fn losses(stage: &Stage, agent: Agent, term: Option<u64>) -> usize {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_together() {
     let stage = Stage::new(TTL);
     let servers = &stage.voters.servers;

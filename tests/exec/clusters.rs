@@ -59,7 +59,7 @@ fn counts_elsewhere(agent: &Agent, able: u8, unable: u8) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_release_leaves_the_leader_of_another_cluster_alone_and_rotated_credentials_are_read_again() {
     if !can_mount() {
         return;
@@ -78,7 +78,7 @@ fn a_release_leaves_the_leader_of_another_cluster_alone_and_rotated_credentials_
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn pods_that_may_be_of_one_cluster_get_their_trial_and_a_warning_only_if_they_seem_not_to_be() {
     if !can_mount() {
         return;
@@ -106,7 +106,7 @@ fn pods_that_may_be_of_one_cluster_get_their_trial_and_a_warning_only_if_they_se
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn each_cluster_reports_whether_the_other_could_lead() {
     let stage = Stage::new(STEADY);
     let east = |name| Launch::new(name, stage.voters.urls(), STEADY).environment("QUORATE_CLUSTER", "east");
@@ -132,7 +132,7 @@ fn each_cluster_reports_whether_the_other_could_lead() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_passive_cluster_sees_the_leader_while_they_share_only_the_third_voter() {
     let stage = Stage::new(STEADY);
     let start = |name, far: usize| {

@@ -99,47 +99,47 @@ macro_rules! table {
 }
 
 table! {
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     worker_below_shell_exit: Worker, BelowShell, Job, Container, Exit, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     worker_below_scripts_sigterm: Worker, BelowScripts, Job, Container, Sigterm, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     worker_directly_handover: Worker, Directly, Job, Container, Handover, 10;
     #[ignore = "takes long"]
     worker_directly_no_quorum: Worker, Directly, Service, Host, NoQuorum, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pool_directly_exit: Pool, Directly, Job, Container, Exit, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pool_below_scripts_sigterm: Pool, BelowScripts, Service, Container, Sigterm, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pool_below_shell_handover: Pool, BelowShell, Service, Host, Handover, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pool_below_shell_no_quorum: Pool, BelowShell, Job, Container, NoQuorum, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     trap_directly_exit: Trap, Directly, Job, Host, Exit, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     trap_below_scripts_sigterm: Trap, BelowScripts, Service, Container, Sigterm, 10;
     #[ignore = "takes long"]
     trap_below_shell_handover: Trap, BelowShell, Job, Host, Handover, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     trap_below_scripts_no_quorum: Trap, BelowScripts, Job, Container, NoQuorum, 10;
     #[ignore = "takes long"]
     trap_directly_sigterm: Trap, Directly, Service, Host, Sigterm, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pipeline_directly_exit: Pipeline, Directly, Service, Host, Exit, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pipeline_below_shell_sigterm: Pipeline, BelowShell, Service, Host, Sigterm, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pipeline_below_scripts_handover: Pipeline, BelowScripts, Service, Host, Handover, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     pipeline_below_shell_no_quorum: Pipeline, BelowShell, Job, Container, NoQuorum, 10;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     lock_below_scripts_exit: Lock, BelowScripts, Service, Host, Exit, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     lock_directly_sigterm: Lock, Directly, Service, Container, Sigterm, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     lock_below_scripts_handover: Lock, BelowScripts, Service, Container, Handover, 120;
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     lock_below_shell_no_quorum: Lock, BelowShell, Job, Container, NoQuorum, 10;
 }
 

@@ -55,7 +55,7 @@ impl Drop for CpuGroup {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
     let usual = said(&mut Command::new("nice"));
     for shelter in shelters() {
@@ -77,7 +77,7 @@ fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn a_quota_that_is_set_later_counts_too() {
     for shelter in shelters() {
         let Some(group) = CpuGroup::new("resize") else { return };
@@ -91,7 +91,7 @@ fn a_quota_that_is_set_later_counts_too() {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
     let Some(group) = CpuGroup::new("log") else { return };
     let stage = Stage::new(STEADY);
@@ -109,7 +109,7 @@ fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn a_throttled_exec_that_wakes_late_kills_at_once() {
     let Some(group) = CpuGroup::new("late") else { return };
     let mut stage = Stage::new(STEADY);
@@ -132,7 +132,7 @@ fn a_throttled_exec_that_wakes_late_kills_at_once() {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn one_scan_lowers_the_priority_of_all_commands_of_a_set() {
     for is_limited_later in [false, true] {
         let Some(group) = CpuGroup::new("set") else { return };

@@ -60,7 +60,7 @@ fn pair(stage: &Stage, options: &[&str]) -> [Agent; 2] {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
     for (shelter, on_exit) in
         shelters().into_iter().flat_map(|shelter| [(shelter, "release"), (shelter, "exit")])
@@ -97,7 +97,7 @@ fn a_demotion_goes_on_if_the_command_ends_during_it() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
     let stage = Stage::new(TTL);
     let [one, _two] = pair(&stage, &[]);
@@ -150,7 +150,7 @@ fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
     let stage = Stage::new(STEADY);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";

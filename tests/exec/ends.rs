@@ -184,7 +184,7 @@ fn after_its_end_the_command_runs_again_with_a_new_term_and_a_pause() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_hold_a_candidate_leads_on_without_the_command() {
     let stage = Stage::new(TTL);
     let agent = stage.exec("one", &["--on-exit", "hold"], "touch ran");
@@ -311,7 +311,7 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
 
 /// `helm install --wait` must not succeed with a command that crashes at start.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     let stage = Stage::new(STEADY);
     let line = "test -e repaired && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";

@@ -78,7 +78,7 @@ impl Family {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_elector_that_is_stopped_takes_its_work_along_before_until() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
@@ -89,7 +89,7 @@ fn an_elector_that_is_stopped_takes_its_work_along_before_until() {
 }
 
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn an_elector_that_is_killed_takes_its_work_along_at_once() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
@@ -109,7 +109,7 @@ fn an_elector_that_is_killed_takes_its_work_along_at_once() {
 
 /// Nobody of ours is left to kill: the kernel ends the command, and in a namespace all of it.
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn a_guardian_and_an_elector_that_are_killed_together_take_along_what_the_kernel_ends() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
@@ -130,7 +130,7 @@ fn a_guardian_and_an_elector_that_are_killed_together_take_along_what_the_kernel
 
 /// Its guardian gone, an elector ends as if it had been told so.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
@@ -142,7 +142,7 @@ fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
 
 /// As the entry point of a container is: there the kernel drops the SIGKILL of a timer.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn as_pid_1_of_a_namespace_the_fence_falls_as_well() {
     // Without a /proc of its own, whose numbers are then others than those of the namespace; and with one.
     if !shelters().contains(&NAMESPACE) {
@@ -201,7 +201,7 @@ fn frozen(
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn if_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[], None);
@@ -228,7 +228,7 @@ fn if_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_names
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_elector_that_is_frozen_takes_its_work_along_before_until() {
     for shelter in shelters() {
         let Some((_freezer, family)) = frozen(V2, "elector", shelter, |family| vec![elector(&family.agent)])
@@ -242,7 +242,7 @@ fn an_elector_that_is_frozen_takes_its_work_along_before_until() {
 
 /// A freezer of version 1 keeps the kill of the elector's own timer back.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_elector_that_is_frozen_by_version_1_has_its_work_killed_by_its_guardian_before_until() {
     for shelter in shelters() {
         let Some((freezer, family)) = frozen(V1, "elector", shelter, |family| vec![elector(&family.agent)])
@@ -257,7 +257,7 @@ fn an_elector_that_is_frozen_by_version_1_has_its_work_killed_by_its_guardian_be
 
 /// The same wherever there is no such freezer.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_elector_without_a_timer_has_its_work_killed_by_its_guardian_before_until() {
     for shelter in shelters() {
         let family = Family::start(&shelter, &[("PLANTED_FENCE_WITHOUT_TIMER", "1")], None);
@@ -271,7 +271,7 @@ fn an_elector_without_a_timer_has_its_work_killed_by_its_guardian_before_until()
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw() {
     for shelter in shelters() {
         let Some((freezer, family)) = frozen(V1, "tree", shelter, everybody) else { return };
@@ -286,7 +286,7 @@ fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw(
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn if_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
     for shelter in shelters() {
         let Some((freezer, family)) = frozen(V2, "tree", shelter, everybody) else { return };
@@ -302,7 +302,7 @@ fn if_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namesp
 }
 
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn without_a_watchdog_nothing_falls_while_we_are_stopped() {
     let stage = Stage::new(TTL);
     let agent = stage.exec("one", &["--hard-fence", "none", "--pid-namespace", "never"], &beater(""));
@@ -355,7 +355,7 @@ fn a_candidate_without_a_command_can_be_fenced_as_well() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_that_could_not_start_its_command_survives_as_a_standby() {
     let stage = Stage::new(TTL);
     // The program starts each command through itself, which fails once its file is not executable.

@@ -12,7 +12,7 @@ use crate::{STEADY, TTL};
 
 /// Each would keep a channel of ours open, or let the work wait for signals in our stead.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_command_inherits_no_descriptor_of_ours() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -27,7 +27,7 @@ fn the_command_inherits_no_descriptor_of_ours() {
 
 /// Before it listens, before it has handlers: nothing has begun that would have to be distinguished from a failure.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_standby_that_is_told_to_end_at_once_ends_well() {
     for (shelter, signal) in
         shelters().into_iter().flat_map(|shelter| [(shelter, Signal::SIGTERM), (shelter, Signal::SIGQUIT)])
@@ -67,7 +67,7 @@ fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
 
 /// As a careless supervisor leaves it: the kernel then reaps children itself, and nobody hears how they ended.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
     for shelter in shelters() {
@@ -80,7 +80,7 @@ fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children()
 
 /// The elector is not a foreground process of the terminal that it logs to.
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_election() {
     let stage = Stage::new(STEADY);
     let terminal = "import os, pty, sys; os.dup2(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND), 1); \

@@ -129,7 +129,7 @@ fn a_restart_waits_for_the_check_unless_the_last_run_ended_without_a_pass() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_in_its_start_period_is_neither_handed_over_nor_paged_for() {
     let stage = Stage::new(STEADY);
     let closed = ReservedPort::new().unwrap();
@@ -144,7 +144,7 @@ fn work_in_its_start_period_is_neither_handed_over_nor_paged_for() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_run_that_succeeds_before_its_first_pass_proves_its_revision() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], WORK));

@@ -14,7 +14,7 @@ use crate::{ENDLESS, STEADY, TTL};
 const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_short_job_of_several_crontabs_runs_once_and_again_the_next_time() {
     // Shorter than the hold, so the lease has to be renewed meanwhile.
     let stage = Stage::new(TTL);
@@ -40,7 +40,7 @@ fn options_of_the_nightly_job() -> String {
 
 /// They need a ttl before they may vote, and a job that gives up before that never runs if they restart every day.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_their_data() {
     let mut stage = Stage::new(TTL);
     stage.voters = Voters::new(3);
@@ -65,7 +65,7 @@ fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_lease_that_is_kept_for_longer_is_released_at_a_stop() {
     let stage = Stage::new(ENDLESS);
     for (on_exit, signal, expected) in [
@@ -109,7 +109,7 @@ fn a_lease_that_is_lost_while_it_is_kept_ends_exec_if_that_was_wanted() {
 const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do sleep 0.05; done";
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
     for cause in ["quorum", "resign", "health"] {
         let stage = if cause == "quorum" { Stage::for_killing() } else { Stage::new(STEADY) };
@@ -150,7 +150,7 @@ fn ends(stage: &Stage) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
     let stage = Stage::new(STEADY);
     let job = ["--acquire-timeout=10s", "--on-exit=exit"];
@@ -171,7 +171,7 @@ fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
     let mut stage = Stage::new(STEADY);
     let options = ["--acquire-timeout=0", "--on-exit=exit", "--conflict-exit-code=0"];
@@ -223,7 +223,7 @@ fn a_run_that_meets_the_lease_of_the_run_before_warns() {
 }
 
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn job_at_a_terminal_is_warned_before_it_starts() {
     const AT_TERMINAL: &str = "import os, pty, sys; os.dup2(os.open(os.devnull, os.O_RDONLY), 0); \
         os.dup2(2, 1); pty.spawn(sys.argv[1:])";

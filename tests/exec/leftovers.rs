@@ -16,7 +16,7 @@ const JOB: [&str; 2] = ["--acquire-timeout=0", "--on-exit=exit"];
 const WARNING: &str = "stopping the processes that the command left behind";
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_archive_of_a_job_is_whole_although_its_script_ends_first() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -36,7 +36,7 @@ fn the_archive_of_a_job_is_whole_although_its_script_ends_first() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_that_leaves_a_daemon_behind_ends_with_a_warning_and_does_not_look_complete() {
     for shelter in shelters() {
         for limit in [&["--children-timeout=200ms"][..], &["--children-timeout=1h", "--hold-at-most=3s"]] {
@@ -52,7 +52,7 @@ fn a_job_that_leaves_a_daemon_behind_ends_with_a_warning_and_does_not_look_compl
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_orphans_of_a_service_and_of_a_container_do_not_get_the_time_of_a_job() {
     for (on_exit, code, is_contained) in [("release", 0, false), ("exit", 3, false), ("exit", 0, true)] {
         if is_contained && shelters().len() < 2 {
@@ -78,7 +78,7 @@ fn the_orphans_of_a_service_and_of_a_container_do_not_get_the_time_of_a_job() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_or_a_signal_ends_the_wait_and_the_command_is_not_run_again() {
     for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGHUP)] {
         let stage = Stage::new(STEADY);
@@ -95,7 +95,7 @@ fn a_pause_or_a_signal_ends_the_wait_and_the_command_is_not_run_again() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
     for shelter in shelters() {
         let stage = Stage::for_killing();
@@ -110,7 +110,7 @@ fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_cron_job_does_not_succeed_if_the_end_of_its_lease_cuts_its_children_off() {
     for is_paused in [true, false] {
         let stage = if is_paused { Stage::new(STEADY) } else { Stage::for_killing() };
@@ -159,7 +159,7 @@ fn worker_below_a_shell(stage: &Stage, shelter: [&str; 2], on_term: &str) -> Age
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_worker_below_a_shell_is_asked_to_stop_once_and_may_let_its_task_finish() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -172,7 +172,7 @@ fn a_worker_below_a_shell_is_asked_to_stop_once_and_may_let_its_task_finish() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
     for shelter in shelters() {
         for (on_term, last_call) in [("exit", 0), ("", 1)] {
@@ -186,7 +186,7 @@ fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn worker_below_traps_is_signalled_halfway_and_their_cleanup_is_not() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);

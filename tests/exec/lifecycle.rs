@@ -161,7 +161,7 @@ fn a_process_that_is_killed_leaves_no_count_of_crashes() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_that_fails_a_probe_or_hook_ends_with_an_error_and_does_not_run_again() {
     for (flag, election) in [
         ("--post-start", "orders"),

@@ -83,7 +83,7 @@ fn a_limit_admits_so_many_commands_and_a_waiter_gets_the_slot_that_is_released()
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
     let stage = Stage::new(STEADY);
     let operate = |words: &[&str]| {
@@ -110,7 +110,7 @@ fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself() {
     let stage = Stage::new(ENDLESS);
     let voters: Vec<_> =

@@ -63,7 +63,7 @@ fn job_does_not_write_the_status_file_of_another_election() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn inherited_on_lost_keeps_a_waiting_job_from_starting_twice() {
     let stage = Stage::for_killing();
     let job = migration(&stage, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();

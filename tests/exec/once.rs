@@ -110,7 +110,7 @@ fn pod(stage: &Stage, name: &str, job_uid: &str, line: &str) -> Agent {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
     let stage = Stage::new(ENDLESS);
     // So many crashes would delay a service.
@@ -126,7 +126,7 @@ fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() {
     for has_crashed in [false, true] {
         let stage = Stage::new(STEADY);
@@ -172,7 +172,7 @@ fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
     let stage = Stage::new(STEADY);
     let site = |name: &str, cut_off: usize| {
@@ -187,7 +187,7 @@ fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
     let stage = Stage::new(STEADY);
     // The first outage is longer than half a ttl.
@@ -206,7 +206,7 @@ fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
 }
 
 #[test]
-#[ignore = "tier 2: needs root"]
+#[ignore = "needs root"]
 fn crashed_job_runs_again_on_another_host() {
     if crate::harness::shelters().len() < 2 {
         return;

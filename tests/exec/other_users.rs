@@ -54,7 +54,7 @@ fn assert_work_ends_within_its_lease(stage: &Stage, agent: Agent, fault: impl Fn
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_container_that_loses_its_voters_exits_before_its_lease_ends() {
     if !is_root() {
         return;
@@ -72,7 +72,7 @@ fn a_container_that_loses_its_voters_exits_before_its_lease_ends() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_container_whose_elector_is_suspended_exits_before_its_lease_ends() {
     if !is_root() {
         return;
@@ -87,7 +87,7 @@ fn a_container_whose_elector_is_suspended_exits_before_its_lease_ends() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn process_1_ends_a_handover_by_exiting_and_does_not_release() {
     if !is_root() {
         return;
@@ -142,7 +142,7 @@ fn on_a_host_the_remedy_is_logged_while_all_is_well_and_exec_exits_when_the_leas
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_that_leaves_such_a_daemon_behind_ends_with_its_own_code_after_its_hold() {
     if !is_root() {
         return;

@@ -35,7 +35,7 @@ fn pause(stage: &Stage, subject: &str) -> Command {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_waits_for_the_work_in_every_slot() {
     for subject in ["--election=orders", "--all"] {
         let stage = Stage::new(STEADY);
@@ -49,7 +49,7 @@ fn a_pause_waits_for_the_work_in_every_slot() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_names_the_leaders_of_all_slots_and_waits_although_the_first_slot_is_free() {
     let stage = Stage::new(STEADY);
     let first = working(&stage, "first", &[], &work(0));
@@ -67,7 +67,7 @@ fn a_pause_names_the_leaders_of_all_slots_and_waits_although_the_first_slot_is_f
 
 /// A lock stands for a candidate that does not know of the pause yet.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_waits_for_a_slot_that_is_taken_while_it_waits() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     for subject in ["--election=orders", "--all"] {
@@ -92,7 +92,7 @@ fn a_pause_waits_for_a_slot_that_is_taken_while_it_waits() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_of_all_waits_for_every_command_of_a_set() {
     let stage = Stage::new(STEADY);
     let names = ["shard-0", "shard-1", "shard-2"];

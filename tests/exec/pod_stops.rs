@@ -30,7 +30,7 @@ fn contained(stage: &Stage, options: &[&str], line: &str, drain_timeout: &str) -
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_stop_signal_of_an_image_ends_with_a_release_and_a_reload_ends_nothing() {
     for (options, wanted) in [(&[][..], "HUP\nQUIT\n"), (&["--stop-signal=TERM"], "HUP\nTERM\n")] {
         let stage = Stage::new(STEADY);
@@ -57,7 +57,7 @@ fn a_hook_that_signals_the_candidate_of_a_deleted_pod_is_not_a_second_stop() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn if_renewals_fail_during_the_hook_the_deadline_wins() {
     let stage = Stage::new(STEADY);
     let launch = stage.launch("one", &["--pre-stop", &hook(&stage, "touch hook; sleep 600")], WORK);

@@ -175,7 +175,7 @@ fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_slow_command_is_not_repeated_without_a_pause_while_the_work_starts() {
     let stage = Stage::new(STEADY);
     let folder = tempfile::tempdir().unwrap();

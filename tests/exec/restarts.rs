@@ -17,7 +17,7 @@ fn runs(stage: &Stage) -> usize {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_worker_that_ends_with_0_keeps_its_term_alone_in_a_set_and_in_a_slot() {
     for form in ["--limit=1", "--election=others", "--limit=2"] {
         let stage = Stage::new(STEADY);
@@ -31,7 +31,7 @@ fn a_worker_that_ends_with_0_keeps_its_term_alone_in_a_set_and_in_a_slot() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_next_run_waits_for_the_children_of_the_last_and_a_failure_hands_over() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -50,7 +50,7 @@ fn the_next_run_waits_for_the_children_of_the_last_and_a_failure_hands_over() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_tight_loop_is_slowed_down_and_then_leaves_the_work_to_another_candidate() {
     let stage = Stage::new(STEADY);
     let one = stage.exec("one", &[RESTART], NOTE);
@@ -64,7 +64,7 @@ fn a_tight_loop_is_slowed_down_and_then_leaves_the_work_to_another_candidate() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn no_run_starts_after_a_pause() {
     let stage = Stage::new(STEADY);
     let _one = stage.exec("one", &[RESTART], NOTE);
@@ -77,7 +77,7 @@ fn no_run_starts_after_a_pause() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_later_run_is_dead_before_the_lease_ends() {
     let stage = Stage::for_killing();
     let one = stage.exec("one", &[RESTART], &format!("mkdir first && exit; {}", beater("")));

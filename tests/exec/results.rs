@@ -23,7 +23,7 @@ fn status_and_history_show_the_exit_code_of_a_failed_command_whose_exec_has_ende
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_exit_code_is_shown_for_an_election_of_a_set_and_while_the_lease_is_kept() {
     for options in ["--election=others", "--on-exit=hold"] {
         let stage = Stage::new(STEADY);
@@ -46,7 +46,7 @@ fn status_blames_resign_only_if_somebody_has_asked_for_it() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_that_is_cut_off_gets_a_warning_and_a_mark_and_a_service_that_stops_in_time_gets_neither() {
     const KILLED: &str = "the work was killed";
     const STOPPED: &str = "the job was stopped";

@@ -35,7 +35,7 @@ fn starts(stage: &Stage, identity: &str) -> usize {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_still_ends() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -62,7 +62,7 @@ fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_sti
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_promoted() {
     for demote in ["false", "sleep 1000"] {
         let stage = if demote == "false" { Stage::for_stopping() } else { Stage::new(TTL) };
@@ -107,7 +107,7 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_promoted_command_is_killed_in_time_if_quorate_is_stopped_and_a_standby_goes_on() {
     for shelter in shelters() {
         let stage = Stage::for_killing();
@@ -163,7 +163,7 @@ fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() 
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
     for (promote, options) in [("exit 3", &[][..]), ("sleep 1000", &["--promote-timeout", "200ms"])] {
         let stage = Stage::new(STEADY);
@@ -219,7 +219,7 @@ fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one()
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
     let stage = Stage::new(STEADY);
     let check = format!("test ! -e {}", stage.file("ill.$QUORATE_IDENTITY"));

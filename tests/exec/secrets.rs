@@ -128,7 +128,7 @@ fn candidates() -> Vec<Case> {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn no_failing_setting_prints_its_secret() {
     let stage = Stage::new(STEADY);
     let closed = ReservedPort::new().unwrap();

@@ -58,7 +58,7 @@ fn guardian_of(agent: &Agent, name: &str) -> Pid {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     const ENDED: &str = "handing over: the command has ended";
     let stage = Stage::new(STEADY);
@@ -86,7 +86,7 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_name_that_fails_its_health_check_is_handed_over_for_longer_each_time() {
     const UNHEALTHY: &str = "the work is unhealthy";
     let stage = Stage::new(STEADY);
@@ -129,7 +129,7 @@ fn the_url_of_a_health_check_gets_the_name_escaped() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
     let stage = Stage::new(STEADY);
     let agent = start(&stage, "one", &["--on-exit=exit"]);
@@ -143,7 +143,7 @@ fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_name_stays_led_after_its_command_with_on_exit_hold_and_for_the_time_of_hold_at_least() {
     for (option, is_run_again) in
         [("--on-exit=hold", false), ("--hold-at-least=1h", false), ("--hold-at-least=1s", true)]
@@ -194,7 +194,7 @@ fn a_command_starts_although_the_configuration_cannot_be_read_again() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_lease_of_a_killed_guardian_is_not_released_before_its_deadline() {
     let stage = Stage::new(STEADY);
     let agent = start(&stage, "one", &GROUP);
@@ -228,7 +228,7 @@ fn active(stage: &Stage, identity: &str) -> usize {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
     let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
@@ -245,7 +245,7 @@ fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first() {
     let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
@@ -263,7 +263,7 @@ fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first()
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
     let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
@@ -285,7 +285,7 @@ fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_roles() {
     let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
@@ -300,7 +300,7 @@ fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_r
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_child_that_reads_its_term_too_late_is_not_left_leading_without_work() {
     let stage = Stage::new(TTL);
     let [promote, demote] = roles(&stage);

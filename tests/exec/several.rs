@@ -107,7 +107,7 @@ impl Stage {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn each_election_has_its_command_and_they_are_spread_over_the_processes() {
     let stage = Stage::new();
     let one = stage.start("one", "shard-{0..3}", WORK);
@@ -134,7 +134,7 @@ fn each_election_has_its_command_and_they_are_spread_over_the_processes() {
 }
 
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn every_command_is_dead_in_time_if_the_process_that_renews_is_stopped() {
     let stage = Stage::new();
     let exec = stage.start("one", "shard-{0..2}", STUBBORN);
@@ -154,7 +154,7 @@ fn every_command_is_dead_in_time_if_the_process_that_renews_is_stopped() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_command_whose_fence_falls_is_started_again_and_the_others_go_on() {
     let stage = Stage::new();
     let exec = stage.start("one", "shard-{0..1}", WORK);
@@ -194,7 +194,7 @@ fn a_command_that_ends_at_a_reload_is_started_again_and_stops_no_other() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
     let stage = Stage::new();
     let exec = stage.start("one", "shard-{0..2}", WORK);
@@ -211,7 +211,7 @@ fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn names_in_a_file_are_read_again() {
     let stage = Stage::new();
     let file = stage.directory.path().join("names");
@@ -264,7 +264,7 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
 
 /// `helm install --wait` must fail then. But one broken shard must not stop the rollouts of all.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_new_process_is_not_ready_before_one_of_its_commands_has_worked() {
     for remedy in ["exec sleep 600", "exit 0"] {
         let stage = Stage::new();

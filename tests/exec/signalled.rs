@@ -37,7 +37,7 @@ fn ended_well(stage: &Stage, agent: Agent) {
 
 /// As systemd and Heroku do.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_stop_that_every_process_gets_counts_once() {
     let stage = Stage::new(STEADY);
     for shelter in shelters() {
@@ -59,7 +59,7 @@ fn a_stop_that_every_process_gets_counts_once() {
 
 /// `timeout` signals its child, and then the group that both are in.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
     let stage = Stage::new(STEADY);
     for _ in 0..5 {
@@ -72,7 +72,7 @@ fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
 
 /// A script may start it while it ignores signals, and shells let their background jobs ignore SIGINT and SIGQUIT.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn sigterm_ends_it_and_the_command_also_if_the_parent_ignores_signals_and_others_stay_ignored() {
     let stage = Stage::new(STEADY);
     let ignoring = ["-c", "trap '' TERM INT HUP QUIT; exec \"$@\"", "sh"];
@@ -102,7 +102,7 @@ fn has_taken_its_signals(pid: Pid) -> bool {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_second_stop_of_any_process_ends_at_once() {
     let stage = Stage::new(TTL);
     for is_guardian_second in [true, false] {

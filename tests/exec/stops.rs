@@ -11,7 +11,7 @@ use crate::{STEADY, TTL};
 /// etcdctl lock (etcd#10811), consul#2022, #1155, nginx-gateway-fabric#1130: the child, or its process tree, outlived
 /// the lock.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
     for shelter in shelters() {
         let stage = Stage::for_stopping();
@@ -30,7 +30,7 @@ fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
     for shelter in shelters() {
         let stage = Stage::for_killing();
@@ -62,7 +62,7 @@ fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
 /// client-go#728, kubernetes#139991: the lease was released before the work had stopped. LINBIT k8s-await-election:
 /// SIGTERM to the wrapper left the lease behind.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released() {
     for shelter in shelters() {
         let stage = Stage::new(TTL);
@@ -103,7 +103,7 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
 
 /// graylog2-server#27382: the drain had no bound, and the lease was held for 50 minutes.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
     for shelter in shelters() {
         let stage = Stage::new(STEADY);
@@ -125,7 +125,7 @@ fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
 
 /// `npm start`, or a shell that has more to do afterwards: it dies of the signal and has not passed it on.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_got() {
     assert!(GRACE * 3 < DRAIN);
     for shelter in shelters() {
@@ -201,7 +201,7 @@ fn who_is_asked_to_hand_over_stops_and_lets_others_lead() {
 
 /// kuberhealthy#1533: after one loss nobody campaigned again. Here: after each.
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn the_work_ends_by_the_time_alone_and_runs_again_as_often_as_the_voters_come_back() {
     let stage = Stage::for_killing();
     let line = format!("echo $QUORATE_TERM >> terms; {}", beater(""));

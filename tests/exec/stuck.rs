@@ -65,7 +65,7 @@ fn is_stuck(agent: &Agent, cause: &str) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_file_system() {
     for is_exec in [false, true] {
         let stage = Stage::new(TTL);
@@ -92,7 +92,7 @@ fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_f
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_process_from_ending() {
     for is_exec in [false, true] {
         let stage = Stage::new(TTL);
@@ -120,7 +120,7 @@ fn with_long_timeouts(launch: Launch) -> Agent {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_again() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let stage = Stage::new(TTL);
@@ -141,7 +141,7 @@ fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_ag
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_set_whose_status_file_lapses_hands_over_all_elections() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let stage = Stage::new(TTL);
@@ -156,7 +156,7 @@ fn a_set_whose_status_file_lapses_hands_over_all_elections() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_ended() {
     let stage = Stage::new(TTL);
     let two = run(&stage, "two").start();
@@ -181,7 +181,7 @@ fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_release() {
     let stage = Stage::new(TTL);
     let one = run(&stage, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
@@ -195,7 +195,7 @@ fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_re
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
     let stage = Stage::new(TTL);
     fs::write(stage.path("names"), "shard-0\n").unwrap();
@@ -232,7 +232,7 @@ fn leaves_a_process_that_does_not_exit(name: &str, shelter: [&str; 2], is_set: b
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
     for shelter in shelters() {
         leaves_a_process_that_does_not_exit("stuck", shelter, false);
@@ -240,7 +240,7 @@ fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn killed_processes_that_do_not_exit_let_the_leases_of_a_set_expire() {
     for shelter in shelters() {
         leaves_a_process_that_does_not_exit("stuck-set", shelter, true);
@@ -261,7 +261,7 @@ fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed()
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
     if !shelters().contains(&NAMESPACE) {
         return quorate_testkit::not_tested("a command of another user: run as root");

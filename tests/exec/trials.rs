@@ -37,7 +37,7 @@ fn is_unready_because(agent: &Agent, reason: &str) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn one_crash_fails_a_revision_and_the_verdict_stays_while_its_pod_is_down() {
     const VERDICT: &str = "in 1 try (exit code 3). `quorate switchover --to 7c9d5b6f4-a` tries it again";
     let stage = Stage::new(STEADY);
@@ -66,7 +66,7 @@ fn one_crash_fails_a_revision_and_the_verdict_stays_while_its_pod_is_down() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_verdict_names_the_probe_or_hook_that_failed() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
@@ -82,7 +82,7 @@ fn the_verdict_names_the_probe_or_hook_that_failed() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_revision_that_has_timed_out_is_tried_again_on_request() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
@@ -106,7 +106,7 @@ fn a_flag_asks_for_up_to_three_trials() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pod_that_is_deleted_before_it_leads_leaves_the_trial_to_the_next_one() {
     let stage = Stage::new(STEADY);
     let stops_slowly = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";
@@ -123,7 +123,7 @@ fn a_pod_that_is_deleted_before_it_leads_leaves_the_trial_to_the_next_one() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_trial_gets_its_timeout_from_the_start_of_the_proven_work() {
     let stage = Stage::new(STEADY);
     let options = [QUICK, "--readiness-probe", &needs(&stage, "runs", 1)];
@@ -138,7 +138,7 @@ fn a_trial_gets_its_timeout_from_the_start_of_the_proven_work() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
@@ -152,7 +152,7 @@ fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_revision_is_proven_only_after_the_other_containers_of_its_pod_have_passed_their_probes() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
@@ -169,7 +169,7 @@ fn a_revision_is_proven_only_after_the_other_containers_of_its_pod_have_passed_t
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in_another_cluster() {
     let stage = Stage::new(STEADY);
     let crashes_once = "while [ ! -e crash ]; do sleep 0.05; done; rm crash; exit 1";
@@ -186,7 +186,7 @@ fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_to_an_unproven_revision_fails_if_its_work_crashes_soon() {
     let stage = Stage::new(STEADY);
     // The priority keeps the new revision from asking for a trial itself.
@@ -218,7 +218,7 @@ fn a_pause_warns_that_releases_get_no_trial() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_a_limit_one_slot_is_the_trial() {
     let stage = Stage::new(STEADY);
     let options = [QUICK, "--limit=2"];
@@ -243,7 +243,7 @@ fn a_proof_outlives_the_process_and_the_voters_in_its_file_and_a_damaged_file_is
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
     let stage = Stage::new(STEADY);
     let options = [QUICK, "--on-exit=restart", "--readiness-probe", &needs(&stage, "up", 1)];
@@ -258,7 +258,7 @@ fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_verdict_for_a_set_names_a_health_check_and_asks_for_one_election() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK, "--election=others"], STAYS));

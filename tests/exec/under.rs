@@ -13,7 +13,7 @@ pub const ENTRY_POINT: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"]
 
 /// nginx and php-fpm have SIGQUIT as their image's STOPSIGNAL, haproxy has SIGUSR1. They end with 0.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_command_that_its_images_stop_signal_has_ended_is_not_run_again() {
     let stage = Stage::new(STEADY);
     for shelter in shelters() {
@@ -60,7 +60,7 @@ fn the_entry_point_of_a_container_ends_at_its_images_stop_signal_and_other_stand
 
 /// A server that finds its own number in the pid file of the last run believes that it runs already.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn numbers_of_processes_differ_from_run_to_run_in_every_new_namespace() {
     if shelters().len() < 2 {
         return;
@@ -101,7 +101,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 "#;
 
 #[test]
-#[ignore = "tier 2: needs python3"]
+#[ignore = "needs python3"]
 fn a_service_that_is_killed_for_making_a_namespace_makes_none() {
     let stage = Stage::new(STEADY);
     let launch = stage.launch("one", &["--on-exit", "exit"], "exit 7").under("python3", &["-c", FILTERED]);
@@ -136,7 +136,7 @@ done
 "#;
 
 #[test]
-#[ignore = "tier 2: needs iproute2"]
+#[ignore = "needs iproute2"]
 fn resign_finds_the_one_of_several_that_leads_the_election_and_no_other() {
     if shelters().len() < 2 {
         return;
@@ -167,7 +167,7 @@ fn resign_finds_the_one_of_several_that_leads_the_election_and_no_other() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_second_exec_on_a_host_takes_another_port_unless_one_was_chosen() {
     if shelters().len() < 2 {
         return;

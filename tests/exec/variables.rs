@@ -91,7 +91,7 @@ fn the_help_and_the_manual_name_each_variable() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_set_runs_more_commands_than_the_limit_of_open_files_allows_and_they_keep_that_limit() {
     let stage = Stage::new(STEADY);
     let launch = stage.launch("one", &[], "ulimit -Sn >>limits; exec sleep 600").election("shard-{1..24}");

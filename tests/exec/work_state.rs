@@ -58,7 +58,7 @@ fn status_and_metrics_show_the_state_of_the_work() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_fails_if_the_promotion_does() {
     let stage = Stage::new(STEADY);
     let options = ["--promote=test $QUORATE_IDENTITY = leader || { sleep 3; false; }", "--demote=true"];
@@ -74,7 +74,7 @@ fn a_switchover_fails_if_the_promotion_does() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_waits_for_ready_work_until_its_timeout() {
     let stage = Stage::new(STEADY);
     fs::write(stage.path("leader"), "").unwrap();
@@ -108,7 +108,7 @@ fn a_switchover_over_http_is_only_accepted_while_the_work_starts() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn work_that_stays_unready_moves_to_a_standby() {
     let stage = Stage::new(STEADY);
     let [leader, standby] = leader_and_standby(|name| {
@@ -122,7 +122,7 @@ fn work_that_stays_unready_moves_to_a_standby() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_that_never_gets_ready_is_not_handed_over() {
     let stage = Stage::new(STEADY);
     let never = needs(&stage, "never", 1);

@@ -116,7 +116,7 @@ fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_example_of_shards_serves_all_alone_and_gives_another_one_its_share() {
     let servers = Servers::experienced(3, TTL);
     let mut first = Program::start("shards", &servers);

@@ -58,7 +58,7 @@ fn watched(voters: &Voters) -> Metrics {
 }
 
 #[test]
-#[ignore = "tier 2: needs a quiet machine"]
+#[ignore = "needs a quiet machine"]
 fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
@@ -79,7 +79,7 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_locks() {
     let servers = Servers::experienced(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -99,7 +99,7 @@ fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {
@@ -121,7 +121,7 @@ fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_second_lock_passes_those_who_wait_for_their_first() {
     const TASKS: usize = 400;
     let servers = Servers::experienced(3, TTL);
@@ -145,7 +145,7 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silent() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
@@ -170,7 +170,7 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
     let servers = Servers::experienced(3, LONG_TTL);
     block_on(async {
@@ -195,7 +195,7 @@ fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
     const ELECTIONS: usize = 150;
     // Its voter timeout outlasts a stall of a second, which would fail all admitted attempts.
@@ -220,7 +220,7 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn standbys_take_turns_at_silent_voters_and_lead_when_those_return() {
     const ELECTIONS: usize = 400;
     let servers = Servers::experienced(3, TTL);

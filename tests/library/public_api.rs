@@ -40,7 +40,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn whatever_the_surface_names_can_be_named_by_a_program() {
     let exported = exported();
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();

@@ -89,7 +89,7 @@ fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_says_how_long_it_waits() {
     // The first job has to find the lease key.
     const TTL: Duration = Duration::from_secs(8);
@@ -143,7 +143,7 @@ fn on_unused_servers(count: usize, is_at_once: impl Fn(&[(&str, String)]) -> boo
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_first_job_on_unused_servers_does_not_wait_also_after_status_and_check() {
     on_unused_servers(3, |urls| {
         for command in ["status", "check"] {
@@ -155,7 +155,7 @@ fn the_first_job_on_unused_servers_does_not_wait_also_after_status_and_check() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_first_lock_on_five_unused_servers_needs_no_ttl() {
     on_unused_servers(5, |urls| {
         let lock = Voters::new(urls.iter().cloned()).unwrap().lock("first").ttl(TTL);

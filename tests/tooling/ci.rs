@@ -34,7 +34,7 @@ fn expect(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
@@ -46,7 +46,7 @@ fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
@@ -55,7 +55,7 @@ fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
 }
 
 #[test]
-#[ignore = "tier 2: needs make"]
+#[ignore = "needs make"]
 fn nothing_runs_if_the_files_cannot_be_listed() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
@@ -63,7 +63,7 @@ fn nothing_runs_if_the_files_cannot_be_listed() {
 }
 
 #[test]
-#[ignore = "tier 2: needs make"]
+#[ignore = "needs make"]
 fn a_run_writes_nothing_into_the_repository() {
     let checkout = repository();
     let before = checkout.run("find .git -type f");
@@ -72,7 +72,7 @@ fn a_run_writes_nothing_into_the_repository() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_failed_run_resumes_at_its_failure() {
     let checkout = repository();
     expect(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL);
@@ -80,7 +80,7 @@ fn a_failed_run_resumes_at_its_failure() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
     let checkout = repository();
     expect(&checkout, "echo 'echo a case >target/not-tested' >../test-go.sh; .ci/run", false, ALL);
@@ -89,7 +89,7 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
     let checkout = repository();
     let makefile = MAKEFILE.replace("test-go", "test-proof spin");
@@ -104,7 +104,7 @@ fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
     let checkout = repository();
     expect(&checkout, ".ci/run", true, ALL);
@@ -116,13 +116,13 @@ fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
 }
 
 #[test]
-#[ignore = "tier 2: needs make"]
+#[ignore = "needs make"]
 fn variables_do_not_narrow_a_run() {
     expect(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL);
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_summary_has_the_processor_time_of_each_stage() {
     let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
     let summary = expect(&repository(), busy, true, ALL);
@@ -132,7 +132,7 @@ fn the_summary_has_the_processor_time_of_each_stage() {
 }
 
 #[test]
-#[ignore = "tier 2: needs make"]
+#[ignore = "needs make"]
 fn the_output_of_a_failed_stage_outlasts_the_checkout() {
     let checkout = repository();
     let summary = expect(&checkout, "echo 'echo two lead >&2; exit 1' >../test-go.sh; .ci/run", false, ALL);
@@ -142,7 +142,7 @@ fn the_output_of_a_failed_stage_outlasts_the_checkout() {
 }
 
 #[test]
-#[ignore = "tier 2: needs make"]
+#[ignore = "needs make"]
 fn a_process_that_a_failed_stage_leaves_behind_does_not_hold_the_run() {
     let checkout = repository();
     checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");

@@ -29,7 +29,7 @@ fn takes_away(write: &Request) -> bool {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_api_server_that_hangs_delays_neither_leading_nor_releasing() {
     let voters = Voters::experienced(3, TTL);
     let stand_in = StandIn::new(|_| None);
@@ -53,7 +53,7 @@ fn an_api_server_that_hangs_delays_neither_leading_nor_releasing() {
 
 /// As on a network file system that is gone.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_token_that_takes_for_ever_to_read_keeps_nobody_from_leading_or_ending() {
     let voters = Voters::experienced(3, TTL);
     let stand_in = StandIn::new(obedient());

@@ -54,7 +54,7 @@ fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
     let voters = Voters::experienced(3, TTL);
     let stand_in = api_server();

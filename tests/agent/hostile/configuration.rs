@@ -138,7 +138,7 @@ fn edited(mut text: Vec<u8>, edits: &[Edit]) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn every_change_of_a_file_is_a_configuration_or_refused_soon() {
     let directory = tempfile::tempdir().unwrap();
     let corpus = corpus().into_iter().filter(|text| text.len() < 4096).collect::<Vec<_>>();

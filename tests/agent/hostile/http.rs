@@ -73,7 +73,7 @@ fn requests_that_are_too_large_or_none_are_refused() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
     allow_many_descriptors();
     let voters = Voters::experienced(3, TTL);
@@ -109,7 +109,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn clients_that_ask_without_reading_cost_the_election_nothing() {
     let voters = Voters::experienced(3, TTL);
     let leader = leader(&voters);

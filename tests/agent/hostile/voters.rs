@@ -145,7 +145,7 @@ fn whatever_a_voter_answers_is_silence_within_the_limit() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn two_voters_of_five_that_mean_harm_harm_nobody() {
     let flood = [b"$999999999999\r\n".to_vec(), vec![b'x'; 64 * 1024]].concat();
     let pairs: [[(Manner, &[u8]); 2]; 2] = [

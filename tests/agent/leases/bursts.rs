@@ -37,7 +37,7 @@ impl Drop for MemoryLimit {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_agent_refuses_the_leases_that_would_not_fit_into_its_memory() {
     let Some(limit) = MemoryLimit::new(MEMORY) else {
         return not_tested("a limit of memory: run as root on a host with the memory controller of cgroups");

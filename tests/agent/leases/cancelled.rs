@@ -87,7 +87,7 @@ fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_request_that_is_given_up_at_any_moment_leaves_its_name_free() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));

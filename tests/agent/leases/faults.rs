@@ -131,7 +131,7 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
     let voters = Voters::experienced(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);

@@ -55,7 +55,7 @@ fn a_wrong_query_and_silent_voters_are_errors_and_not_a_free_name() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn an_agent_warns_once_of_each_name_that_another_namespace_holds_unless_the_sharing_is_declared() {
     const WARNING: &str = "a pod of another namespace holds this name";
     let voters = Voters::experienced(3, TTL);

@@ -33,7 +33,7 @@ fn refused_with(host: &Host, code: &str, words: &str) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_refusal_names_its_cause_and_nothing_is_won_after_it() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
@@ -85,7 +85,7 @@ fn waits_that_are_shorter_than_the_delay_of_a_failback_take_the_lease_back() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_reaches_a_client_that_asks_again() {
     let voters = Voters::experienced(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));

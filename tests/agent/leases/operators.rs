@@ -34,7 +34,7 @@ pub fn is_known(voters: &Voters, identity: &str) -> bool {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_waiting() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
@@ -68,7 +68,7 @@ fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
     let voters = Voters::experienced(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));

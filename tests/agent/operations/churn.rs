@@ -82,7 +82,7 @@ fn a_rollout_is_ignored_if_it_keeps_the_revision_of_the_trials() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() {
     let voters = Voters::experienced(3, LONG_TTL);
     let restart = |agent: Agent, _| {
@@ -102,7 +102,7 @@ fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() 
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn crashes_count_without_a_history_and_the_successor_records_a_leader_that_wrote_nothing() {
     let voters = Voters::experienced(3, TTL);
     let first = leading(without_history("a", &voters).start());
@@ -116,7 +116,7 @@ fn crashes_count_without_a_history_and_the_successor_records_a_leader_that_wrote
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_passive_cluster_reports_no_churn() {
     let voters = Voters::experienced(3, TTL);
     let pod = |name, cluster| Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", cluster);
@@ -134,7 +134,7 @@ fn a_passive_cluster_reports_no_churn() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_program_that_dies_behind_its_agent_counts() {
     let voters = Voters::experienced(3, TTL);
     let folder = tempfile::tempdir().unwrap();

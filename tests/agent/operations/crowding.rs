@@ -31,7 +31,7 @@ fn about(election: &str, voters: &Voters, words: &[&str]) -> Done {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
     let voters = Voters::experienced(3, LONG_TTL);
     assert_eq!(about("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
@@ -51,7 +51,7 @@ fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_most_pauses_can_be_extended_and_leave_room_for_a_switchover() {
     let voters = Voters::experienced(3, LONG_TTL);
     prepend(&voters, NOTES, tenants(90, &json!({"by": "ann", "reason": null, "since": "", "until": ""})));

@@ -23,7 +23,7 @@ fn leads_and(voters: &Voters, agent: &Agent) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
     let voters = Voters::experienced(3, TTL);
     assert_eq!(quorate("history", &voters, &[]).out, "the voters have no leadership on record\n");
@@ -77,7 +77,7 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
 
 /// Its leader writes that down when somebody else leads already.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_planned_handover_is_never_called_an_expired_lease() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
@@ -103,7 +103,7 @@ fn a_planned_handover_is_never_called_an_expired_lease() {
 
 /// Else the history would show two leaders at once.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
     let voters = Voters::experienced(3, TTL);
     let [a, b] = led_by(&voters, TTL, ["a", "b"]);
@@ -142,7 +142,7 @@ fn all_candidates_know_why_a_leadership_ended_also_if_that_is_written_down_late(
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
     let mut voters = Voters::experienced(3, TTL);
     let [a, b] = led_by(&voters, TTL, ["a", "b"]);
@@ -159,7 +159,7 @@ fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_history_outlasts_a_pause_in_which_all_voters_are_restarted() {
     let mut voters = Voters::experienced(3, TTL);
     let [a, _b] = led_by(&voters, TTL, ["a", "b"]);

@@ -27,7 +27,7 @@ fn voters_under_other_names_are_refused_and_nothing_is_written() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
     let voters = Voters::new(3);
     for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m"])] {
@@ -37,7 +37,7 @@ fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
     let mut voters = Voters::experienced(3, LONG_TTL);
     let (worker, _directory) = slow_to_stop("worker", &voters, LONG_TTL);

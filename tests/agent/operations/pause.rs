@@ -15,7 +15,7 @@ use super::{
 };
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
     const TTL: Duration = Duration::from_secs(5);
     const REQUEST_TTL: Duration = Duration::from_secs(15);
@@ -92,7 +92,7 @@ fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other() {
     let mut voters = Voters::experienced(3, TTL);
     let first = candidate("first", &voters, TTL);
@@ -126,7 +126,7 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
 
 /// Or the work would begin at one of them for a moment.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn standby_that_hears_of_a_pause_late_does_not_lead() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(3, TTL);
@@ -252,7 +252,7 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_pause_of_all_elections_ends_with_resume_of_all() {
     let voters = Voters::experienced(3, LONG_TTL);
     let agents = ["orders", "reports"]

@@ -34,7 +34,7 @@ fn refuses(voters: &Voters, leader: &Agent, to: &str, reasons: &[&str]) {
 
 /// It would lose leases there.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_that_is_too_far_from_the_voters_is_refused_until_it_is_nearer() {
     let voters = Voters::experienced(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
@@ -60,7 +60,7 @@ fn a_candidate_that_is_too_far_from_the_voters_is_refused_until_it_is_nearer() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
     let voters = Voters::experienced(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
@@ -82,7 +82,7 @@ fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
 
 /// It can see who leads, and may change nothing.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_missing() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [leader, _standby] = led_by(&voters, LONG_TTL, ["leader", "standby"]);
@@ -100,7 +100,7 @@ fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_mis
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
@@ -120,7 +120,7 @@ fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
 
 /// It writes no heartbeat.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_of_an_earlier_version_is_taken_at_its_word() {
     let voters = Voters::experienced(3, TTL);
     let agent = candidate("agent", &voters, TTL);
@@ -135,7 +135,7 @@ fn a_candidate_of_an_earlier_version_is_taken_at_its_word() {
 
 /// What it last said of itself stays at the voters for a while.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_that_does_not_respond_is_refused() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
@@ -150,7 +150,7 @@ fn a_candidate_that_does_not_respond_is_refused() {
 
 /// Earlier versions keep only a hundred requests of a key prefix when they write one.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_that_could_push_out_a_pause_is_refused() {
     let voters = Voters::experienced(3, LONG_TTL);
     let [a, _b] = led_by(&voters, LONG_TTL, ["a", "b"]);
@@ -175,7 +175,7 @@ fn a_switchover_that_could_push_out_a_pause_is_refused() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_switchover_that_too_few_voters_take_is_taken_back() {
     /// The leader must not lapse while it is stopped.
     const LONG_TTL: Duration = Duration::from_mins(1);

@@ -5,7 +5,7 @@ use quorate_testkit::process::Process;
 
 /// examples/roles/signer.py: `exec` kills a promotion that takes too long, and what that has sent may arrive later.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_signer_refuses_a_promotion_that_arrives_after_its_demotion() {
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.number();

@@ -10,7 +10,7 @@ use quorate_testkit::onlookers::Onlookers;
 use super::{ANN, LONG_TTL, NOTES, candidate, done, has_wishes, knows, led_by, line, quorate, slow_to_stop};
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
     let voters = Voters::experienced(5, LONG_TTL);
     let agents = led_by(&voters, LONG_TTL, ["a", "b", "c", "d"]);
@@ -64,7 +64,7 @@ fn programs_are_told_who_led_and_who_leads() {
 
 /// It was able until the leader had begun to stop its work.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_says_so() {
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);

@@ -199,7 +199,7 @@ fn a_set_whose_names_change() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn slots() {
     let voters = Voters::experienced(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");

@@ -10,7 +10,7 @@ use super::TTL;
 
 /// A replica that lost the last writes forgot the lease, and would give it to somebody else in plain Redlock.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
     let world = World::new(3, 1, TTL);
     let [leader, standby] = leader_and_standby(|name| world.launch(name));
@@ -67,7 +67,7 @@ fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only()
 
 /// The same with a majority at once: now leadership may be lost, but nobody shares it and terms grow.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_fail_over_of_a_majority_to_stale_replicas_makes_no_two_leaders_and_no_smaller_term() {
     let world = World::new(3, 2, TTL);
     assert_eq!(field(&world.replicas[0], ":highest"), FORMER_TERM.to_string());

@@ -41,7 +41,7 @@ fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration, ttl: Duration) {
 /// Loss is noticed by the time alone: client-go's `IsLeader()` ignores it; node-redlock noticed within 7.4 s and
 /// redlock-universal not within 15 s at ttl 3 s; etcd's `session.Done` up to 2 s late.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notified_in_time() {
     /// An event may be read 0.3 ttls after it is due.
     const TTL: Duration = Duration::from_secs(6);
@@ -149,7 +149,7 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
 /// Told after the fact, or released before the work has stopped: client-go#728; rslock deleted its own lease with
 /// 8.6 s left; trigger.dev#4918 stayed leader in its own eyes.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
     let voters = Voters::experienced(5, TTL);
     let leader = candidate("leader", &voters.urls());

@@ -11,7 +11,7 @@ use super::{LONG_TTL, TTL, candidate};
 
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
@@ -138,7 +138,7 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
 
 /// Leaders and standbys that differ in ttl by more than two cannot exclude each other through a reset.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_lives() {
     const LONG: Duration = Duration::from_secs(7);
     let voters = Voters::experienced(3, TTL);

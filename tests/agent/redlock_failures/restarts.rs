@@ -51,7 +51,7 @@ fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_
 
 /// The policy is for an election whose data was lost: it must neither prevent a first start nor be passed over later.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_decides() {
     let mut voters = Voters::new(3);
     let start = |identity| {

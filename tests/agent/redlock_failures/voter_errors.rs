@@ -95,7 +95,7 @@ fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
 
 /// The same for what is not a server of ours at all, or does not let us in.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
     let plain = Version::Redis70.start();
@@ -126,7 +126,7 @@ fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_coun
 
 /// The same for servers that cannot be written to, one in cluster mode, and one that wants another password.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
     let well = Voters::new(WELL);
     let directory = tempfile::tempdir().unwrap();

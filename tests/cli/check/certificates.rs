@@ -141,7 +141,7 @@ fn the_wrong_scheme_gets_the_url_to_write() {
 }
 
 #[test]
-#[ignore = "tier 2: needs a server with TLS"]
+#[ignore = "needs a server with TLS"]
 fn a_certificate_that_expires_soon_is_a_warning_unless_it_is_short_lived() {
     let folder = Folder(tempfile::tempdir().unwrap());
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_micros(quorate_host::clock::now().wall_us);

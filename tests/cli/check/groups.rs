@@ -36,7 +36,7 @@ fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
     let mut group = Sentinels::new(Version::Redis70);
     let knows_all = |one: &quorate_local_redis::LocalServer| {
@@ -99,7 +99,7 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_asked() {
     let mut group = Sentinels::new(Version::Redis70);
     group.meet();

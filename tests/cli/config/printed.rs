@@ -45,7 +45,7 @@ fn what_is_printed_loads_again_and_prints_the_same() {
 
 /// From each source, and in the Lease as Kubernetes takes it.
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn names_of_elections_are_printed_as_they_were_given() {
     for name in [
         "my_resource_lock",

@@ -467,7 +467,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     fn no_yaml_makes_it_panic(text in "([a-z{}\\[\\],:\\-&*!|>'\"# \\n%@?~]|ttl|voters|name|url|auth|redis://){0,80}") {
         load(text.as_bytes());
     }

@@ -110,7 +110,7 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
     let mut demo = Demo::start();
     // On a busy machine it takes as long to find them as the second step lasts.
@@ -132,7 +132,7 @@ fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn ctrl_c_ends_everything_that_was_started() {
     let mut demo = Demo::start();
     demo.shows("  2  A clean handover");

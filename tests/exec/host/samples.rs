@@ -177,7 +177,7 @@ fn with_secrets(machine: &Machine, yaml: &str) -> String {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
     on_own_host(|| {
         let machine = set_up();

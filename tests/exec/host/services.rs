@@ -53,7 +53,7 @@ fn leads(agent: &Agent) -> bool {
 }
 
 #[test]
-#[ignore = "tier 2: needs iproute2"]
+#[ignore = "needs iproute2"]
 fn the_documented_check_never_answers_for_another_service_and_the_one_without_the_port_warns() {
     on_own_host(|| {
         let voters = Voters::experienced(3, STEADY);
@@ -82,7 +82,7 @@ fn the_documented_check_passes_in_every_slot() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn resign_names_what_still_leads_and_all_empties_the_host() {
     on_own_host(|| {
         let (code, out, _) = resign(&["--all"]);
@@ -119,7 +119,7 @@ fn resign_names_what_still_leads_and_all_empties_the_host() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
     on_own_host(|| {
         let voters = Voters::experienced(3, STEADY);
@@ -144,7 +144,7 @@ fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn all_fails_if_a_candidate_leads_again_before_the_command_ends() {
     on_own_host(|| {
         let voters = Voters::experienced(3, STEADY);

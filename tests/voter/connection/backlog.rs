@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const BACKLOG: u128 = 5000;
 
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_release_its_grant() {
     let rig = Rig::joined(Version::Redis70).await;
     let term = rig.taken_by(1).await.term;

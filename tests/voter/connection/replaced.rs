@@ -153,7 +153,7 @@ async fn an_error_that_never_ends_costs_one_connection_a_second() {
 
 /// The server takes no new connection, so only the one that is open can serve the other election.
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
     let rights = RIGHTS.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
     let server = with_user(Version::Redis70, &rights);

@@ -171,7 +171,7 @@ async fn a_renewal_does_not_wait_behind_thousands_of_polls() {
 }
 
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn thousands_of_subscriptions_do_not_break_the_connection() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
     let (sender, _notifications) = mpsc::channel(1);
@@ -219,7 +219,7 @@ fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forw
 }
 
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn a_candidate_with_a_short_timeout_on_distant_voters_ends_no_leadership() {
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
     let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();

@@ -167,7 +167,7 @@ async fn a_trusted_certificate_that_has_expired_is_refused() {
 }
 
 #[tokio::test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
     let certificates = Certificates::new();
     let options = certificates.options("no").line("tls-replication yes");

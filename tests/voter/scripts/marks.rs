@@ -182,7 +182,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     async fn a_crash_loop_leaves_no_more_records_the_longer_it_goes_on(version) {
         let mut test = Stepped::new(version);
         let instance = test.rig.join(100).await.memory.instance;

@@ -76,7 +76,7 @@ fn a_good_rollout_has_one_handover_unless_kubernetes_deletes_the_leader_first() 
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
     let behaviors = [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady];
     for (broken, trials) in [1, MAX_TRIALS].into_iter().flat_map(|trials| behaviors.map(|one| (one, trials)))
@@ -101,7 +101,7 @@ fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
     for mut world in all_deployments() {
         world.roll_out(Behavior::NeverReady);
@@ -124,7 +124,7 @@ fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn a_rollback_to_a_revision_that_has_stopped_working_since_stalls_too() {
     for mut world in all_deployments() {
         world.roll_out(GOOD);
@@ -168,7 +168,7 @@ fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
     let seeds = std::env::var("QUORATE_ROLLOUT_SEEDS").ok().and_then(|text| text.parse().ok());
     for (seed, trials) in (0..seeds.unwrap_or(SEEDS)).zip([1, MAX_TRIALS].into_iter().cycle()) {

@@ -341,7 +341,7 @@ mod tests {
 
     /// About one search in 700 meets a process while it is being reaped.
     #[test]
-    #[ignore = "tier 2: slow"]
+    #[ignore = "slow"]
     fn however_many_are_being_reaped_only_processes_are_found() {
         let _busy = [Busy::start(), Busy::start()];
         for _ in 0..4_000 {

@@ -71,7 +71,7 @@ fn a_trial_counts_if_its_container_is_killed() {
 }
 
 #[test]
-#[ignore = "tier 2: slow"]
+#[ignore = "slow"]
 fn the_timeout_follows_the_proven_start_and_doubles_on_request_unless_it_is_explicit() {
     for (trials, timeout, start_s, expected) in [
         (1, TrialTimeout::Guessed(MINUTE), Some(2), [60, 120, 240]),
