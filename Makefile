@@ -1,4 +1,4 @@
-# The only door: every target installs what it needs and says what it does. `make` alone explains.
+# Every target installs what it needs and says what it does. `make` alone explains.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -51,31 +51,6 @@ BUILD = cargo build --locked $(DEV_FEATURES)
 SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
     printf 'This program is not optimised: it is for trying Quorate. For production, run make without PROFILE=dev.\n'
 
-.PHONY: help
-help: ## say what there is (this)
-	@printf 'Quorate elects one leader by a majority of independent Redis servers.\n\n'
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-	@printf '\nNew here? "make demo" builds it and shows it working; then read README.md.\n'
-	@printf 'One test: make test TESTS=part_of_its_name\n'
-	@printf 'All that a change has to pass: .ci/run\n'
-
-.PHONY: build
-build: ## the program, not optimised: target/debug/quorate
-	@scripts/tools.sh rust
-	$(BUILD)
-
-.PHONY: demo
-demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
-	@scripts/tools.sh rust server
-	@$(MAKE) --no-print-directory build
-	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo --script
-
-.PHONY: demo-live
-demo-live: ## the same live, and you break it: keys kill, stop and restart leaders and servers
-	@scripts/tools.sh rust server
-	@$(MAKE) --no-print-directory build
-	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
-
 # The stages of `.ci/run`, and those that `.ci/run --all` adds (tests/README.md).
 LANDING_STAGES = build lint deny test test-slow test-upgrades test-gates test-chart test-go test-python test-cluster test-sim
 FULL_STAGES = test-servers check-macos test-more test-release test-testbed test-proof simulate-runtime spin
@@ -93,6 +68,52 @@ NEXTEST = $(BOUNDED) $(TEST_ENV) cargo nextest run --locked
 TIER = --profile $(if $(FULL)$(TESTS),full,landing)
 BUSY = scripts/busy.sh '$(RUNS)'
 
+.PHONY: help
+help:
+	@printf 'Quorate elects one leader by a majority of independent Redis servers.\n'
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@printf '\nNew here? "make demo" builds it and shows it working; then read README.md.\n'
+	@printf 'One test of tests/exec: cargo test --test exec part_of_its_name -- --include-ignored\n'
+	@printf 'All that a change has to pass: .ci/run\n'
+
+##@ Every day
+
+.PHONY: demo
+demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
+	@scripts/tools.sh rust server
+	@$(MAKE) --no-print-directory build
+	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo --script
+
+.PHONY: demo-live
+demo-live: ## the same live, and you break it: keys kill, stop and restart leaders and servers
+	@scripts/tools.sh rust server
+	@$(MAKE) --no-print-directory build
+	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
+
+.PHONY: install
+install: ## the program, its manual, completions and pages, below PREFIX (/usr/local) in DESTDIR (none)
+	@# Before minutes of compiling.
+	@mkdir -p '$(DESTDIR)$(PREFIX)/bin' && [ -w '$(DESTDIR)$(PREFIX)/bin' ] || \
+	    { printf 'install: cannot write to %s. Give PREFIX=$$HOME/.local, or put this before the command: %s\n' \
+	        '$(DESTDIR)$(PREFIX)/bin' 'sudo --preserve-env env "PATH=$$PATH"' >&2; exit 1; }
+	@scripts/tools.sh rust
+	cargo build --locked $(PROFILE_OPTIONS)
+	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'
+	@$(SAY_IF_UNOPTIMISED)
+
+.PHONY: image
+image: ## an image without a container engine, for docker, podman, kind, ctr and skopeo: target/quorate-image.tar
+	@scripts/tools.sh rust notices
+	@$(MAKE) --no-print-directory static
+	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH-$$(git log -1 --format=%ct)} scripts/image.sh target/quorate-image.tar
+	@printf 'target/quorate-image.tar\n'
+	@$(SAY_IF_UNOPTIMISED)
+
+.PHONY: build
+build: ## the program, not optimised: target/debug/quorate
+	@scripts/tools.sh rust
+	$(BUILD)
+
 # A test that needs another server fails here, even on a machine that has it.
 test test-slow: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-the-full-run
 test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-run
@@ -109,6 +130,44 @@ test: ## unit tests, the protocol's rules, a short simulation, and the commands 
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n'
 
+# Named one by one, because `--all-targets` leaves out the tests that need a Kubernetes. With the examples, documentation asks for
+# the same dependencies as clippy does; else they would all be checked again.
+EVERYTHING := --locked --workspace --all-features --lib --examples
+
+.PHONY: lint
+lint: ## formatting, clippy, both feature sets, documentation, scripts, and what may not be committed
+	@scripts/tools.sh rust lint
+	cargo fmt --all --check
+	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
+	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
+	cargo clippy --locked --package quorate --lib --no-default-features -- -D warnings
+	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
+	luacheck --quiet crates/library/redis/lua
+	.tools/actionlint/bin/actionlint
+	scripts/check-tree.sh
+	@$(MAKE) --no-print-directory lint-clients
+
+.PHONY: fmt
+fmt: ## format the code
+	@scripts/tools.sh rust
+	cargo fmt --all
+
+.PHONY: docs
+docs: doc ## the manual as a site with search, including the library's documentation: target/site
+	@scripts/tools.sh mdbook
+	scripts/site.sh target/site
+	cp --recursive target/doc target/site/api
+	@printf 'target/site/index.html\n'
+
+.PHONY: clean
+clean: ## remove what was built (not the servers in .tools)
+	@for one in target/cluster/*/; do \
+	    [ ! -d "$$one" ] || CLUSTER=$$(basename "$$one") scripts/cluster.sh down; \
+	done
+	rm -rf target bench/rivals/target
+
+##@ More tests (tests/README.md)
+
 .PHONY: test-slow
 test-slow: ## the slower tests on this machine's redis-server, and the examples of the API
 	@scripts/tools.sh basics rust nextest
@@ -124,13 +183,6 @@ test-sim: ## the real runtime and scripts under virtual time (FULL=yes: also the
 MORE_TOOLS = systemd rust namespaces nextest servers scripting neighbours resources registry chart network browser mdbook nodejs jdk
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
-
-# Exit code 3 means that the repository's history is missing.
-.PHONY: released
-released: ## compile the last release for the tests of upgrades (FULL=yes: all releases)
-	@for commit in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
-	    scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; \
-	done
 
 .PHONY: test-upgrades
 test-upgrades: ## this version next to the last release (FULL=yes: all releases)
@@ -155,12 +207,6 @@ test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (F
 	$(if $(FULL),@$(BUILD_RELEASED))
 	@# Not by nextest: these tests share one validator of manifests, which is slow to start.
 	$(BOUNDED) $(CARGO_TEST) --test chart -- --test-threads=4 --include-ignored $(if $(FULL),,--skip for_processes_of_) $(TESTS)
-
-.PHONY: test-proof
-test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
-	@scripts/tools.sh rust
-	$(BOUNDED) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
-	    --test-threads=2 $(TESTS)
 
 .PHONY: test-busy
 test-busy: ## the Rust tests of `test`, `test-slow`, `test-upgrades` and `test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
@@ -199,14 +245,6 @@ AROUND =
 TYPED_SCRIPTS = scripts/notices.py scripts/rename-wheel.py bench/scale
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
-.PHONY: wheel
-wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
-	@scripts/tools.sh rust maturin
-	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
-	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
-	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
-	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
-
 .PHONY: test-python
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
@@ -230,11 +268,6 @@ test-python: ## the Python package: types, style, tests with real servers and pa
 test-python-busy: AROUND = $(BUSY)
 test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 
-.PHONY: check-macos
-check-macos: ## that the Rust library and the Python package compile for macOS, as far as that shows without Apple's SDK
-	@scripts/tools.sh rust macos
-	scripts/check-macos.sh
-
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
 	@scripts/tools.sh rust redis apiserver
@@ -251,6 +284,14 @@ test-gates: ## the injector, a controller of kube-rs, and what the leader shows 
 	    trap 'scripts/cluster.sh logs "$${QUORATE_TEST_LOGS:-target/test-logs}"' ERR; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) $(BOUNDED) \
 	    $(CARGO_TEST) --test kubernetes -- --include-ignored --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
+
+##@ Proofs and simulations
+
+.PHONY: test-proof
+test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
+	@scripts/tools.sh rust
+	$(BOUNDED) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
+	    --test-threads=2 $(TESTS)
 
 PROOF := cargo run --locked --profile proof --quiet --package quorate-proof --
 
@@ -310,6 +351,8 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' $(CARGO_TEST) --test agent \
 	    -- --nocapture --ignored chaos::one_leader
 
+##@ On a Kubernetes
+
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
@@ -350,22 +393,7 @@ endif
 cluster-down: ## end that cluster, leaving nothing behind
 	@$(CLUSTER_SH) down
 
-# Named one by one, because `--all-targets` leaves out the tests that need a Kubernetes. With the examples, documentation asks for
-# the same dependencies as clippy does; else they would all be checked again.
-EVERYTHING := --locked --workspace --all-features --lib --examples
-
-.PHONY: lint
-lint: ## formatting, clippy, both feature sets, documentation, scripts, and what may not be committed
-	@scripts/tools.sh rust lint
-	cargo fmt --all --check
-	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
-	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
-	cargo clippy --locked --package quorate --lib --no-default-features -- -D warnings
-	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
-	luacheck --quiet crates/library/redis/lua
-	.tools/actionlint/bin/actionlint
-	scripts/check-tree.sh
-	@$(MAKE) --no-print-directory lint-clients
+##@ Other checks
 
 NODE_MODULES = .tools/typescript/node_modules
 NODE_SOURCES = examples/leases/node/*.mjs tests/agent/example_client/*.mjs
@@ -378,6 +406,24 @@ lint-clients: ## the part of `make lint` that checks the example clients for Nod
 	$(NODE_MODULES)/.bin/biome check --error-on-warnings --config-path examples/leases/lint $(NODE_SOURCES)
 	javac --release 17 -Xlint:all -Xdoclint:all/protected -Werror -d target/java \
 	    examples/leases/java/*.java tests/agent/example_client/*.java
+
+.PHONY: deny
+deny: ## licences, duplicates and sources of everything that is built in
+	@scripts/tools.sh rust deny
+	.tools/deny/bin/cargo-deny --locked check bans licenses sources
+
+.PHONY: advisories
+advisories: ## known vulnerabilities of the dependencies in Rust and Go; needs a network
+	@scripts/tools.sh rust deny
+	.tools/deny/bin/cargo-deny --locked --workspace check advisories
+	scripts/go.sh advisories
+
+.PHONY: check-macos
+check-macos: ## that the Rust library and the Python package compile for macOS, as far as that shows without Apple's SDK
+	@scripts/tools.sh rust macos
+	scripts/check-macos.sh
+
+##@ Benchmarks
 
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine
@@ -396,6 +442,8 @@ bench-python: wheel ## Redis locks for Python side by side: alone, after a pause
 	$(UNPACK)
 	$(PYTHON) bench/python.py
 	$(PYTHON) bench/python_turns.py
+
+##@ Packages and releases
 
 # An unoptimised program would outgrow the 64 MiB that the charts give its copy. So its many equal functions are folded, which needs
 # lld, Rust's linker on x86-64 only. A fixed address saves 5 MB of relocations.
@@ -419,13 +467,13 @@ static: ## a binary that needs no C library, for any image: target/static/quorat
 	target/static/quorate version
 	@printf 'target/static/quorate\n'
 
-.PHONY: image
-image: ## an image without a container engine, for docker, podman, kind, ctr and skopeo: target/quorate-image.tar
-	@scripts/tools.sh rust notices
-	@$(MAKE) --no-print-directory static
-	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH-$$(git log -1 --format=%ct)} scripts/image.sh target/quorate-image.tar
-	@printf 'target/quorate-image.tar\n'
-	@$(SAY_IF_UNOPTIMISED)
+.PHONY: wheel
+wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
+	@scripts/tools.sh rust maturin
+	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
+	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
+	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
+	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
 
 .PHONY: dist
 dist: ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
@@ -435,6 +483,11 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 	    $(MAKE) --no-print-directory static wheel PROFILE='$(PROFILE)'
 	scripts/alone.sh target/static/quorate
 	WHEELS='$(WHEELS)' scripts/dist.sh
+
+.PHONY: sbom
+sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.json
+	@scripts/tools.sh rust sbom
+	scripts/sbom.sh target/quorate.cdx.json
 
 .PHONY: test-release
 test-release: PROFILE = dev
@@ -455,28 +508,14 @@ test-dist: ## install from target/dist into an empty root, and run a worker ther
 	scripts/test-image.sh target/dist/quorate-*-image-*.tar
 	scripts/test-compose.sh target/dist/quorate-*-image-*.tar
 
+##@ Generated files
+
 .PHONY: recording
 recording: ## play the live demo and record it: docs/demo.svg
 	@scripts/tools.sh rust server recording
 	$(BUILD)
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" PYTHONPATH=.tools/recording \
 	    .tools/recording/python scripts/record-demo.py target/debug/quorate docs/demo.svg
-
-.PHONY: deny
-deny: ## licences, duplicates and sources of everything that is built in
-	@scripts/tools.sh rust deny
-	.tools/deny/bin/cargo-deny --locked check bans licenses sources
-
-.PHONY: advisories
-advisories: ## known vulnerabilities of the dependencies in Rust and Go; needs a network
-	@scripts/tools.sh rust deny
-	.tools/deny/bin/cargo-deny --locked --workspace check advisories
-	scripts/go.sh advisories
-
-.PHONY: sbom
-sbom: ## the bill of materials of the program, as CycloneDX: target/quorate.cdx.json
-	@scripts/tools.sh rust sbom
-	scripts/sbom.sh target/quorate.cdx.json
 
 .PHONY: chart
 chart: ## regenerate what comes from the chart: tables of values, the library's share, deploy/manifests, deploy/hosts
@@ -504,28 +543,7 @@ doc: ## the library's documentation, in target/doc
 	cargo doc --locked --package quorate --no-deps
 	@printf 'target/doc/quorate/index.html\n'
 
-.PHONY: docs
-docs: doc ## the manual as a site with search, including the library's documentation: target/site
-	@scripts/tools.sh mdbook
-	scripts/site.sh target/site
-	cp --recursive target/doc target/site/api
-	@printf 'target/site/index.html\n'
-
-.PHONY: install
-install: ## the program, its manual, completions and pages, below PREFIX (/usr/local) in DESTDIR (none)
-	@# Before minutes of compiling.
-	@mkdir -p '$(DESTDIR)$(PREFIX)/bin' && [ -w '$(DESTDIR)$(PREFIX)/bin' ] || \
-	    { printf 'install: cannot write to %s. Give PREFIX=$$HOME/.local, or put this before the command: %s\n' \
-	        '$(DESTDIR)$(PREFIX)/bin' 'sudo --preserve-env env "PATH=$$PATH"' >&2; exit 1; }
-	@scripts/tools.sh rust
-	cargo build --locked $(PROFILE_OPTIONS)
-	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'
-	@$(SAY_IF_UNOPTIMISED)
-
-.PHONY: fmt
-fmt: ## format the code
-	@scripts/tools.sh rust
-	cargo fmt --all
+##@ Tools and caches
 
 .PHONY: tools
 tools: ## install what `.ci/run --all` needs, and only what is missing
@@ -533,12 +551,12 @@ tools: ## install what `.ci/run --all` needs, and only what is missing
 	    maturin python oldest newest images systemd nodes golang dpkg sbom mdbook nodejs jdk
 	@printf 'all there\n'
 
-.PHONY: clean
-clean: ## remove what was built (not the servers in .tools)
-	@for one in target/cluster/*/; do \
-	    [ ! -d "$$one" ] || CLUSTER=$$(basename "$$one") scripts/cluster.sh down; \
+# Exit code 3 means that the repository's history is missing.
+.PHONY: released
+released: ## compile the last release for the tests of upgrades (FULL=yes: all releases)
+	@for commit in $(LAST_RELEASE) $(if $(FULL),$(OLDER_RELEASES)); do \
+	    scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; \
 	done
-	rm -rf target bench/rivals/target
 
 .PHONY: clean-cache
 clean-cache: ## remove what is kept for all checkouts: compiled dependencies, servers, a Kubernetes

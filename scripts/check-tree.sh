@@ -32,7 +32,7 @@ while read -r target; do
         printf 'make help does not name %s\n' "$target" >&2
         failed=1
     }
-done < <(sed -n 's/^\.PHONY: //p' Makefile)
+done < <(sed -n '/ help$/d; s/^\.PHONY: //p' Makefile)
 
 for patch in crates/testing/sim/planted/*.patch; do
     git apply --check "$patch" || {
