@@ -66,6 +66,7 @@ TEST_ENV = env --default-signal PATH="$$PATH:$(CURDIR)/.tools/nextest/bin"
 # The profiles are in .config/nextest.toml.
 NEXTEST = $(BOUNDED) $(TEST_ENV) cargo nextest run --locked
 TIER = --profile $(if $(FULL)$(TESTS),full,landing)
+UPGRADES = (binary(agent) & test(/^upgrade::/))
 BUSY = scripts/busy.sh '$(RUNS)'
 
 .PHONY: help
@@ -120,13 +121,15 @@ test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-
 
 .PHONY: test
 test: ## unit tests, the protocol's rules, a short simulation, and the commands on this machine's redis-server
-	@scripts/tools.sh basics rust
+	@# Unlike `cargo test`, nextest fails if TESTS matches nothing.
+	@scripts/tools.sh basics rust $(if $(TESTS),nextest)
 	@! type -P micromamba >/dev/null || scripts/tools.sh nextest || echo 'going on with cargo test, which is slower'
 	@mkdir -p target && rm -f target/not-tested && touch target/not-tested
 	cargo build --locked --profile test --tests --examples
 	@scripts/dependencies.sh put
-	@if $(TEST_ENV) cargo nextest --version >/dev/null 2>&1; then $(NEXTEST) --tests --status-level slow -- $(TESTS); \
-	    else $(BOUNDED) $(TEST_ENV) $(CARGO_TEST) --tests --quiet --no-fail-fast -- $(TESTS); fi
+	@if $(TEST_ENV) cargo nextest --version >/dev/null 2>&1; then \
+	    $(NEXTEST) --tests --status-level slow $(if $(TESTS),--profile landing --run-ignored all -- $(TESTS)); \
+	    else $(BOUNDED) $(TEST_ENV) $(CARGO_TEST) --tests --quiet --no-fail-fast; fi
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 	@[ -n '$(TESTS)' ] || printf '\nAll tests of the first tier have passed.\n'
 
@@ -172,7 +175,7 @@ clean: ## remove what was built (not the servers in .tools)
 test-slow: ## the slower tests on this machine's redis-server, and the examples of the API
 	@scripts/tools.sh basics rust nextest
 	$(CARGO_TEST) --no-run
-	$(NEXTEST) --profile landing --run-ignored only --tests -- --skip upgrade:: $(TESTS)
+	$(NEXTEST) --profile landing --filterset 'not $(UPGRADES)' --run-ignored only --tests -- $(TESTS)
 	$(CARGO_TEST) --doc --quiet -- $(TESTS)
 
 .PHONY: test-sim
@@ -197,8 +200,8 @@ test-more: ## the Rust tests that take long, or need other servers, a browser or
 	@# For the simulated server.
 	$(CARGO_TEST) $(SIM_TESTS) --no-run
 	@scripts/dependencies.sh put
-	CHAOS_SEED='$(CHAOS_SEED)' $(NEXTEST) --profile landing --ignore-default-filter --filterset 'not default()' \
-	    --run-ignored only --tests -- --skip upgrade:: $(TESTS)
+	CHAOS_SEED='$(CHAOS_SEED)' $(NEXTEST) --profile landing --ignore-default-filter --filterset 'not default() - $(UPGRADES)' \
+	    --run-ignored only --tests -- $(TESTS)
 
 .PHONY: test-chart
 test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus (FULL=yes: also for pods of the last release)

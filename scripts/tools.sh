@@ -189,7 +189,7 @@ root() {
 }
 
 nextest() {
-    have cargo-nextest && return
+    if have cargo-nextest || { [ -x .tools/nextest/bin/cargo-nextest ] && ! have micromamba; }; then return; fi
     have micromamba ||
         die "cargo-nextest is missing. Run 'cargo install --locked cargo-nextest', or install micromamba (https://mamba.readthedocs.io), which fetches it"
     conda cargo-nextest=0.9.132 nextest
