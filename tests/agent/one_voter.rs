@@ -83,7 +83,7 @@ pub fn leader_survives_restarts_next_to(standby: impl FnOnce(Launch) -> Launch) 
     for (earlier, lose_data) in (0..).zip(losses) {
         lose_data(&mut voters.servers[0]);
         eventually("the lease is recovered", || {
-            leader.metric("quorate_lease_recoveries_total") > f64::from(earlier)
+            leader.metric("quorate_recoveries_total") > f64::from(earlier)
         });
         assert!(leader.metric("quorate_voter_amnesia_total") > f64::from(earlier));
         leader.still_leads(term);

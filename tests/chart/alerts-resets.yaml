@@ -43,11 +43,11 @@ tests:
     input_series:
       - {series: 'quorate_epoch_resets_total{namespace="kept",election="l",kind="forgotten"}', values: '0 0 1x4'}
       - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="kept",election="l",kind="forgotten"}', values: '0 0 101x4'}
-      - {series: 'quorate_last_lease_recovery_timestamp_seconds{namespace="kept",election="l"}', values: '0 0 100x4'}
+      - {series: 'quorate_last_recovery_timestamp_seconds{namespace="kept",election="l"}', values: '0 0 100x4'}
       - {series: 'quorate_set_highest_term{namespace="kept",election="l"}', values: '7x6'}
       - {series: 'quorate_epoch_resets_total{namespace="kept-before",election="l",kind="forgotten"}', values: '0 0 2x4'}
       - {series: 'quorate_last_epoch_reset_timestamp_seconds{namespace="kept-before",election="l",kind="forgotten"}', values: '0 0 101x4'}
-      - {series: 'quorate_last_lease_recovery_timestamp_seconds{namespace="kept-before",election="l"}', values: '0 0 70x4'}
+      - {series: 'quorate_last_recovery_timestamp_seconds{namespace="kept-before",election="l"}', values: '0 0 70x4'}
       - {series: 'quorate_set_highest_term{namespace="kept-before",election="l"}', values: '7 7 0x4'}
     promql_expr_test:
       - expr: 'count by (namespace, severity) (count_over_time(ALERTS{alertname="QuorateEpochReset",alertstate="firing"}[1h]))'

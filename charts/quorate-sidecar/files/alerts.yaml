@@ -494,7 +494,7 @@ groups:
             quorate:highest_term{job=~"quorate(-sets)?"} == max_over_time(quorate:highest_term{job=~"quorate(-sets)?"}[10800s])
               and last_over_time(quorate:term_growth_time{job=~"quorate(-sets)?"}[10800s]) + 90
                 > last_over_time(quorate:epoch_reset_time{job=~"quorate(-sets)?"}[10800s])
-            or max by (job, namespace, election) (quorate_last_lease_recovery_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800 > 0) + 5
+            or max by (job, namespace, election) (quorate_last_recovery_timestamp_seconds{job=~"quorate(-sets)?"} > time() - 1800 > 0) + 5
               > max by (job, namespace, election) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{job=~"quorate(-sets)?"}[30m]))
             or quorate:grown_term{job=~"quorate(-sets)?"} offset 1ms unless quorate:epoch_reset_time{job=~"quorate(-sets)?"}
           ) and ignoring (kind) quorate:epoch_resets{job=~"quorate(-sets)?"}

@@ -26,7 +26,7 @@ impl Simulation {
             Action::Ended { reason, term } => self.on_ended(host, term, reason),
             Action::Recovered { .. } => self.coverage.note(Reached::Recovered),
             Action::RecoveryRefused { cause } => {
-                self.note(Trace::Changes, || format!("c{host} cannot recover: {cause}"))
+                self.note(Trace::Changes, || format!("c{host} cannot recover: {cause}"));
             }
             Action::AttemptFailed => {
                 self.coverage.note(Reached::AttemptFailed);

@@ -106,7 +106,7 @@ or sgn(time() - {{ .seconds }} < (max_over_time({{ .time }}{{ .pods }}[{{ .windo
       quorate:highest_term{{ .joined }} == max_over_time(quorate:highest_term{{ .joined }}[{{ $longer }}])
         and last_over_time(quorate:term_growth_time{{ .joined }}[{{ $longer }}]) + 90
           > last_over_time(quorate:epoch_reset_time{{ .joined }}[{{ $longer }}])
-      or max by ({{ .by }}) (quorate_last_lease_recovery_timestamp_seconds{{ .joined }} > time() - {{ .seconds }} > 0) + 5
+      or max by ({{ .by }}) (quorate_last_recovery_timestamp_seconds{{ .joined }} > time() - {{ .seconds }} > 0) + 5
         > max by ({{ .by }}) (max_over_time(quorate_last_epoch_reset_timestamp_seconds{{ .joined }}[{{ .window }}]))
       or quorate:grown_term{{ .joined }} offset 1ms unless quorate:epoch_reset_time{{ .joined }}
     ) and ignoring (kind) quorate:epoch_resets{{ .pods }}

@@ -89,12 +89,12 @@ families! {
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
     worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how", &["how"]);
     epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epochs that this candidate began or began with others, by kind", &["kind"]);
-    lease_recoveries: IntCounterVec = counter("lease_recoveries_total", "Leases that were kept although the only voter had lost its data", &[]);
+    recoveries: IntCounterVec = counter("recoveries_total", "Leases that were kept although the only voter had lost its data", &[]);
     clock_trips: IntCounterVec = counter("clock_trips_total", "Leaderships given up because the clocks could not be trusted, by kind", &["kind"]);
     last_overrun: GaugeVec = gauge("last_overrun_timestamp_seconds", "When quorate_overruns_total last grew; else 0", &[]);
     last_voter_amnesia: GaugeVec = gauge("last_voter_amnesia_timestamp_seconds", "When quorate_voter_amnesia_total last grew; else 0", &["voter"]);
     last_epoch_reset: GaugeVec = gauge("last_epoch_reset_timestamp_seconds", "When quorate_epoch_resets_total last grew; else 0", &["kind"]);
-    last_lease_recovery: GaugeVec = gauge("last_lease_recovery_timestamp_seconds", "When quorate_lease_recoveries_total last grew; else 0", &[]);
+    last_recovery: GaugeVec = gauge("last_recovery_timestamp_seconds", "When quorate_recoveries_total last grew; else 0", &[]);
     last_clock_trip: GaugeVec = gauge("last_clock_trip_timestamp_seconds", "When quorate_clock_trips_total last grew; else 0", &["kind"]);
     loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task woke up", &[], DELAY_SECONDS);
     gate_writes: IntCounterVec = counter("gate_writes_total", "Changes that a gate asked the API server for", &["gate"]);

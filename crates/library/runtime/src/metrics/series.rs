@@ -52,7 +52,7 @@ pub(super) struct Series {
     worker_failures: IntCounter,
     worker_stops: Each<WorkEnd, IntCounter>,
     epoch_resets: Each<ResetKind, TimedCounter>,
-    lease_recoveries: TimedCounter,
+    recoveries: TimedCounter,
     clock_diverged: TimedCounter,
     clock_stood: TimedCounter,
     loop_delay: Histogram,
@@ -135,11 +135,7 @@ impl Series {
                     &[election, reset_word(kind)],
                 )
             })?,
-            lease_recoveries: TimedCounter::new(
-                &families.lease_recoveries,
-                &families.last_lease_recovery,
-                &[election],
-            )?,
+            recoveries: TimedCounter::new(&families.recoveries, &families.last_recovery, &[election])?,
             clock_diverged: clock_trips("diverged")?,
             clock_stood: clock_trips("stood")?,
             loop_delay: histogram(&families.loop_delay)?,
@@ -269,7 +265,7 @@ impl MetricsSink for Series {
             }
             MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
             MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, TimedCounter::inc),
-            MetricEvent::Recovered => self.lease_recoveries.inc(),
+            MetricEvent::Recovered => self.recoveries.inc(),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
             MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),

@@ -228,7 +228,7 @@ fn a_set_shows_as_many_unplanned_changes_as_its_worst_election() {
 fn the_first_scrape_shows_when_each_rare_event_last_happened() {
     for (event, name, label) in [
         (MetricEvent::Overrun, "overrun", ""),
-        (MetricEvent::Recovered, "lease_recovery", ""),
+        (MetricEvent::Recovered, "recovery", ""),
         (MetricEvent::Amnesia { voter: 1 }, "voter_amnesia", r#",voter="b""#),
         (MetricEvent::Ended(EndReason::ClockStood), "clock_trip", r#",kind="stood""#),
         (MetricEvent::EpochReset(quorate_proto::ResetKind::Forgotten), "epoch_reset", r#",kind="forgotten""#),
