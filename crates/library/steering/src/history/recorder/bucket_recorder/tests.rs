@@ -43,3 +43,13 @@ fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_wri
     assert!(is_behind(&handle, &[expired, tenure(7, None)]));
     assert!(!is_behind(&handle, &[resigned, tenure(7, None)]));
 }
+
+#[test]
+fn entries_of_a_removed_election_are_forgotten() {
+    let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), clock::now());
+    let mut record = BucketRecorder::default();
+    record.add(Bucket::Singles, handle.for_steering());
+    record.known = ["orders", "other"].map(|name| tenure! { election: name.to_owned() }.note()).into();
+    record.remove(&handle.for_steering());
+    assert_eq!(record.known.iter().filter_map(election_of).collect::<Vec<_>>(), ["other"]);
+}
