@@ -113,7 +113,7 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     let voters = Voters::experienced(3, ttl);
     let a = Host::new("a", &voters, ttl);
     let mut lease = a.take(&lock());
-    let floor = (std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() + 1).to_string();
+    let floor = (quorate_host::clock::now().wall_us / 1000 + 1).to_string();
     // It must not give the empty voters a floor itself.
     a.agent.signal(Signal::SIGSTOP);
     for server in &voters.servers {

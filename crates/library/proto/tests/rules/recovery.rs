@@ -32,9 +32,9 @@ fn leader_keeps_its_term_through_a_restart_at_any_instant() {
             lab.cut_for_all([0], Link::Refused);
             lab.pass(outage);
             if tenths % 2 == 0 {
-                lab.restart_empty(0)
+                lab.restart_empty(0);
             } else {
-                lab.restart_with_data(0)
+                lab.restart_with_data(0);
             }
             lab.cut_for_all([0], Link::Up);
             assert!(keeps_its_term(&mut lab), "{tenths}, {outage:?}: {:?}", lab.end_reasons(0));
