@@ -79,6 +79,8 @@ pub struct Rival {
     pub has_renewed: bool,
     /// The rival's lease key at that voter is gone, although it has not released the voter.
     pub has_expired: bool,
+    /// How long the lease key had left at the last poll; `None` without a key.
+    pub lease_left: Option<Duration>,
     /// Whether the rival may have been elected. False if the other voters show that it never had a quorum.
     pub may_have_led: bool,
 }
@@ -361,6 +363,7 @@ impl Observations {
             (voter.counts() && !shown.is_own && !shown.is_released).then(|| Rival {
                 may_have_led: list.is_quorum(self.voters_that(may_have_confirmed)),
                 has_expired: !voter.holds(ballot),
+                lease_left: if let LeaseKey::Holders { left } = shown.key { Some(left) } else { None },
                 holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
                 has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,
             })

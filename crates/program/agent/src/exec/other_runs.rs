@@ -37,6 +37,8 @@ pub(super) struct OtherRuns {
     has_seen_live_lease: bool,
     /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
     expired_at_start: Option<Term>,
+    /// A holder that went for half a TTL without a renewal. If it releases later, it may have been cut off during its run.
+    silent_holder: Option<Leader>,
     reading: Option<JoinHandle<History>>,
     next_read: Moment,
 }
@@ -71,6 +73,7 @@ impl OtherRuns {
             state: State::Campaigning,
             has_seen_live_lease: false,
             expired_at_start: None,
+            silent_holder: None,
             reading: None,
             next_read: begun.at,
         }
@@ -185,6 +188,12 @@ impl OtherRuns {
                 && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
         };
         let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);
+        let ttl = self.contender.handle.candidate_info().ttl;
+        if let Some(rival) = unlisted.filter(|rival| rival.lease_left.is_some_and(|left| left < ttl / 2)) {
+            self.silent_holder = Some(rival.holder.clone());
+        }
+        // An entry in the history says more than the silence does.
+        self.silent_holder.take_if(|holder| last.as_ref().is_some_and(|last| last.term >= holder.term));
         match (unlisted, last.filter(|last| self.is_this_run(last))) {
             // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
@@ -196,6 +205,9 @@ impl OtherRuns {
             }
             (Some(rival), None) => self.stand_back(rival.holder.clone(), true),
             (None, None) => {
+                if let Some(holder) = self.silent_holder.take() {
+                    return self.stand_back(holder, true);
+                }
                 self.state = State::Campaigning;
                 self.contender.control.campaign();
             }

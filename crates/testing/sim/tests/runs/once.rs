@@ -188,3 +188,16 @@ fn the_oracle_finds_a_second_run() {
     });
     assert!(Verdict::of(&history).violations[&Oracle::Once].contains("repeats"));
 }
+
+#[test]
+fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
+    run_on_old_voters(async |world| {
+        start(world, 0, JOB);
+        while holders(world).is_empty() {
+            sleep(MS).await;
+        }
+        break_links(world, links(0, None), LinkFault::Reset, 8 * SECOND);
+        sleep(2 * SECOND).await;
+        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+    });
+}
