@@ -102,7 +102,7 @@ fn cause(tenure: &Tenure, next: Option<&Tenure>) -> Cause {
     match tenure.ended.as_deref().unwrap_or_default() {
         "shutdown" | "resigned" | "interrupted" => clean_stop,
         // The history also says `expired` of a leader that released its lease, but could not record why.
-        "expired" if next.is_some_and(follows_release) => clean_stop,
+        "expired" if next.is_some_and(|next| follows_release(tenure.term, next)) => clean_stop,
         "expired" | "failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood" => {
             Cause::Fault
         }
@@ -111,9 +111,10 @@ fn cause(tenure: &Tenure, next: Option<&Tenure>) -> Cause {
     }
 }
 
-fn follows_release(tenure: &Tenure) -> bool {
-    tenure.after_release
-        || tenure.expired_term.is_none() && tenure.nobody_led_ms.is_some_and(|ms| ms < MIN_EXPIRY_MS)
+fn follows_release(term: Term, next: &Tenure) -> bool {
+    // After a brief leadership, `next` may still name the term that expired before that one.
+    next.after_release
+        || next.expired_term < Some(term) && next.nobody_led_ms.is_some_and(|ms| ms < MIN_EXPIRY_MS)
 }
 
 fn end_time(tenure: &Tenure) -> Option<Duration> {

@@ -251,3 +251,9 @@ fn a_failed_attempt_after_a_crash_is_no_second_crash() {
     tally.count(&concluded(vec![open("a", 10), attempt(21)]), &PodStarts::default());
     assert_eq!(churn(&tally), 1);
 }
+
+#[test]
+fn expiry_counts_once_if_a_brief_leadership_follows() {
+    let after = |ms, tenure: Tenure| tenure! { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
+    assert_eq!(counted(vec![open("a", 1), after(10_100.0, open("b", 20)), after(5.0, open("c", 21))]), [1]);
+}
