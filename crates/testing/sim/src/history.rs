@@ -41,6 +41,8 @@ pub struct History {
     pub(crate) pod_starts: Vec<(Duration, usize)>,
     pub(crate) job_starts: Vec<JobStart>,
     pub(crate) commands: Vec<Command>,
+    /// When the operator began a switchover to a pod, to give its revision another trial.
+    pub(crate) pod_switchovers: Vec<Duration>,
     pub(crate) faults: Vec<(Span, Fault)>,
     /// By the number of the process.
     pub(crate) exits: BTreeMap<usize, Exit>,

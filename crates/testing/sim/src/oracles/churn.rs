@@ -160,7 +160,12 @@ impl<'a> End<'a> {
                 })
         };
         let stops = || all.iter().filter(|end| end.tenure.host == self.tenure.host && is_stop(end)).count();
+        let is_retry = history
+            .pod_switchovers
+            .iter()
+            .any(|&at| (at..at + history.ttl).contains(&self.tenure.stopping_at));
         is_switching
+            || is_retry
             || !self.is_recorded(history)
             || match self.cause {
                 Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,

@@ -86,6 +86,7 @@ pub async fn switch_over(process: Arc<Process>, to_host: usize) {
 /// The same for a pod, which may be on trial then.
 pub async fn switch_over_to_pod(process: Arc<Process>, pod: String) {
     info!("switchover to {pod}");
+    process.world.history().pod_switchovers.push(time::now());
     let options = SwitchoverOptions { to: &pod, is_dry_run: false, ready_timeout: TTL };
     let result = switchover::switch_over(&config(&process), options, |_| {}).await;
     info!("switchover: {:?}", result.map(|report| report.message));
