@@ -79,8 +79,10 @@ pub struct Rival {
     pub has_renewed: bool,
     /// The rival's lease key at that voter is gone, although it has not released the voter.
     pub has_expired: bool,
-    /// How long the lease key had left at the last poll; `None` without a key.
-    pub lease_left: Option<Duration>,
+    /// The percentage of its TTL that the lease key had left at the last poll.
+    pub percent_left: Option<u8>,
+    /// The voter that shows the rival.
+    pub voter: VoterIndex,
     /// Whether the rival may have been elected. False if the other voters show that it never had a quorum.
     pub may_have_led: bool,
 }
@@ -124,6 +126,7 @@ struct Voter {
 struct LastObservation {
     standing: Standing,
     key: LeaseKey,
+    percent_left: Option<u8>,
     holder: Option<Ballot>,
     is_own: bool,
     is_released: bool,
@@ -137,12 +140,18 @@ struct LastObservation {
 /// show that the holder is a leader that renews.
 const MAX_CHANGES_BY_ATTEMPT: u8 = 2;
 
+fn percent_left(key: LeaseKey, ttl: Duration) -> Option<u8> {
+    let LeaseKey::Holders { left } = key else { return None };
+    (100 * left.as_millis()).checked_div(ttl.as_millis())?.try_into().ok()
+}
+
 impl Voter {
     fn new(state: VoterState, before: Option<LastObservation>) -> Self {
         let VoterState { view, is_own, who, clock_offset, version, node, error } = state;
         let shown = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
             key: observation.key,
+            percent_left: observation.ttl.and_then(|ttl| percent_left(observation.key, ttl)),
             holder: observation.seen.holder,
             is_own,
             is_released: observation.seen.released,
@@ -350,7 +359,7 @@ impl Observations {
     }
 
     pub(super) fn rivals(&self, list: VoterList) -> Vec<Rival> {
-        let rival = |voter: &Voter| {
+        let rival = |(index, voter): (usize, &Voter)| {
             let shown = voter.shown?;
             let ballot = shown.holder?;
             // A voter that has confirmed a term never reports a lower term afterwards.
@@ -363,12 +372,13 @@ impl Observations {
             (voter.counts() && !shown.is_own && !shown.is_released).then(|| Rival {
                 may_have_led: list.is_quorum(self.voters_that(may_have_confirmed)),
                 has_expired: !voter.holds(ballot),
-                lease_left: if let LeaseKey::Holders { left } = shown.key { Some(left) } else { None },
+                percent_left: shown.percent_left,
+                voter: index,
                 holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
                 has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,
             })
         };
-        self.voters.iter().filter_map(rival).collect()
+        self.voters.iter().enumerate().filter_map(rival).collect()
     }
 
     /// The voters that can vote, whatever leases they hold.

@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 use quorate_host::{clock, task};
 use quorate_proto::{Moment, Now, Term, Timing, whole_ms};
 use quorate_redis::VoterErrorKind;
-use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, rfc3339};
+use quorate_runtime::{HolderInfo, Leader, Phase, Rival, Tenure, VoterStanding, rfc3339};
 use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle};
 use tokio::task::JoinHandle;
@@ -37,8 +37,8 @@ pub(super) struct OtherRuns {
     has_seen_live_lease: bool,
     /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
     expired_at_start: Option<Term>,
-    /// A holder that went for half a TTL without a renewal. If it releases later, it may have been cut off during its run.
-    silent_holder: Option<Leader>,
+    /// The last holder that the history lacked, as it was last seen.
+    unlisted: Option<Rival>,
     reading: Option<JoinHandle<History>>,
     next_read: Moment,
 }
@@ -73,7 +73,7 @@ impl OtherRuns {
             state: State::Campaigning,
             has_seen_live_lease: false,
             expired_at_start: None,
-            silent_holder: None,
+            unlisted: None,
             reading: None,
             next_read: begun.at,
         }
@@ -188,12 +188,8 @@ impl OtherRuns {
                 && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
         };
         let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);
-        let ttl = self.contender.handle.candidate_info().ttl;
-        if let Some(rival) = unlisted.filter(|rival| rival.lease_left.is_some_and(|left| left < ttl / 2)) {
-            self.silent_holder = Some(rival.holder.clone());
-        }
-        // An entry in the history says more than the silence does.
-        self.silent_holder.take_if(|holder| last.as_ref().is_some_and(|last| last.term >= holder.term));
+        let seen = unlisted.cloned().or(self.unlisted.take());
+        self.unlisted = seen.filter(|rival| last.as_ref().is_none_or(|last| last.term < rival.holder.term));
         match (unlisted, last.filter(|last| self.is_this_run(last))) {
             // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
@@ -205,13 +201,23 @@ impl OtherRuns {
             }
             (Some(rival), None) => self.stand_back(rival.holder.clone(), true),
             (None, None) => {
-                if let Some(holder) = self.silent_holder.take() {
-                    return self.stand_back(holder, true);
+                if let Some(rival) = self.unlisted.take().filter(|rival| self.may_have_run(rival)) {
+                    return self.stand_back(rival.holder, true);
                 }
                 self.state = State::Campaigning;
                 self.contender.control.campaign();
             }
         }
+    }
+
+    /// Whether a holder that has vanished may have been more than a failed attempt, which is released promptly.
+    fn may_have_run(&self, rival: &Rival) -> bool {
+        let handle = &self.contender.handle;
+        let name = &*handle.candidate_info().voters.names()[rival.voter];
+        let voters = handle.snapshot(clock::now()).voter;
+        let is_erased =
+            voters.iter().any(|voter| voter.name == name && voter.standing == Some(VoterStanding::Joining));
+        is_erased || rival.percent_left.is_some_and(|percent| percent < 50)
     }
 
     fn stand_back(&mut self, holder: Leader, may_be_cut_off: bool) {

@@ -201,3 +201,17 @@ fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
         assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
     });
 }
+
+#[test]
+fn run_is_not_repeated_if_the_voters_lose_its_lease_while_a_host_waits() {
+    run_on_old_voters(async |world| {
+        start(world, 0, JOB);
+        sleep(100 * MS).await;
+        Fault::Kill(0).inject(world, MS);
+        start(world, 1, JOB);
+        sleep(2 * SECOND).await;
+        (0..3).for_each(|voter| restart_empty(world, voter));
+        sleep(2 * TTL).await;
+        assert_eq!(holders(world), [0]);
+    });
+}
