@@ -303,7 +303,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l, voter: r1}
             exp_annotations:
               summary: A voter lost its data.
-              description: Voter r1 of n/l restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a TTL.
+              description: Voter r1 of n/l restarted, was flushed or backed up, or lost its data. It rejoins by itself. If a majority loses its data at once, the work may stop for a TTL.
               runbook: docs/reference/alerts.md#quoratevoteramnesia
       - eval_time: 8m
         alertname: QuorateEpochReset
@@ -311,7 +311,7 @@ tests:
           - exp_labels: {severity: critical, namespace: n, election: l, kind: forgotten}
             exp_annotations:
               summary: A majority of the voters lost their data.
-              description: The election n/l began a new epoch (forgotten). Check that it has a leader, and that its term has grown.
+              description: The election n/l began a new epoch (forgotten). Check that it has a leader, and that its term has not fallen.
               runbook: docs/reference/alerts.md#quorateepochreset
 
   - name: the standby is gone for good
