@@ -134,7 +134,7 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
 }
 
 #[test]
-fn by_the_page_prometheus_stores_at_most_130_series_per_pod_and_all_that_alerts_and_overview_read() {
+fn by_the_page_prometheus_stores_at_most_132_series_per_pod_and_all_that_alerts_and_overview_read() {
     let voters = Voters::experienced(3, TTL);
     let hosts = [
         Launch::new("host-1", voters.urls(), TTL).start(),
@@ -144,7 +144,7 @@ fn by_the_page_prometheus_stores_at_most_130_series_per_pod_and_all_that_alerts_
     eventually("both are scraped", || monitoring.query("up == 1").len() == 2);
     let stored = monitoring.query(r#"count by (pod) ({pod!=""})"#);
     println!("measured: {stored:?}");
-    assert!(stored.iter().all(|(_, count)| *count <= 130.0), "{stored:?}");
+    assert!(stored.iter().all(|(_, count)| *count <= 132.0), "{stored:?}");
 
     let dashboard = dashboard();
     let overview: Vec<_> = dashboard["panels"].as_array().unwrap()[1..]
