@@ -198,7 +198,14 @@ fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
         }
         break_links(world, links(0, None), LinkFault::Reset, 8 * SECOND);
         sleep(2 * SECOND).await;
-        assert_eq!(obstacle(world, 1, JOB).await, Some(Obstacle::Other));
+        let killing = async {
+            while has_lease_key(world, 0) {
+                sleep(MS).await;
+            }
+            // Before its entry in the history.
+            Fault::Kill(0).inject(world, MS);
+        };
+        assert_eq!(tokio::join!(obstacle(world, 1, JOB), killing).0, Some(Obstacle::Other));
     });
 }
 
