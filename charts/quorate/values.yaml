@@ -512,7 +512,7 @@ networkPolicy:
 
 ## @section Metrics, alerts, dashboard
 
-## @param storedSeries Which series the monitors let Prometheus store: `all` (about 600 per pod), or `essential` (at most 130, enough for all alerts and the dashboard's overview)
+## @param storedSeries Which series the monitors let Prometheus store: `all` (about 600 per pod), or `essential` (at most 132, enough for all alerts and the dashboard's overview)
 storedSeries: all
 podMonitor:
   ## @param podMonitor.enabled Create a PodMonitor of the Prometheus operator
