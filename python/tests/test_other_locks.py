@@ -227,7 +227,10 @@ def test_quorate_says_before_the_end_that_a_lock_is_lost(new_servers: Callable[.
     ended = False
     with pytest.raises(quorate.LeaseLostError), servers.voters().lock("lost", ttl=4) as lease:
         # After a flush alone, the holder would recover its lease.
-        client.pipeline().flushall().set("quorate:{lost}:lease", "another client").execute()
+        transaction = client.pipeline()
+        transaction.flushall()
+        transaction.set("quorate:{lost}:lease", "another client")
+        transaction.execute()
         while lease:
             time.sleep(0.01)
         ended = True
