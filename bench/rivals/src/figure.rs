@@ -49,7 +49,7 @@ pub struct Figure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Names {
-    /// The same name again and again, as in most programs.
+    /// Each task locks one name again and again, as most programs do.
     Reused,
     /// An unused name each time, which is Quorate's best case.
     New,

@@ -88,7 +88,7 @@ impl BucketRecorder {
             self.elections.remove(election);
             self.tallies.remove(election);
             self.unsearched.remove(election);
-            // Its entries go stale. If the election returns, an open one would pass for a crash.
+            // The cached entries go stale. If the election returns, an open entry would pass for a crash.
             self.known.retain(|note| election_of(note) != Some(election));
             // Forget the election's open leaderships: if its task was dropped, no event has ended them.
             self.leads.retain(|(led, _), _| led != election);
