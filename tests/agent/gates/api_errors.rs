@@ -224,3 +224,25 @@ fn a_command_that_fails_is_an_event() {
     assert_eq!((&event["type"], &event["regarding"]["name"]), (&json!("Warning"), &json!("a")));
     assert_eq!(event["note"], "The command under orders failed with code 3");
 }
+
+/// The pod outlives the process, and no other candidate may be there to remove the label.
+#[test]
+#[ignore = "slow"]
+fn withdrawal_that_outlasts_the_release_finishes_before_exit() {
+    let voters = Voters::experienced(3, TTL);
+    let mut pod = obedient();
+    let mut has_conflicted = false;
+    let stand_in = StandIn::new(move |request| {
+        if takes_away(request) && !std::mem::replace(&mut has_conflicted, true) {
+            // The release waits for a tenth of the TTL.
+            std::thread::sleep(TTL / 10 + Duration::from_millis(150));
+            return refusal(409, &Value::Null);
+        }
+        pod(request)
+    });
+    let candidate = stand_in.candidate(&voters, TTL, &LABEL);
+    eventually("the pod has the label", || is_shown(&stand_in));
+    let (code, log) = candidate.end();
+    assert_eq!(code, Some(0), "{log}");
+    assert_eq!(stand_in.writes().iter().filter(|write| takes_away(write)).count(), 2, "{log}");
+}

@@ -41,7 +41,7 @@ use server::ApiClient;
 /// [`MAX_CLOSE_TIME`]. The wait is ten times what a healthy API server needs, and short compared with a TTL.
 const CLOSE_SHARE: u32 = 10;
 const MAX_CLOSE_TIME: Duration = Duration::from_secs(1);
-/// How long shutdown waits for the last Events.
+/// How long shutdown waits for an unfinished withdrawal and the last Events.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The thread that writes to the Kubernetes API server. Dropping this value stops the thread.
@@ -102,11 +102,10 @@ impl Cluster {
             let identity = info.identity;
             let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
             let publishing =
-                single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm));
+                single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm, &end));
             // The futures are joined, not spawned, so that a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
-                let publishing = end.run_until_cancelled(OptionFuture::from(publishing));
-                tokio::join!(publishing, write_events(&context, queue, revision, &end));
+                tokio::join!(OptionFuture::from(publishing), write_events(&context, queue, revision, &end));
             });
             // Do not wait for a file read that hangs.
             runtime.shutdown_background();
@@ -139,7 +138,7 @@ impl Cluster {
         }
     }
 
-    /// Writes the last Events and ends the thread. Events that are not written in time are lost.
+    /// Finishes the withdrawal, writes the last Events and ends the thread. Writes that take too long are lost.
     pub async fn end(self) {
         drop(self.end);
         if !self.ended.is_terminated() {

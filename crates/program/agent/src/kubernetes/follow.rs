@@ -123,6 +123,11 @@ pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
     let _ = tries.wait_for(|tried| *tried == settled).await;
 }
 
+/// Returns when this publisher has tried to reach `goal`, with or without success, or when it has ended.
+pub(super) async fn until_attempted(tries: &mut Tries, goal: DesiredObject) {
+    let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+}
+
 /// Forwards `wanted` to the informational publishers (`later`) once each routing publisher (`first`) has tried to
 /// publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A withdrawal is
 /// forwarded at once, because a resigning leader waits only briefly for it. The routing publishers follow `routed`,
@@ -142,7 +147,7 @@ pub(super) async fn hold_back(
             let _ = tokio::time::timeout(QUICK_START, routed.wait_for(|routed| *routed == goal)).await;
             let first_has_tried = async {
                 for tries in &mut first {
-                    let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+                    until_attempted(tries, goal).await;
                 }
             };
             tokio::select! {

@@ -9,30 +9,36 @@ use quorate_runtime::{Alarm, ElectionHandle};
 use quorate_supervisor::gate::GateCommand;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::spawn_local;
+use tokio_util::sync::CancellationToken;
 
 use super::GateContext;
-use super::follow::{DesiredObject, Publisher, Tries, follow, hold_back, until_settled};
+use super::follow::{DesiredObject, Publisher, Tries, follow, hold_back, until_attempted, until_settled};
 use super::mirror::Mirror;
 use super::pod::PodPublisher;
 use super::slice::Slices;
 
 type Task = LocalBoxFuture<'static, ()>;
 
-/// Runs all configured publishers until the election drops its end of the command channel.
+/// Runs all configured publishers until shutdown, or until the election drops its end of the command channel.
 pub(super) async fn publish(
     context: Rc<GateContext>,
     gates: GateSettings,
     election: ElectionHandle,
     commands: mpsc::Receiver<GateCommand>,
     alarm: Alarm,
+    shutdown: &CancellationToken,
 ) {
     let wanted = watch::Sender::new(DesiredObject::NotLeader(None));
     let routed = watch::Sender::new(DesiredObject::NotLeader(None));
     let mut publishers = Publishers { context, wanted, routed, tries: Vec::new() };
     let tasks = publishers.begin(gates);
+    let lifecycle = async {
+        shutdown.run_until_cancelled(publishers.obey(&election, commands, alarm)).await;
+        publishers.finish_withdrawal().await;
+    };
     tokio::select! {
         biased;
-        () = publishers.obey(&election, commands, alarm) => {}
+        () = lifecycle => {}
         _ = join_all(tasks) => {}
     }
 }
@@ -115,6 +121,16 @@ impl Publishers {
                 },
                 _ = deadline_changes.changed() => {}
                 rung = alarm.wait(soft.unwrap_or(now), now), if is_waiting => drop(rung),
+            }
+        }
+    }
+
+    /// Waits for the first attempt to withdraw the last leadership, which may take longer than the release waits.
+    async fn finish_withdrawal(&self) {
+        let goal = *self.wanted.borrow();
+        if let DesiredObject::NotLeader(Some(_)) = goal {
+            for mut publisher in self.tries.clone() {
+                until_attempted(&mut publisher, goal).await;
             }
         }
     }
