@@ -26,14 +26,14 @@ paths:
       operationId: takeLease
       summary: Take a lease
       description: |
-        The request is a lock or a `campaign`. To a campaign, pause, switchover, priority and history apply. Closing the
-        connection gives the wait up.
+        The request is a lock or a `campaign`. Pauses, switchovers, priorities and the history apply only to campaigns. Closing the
+        connection cancels the wait.
       security: [{}, token: []]
       parameters:
         - name: Quorate-Lease-Id
           in: header
           description: |
-            The id that the lease is to have: random, and new for each request. With it the client can delete a lease
+            The id for the new lease: random, and new for each request. With it the client can delete a lease
             whose response it never got. Earlier agents ignore the header, so use the `id` of a response.
           schema: { $ref: "#/components/schemas/ChosenLeaseId" }
       requestBody:
@@ -58,13 +58,13 @@ paths:
             Retry-After: { description: Seconds., required: true, schema: { type: integer } }
           content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
         "500": { $ref: "#/components/responses/Error", description: "`internal`." }
-        "503": { $ref: "#/components/responses/Error", description: "`shutting-down`: the agent is ending. Requests that wait get this, too." }
+        "503": { $ref: "#/components/responses/Error", description: "`shutting-down`: the agent is shutting down. Requests that wait get this, too." }
 
   /leases/{id}/keep:
     post:
       tags: [leases]
       operationId: keepLease
-      summary: Keep a lease, and learn whether the work must stop
+      summary: Keep a lease alive, and learn whether the work must stop
       security: [{}, token: []]
       parameters: [$ref: "#/components/parameters/LeaseId"]
       requestBody:
@@ -75,13 +75,13 @@ paths:
               additionalProperties: false
               properties:
                 waitMs:
-                  description: Respond when there is news, at the latest after this time or half a TTL.
+                  description: Long polling. The agent responds when the lease changes, at the latest after this time or half a TTL.
                   type: [integer, "null"]
                   minimum: 0
                   maximum: 86400000
       responses:
         "200":
-          description: A new promise. An end never moves back.
+          description: The lease's new deadlines. Its end is never earlier than in a previous response.
           content: { application/json: { schema: { $ref: "#/components/schemas/Promise" } } }
         "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a field is missing, unknown or wrong." }
         "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/libraries/http.md." }
@@ -141,7 +141,7 @@ paths:
       tags: [election]
       operationId: leaderz
       summary: Whether this candidate leads
-      description: For a worker, before each act.
+      description: A worker calls this before each operation that only the leader may perform.
       parameters: [$ref: "#/components/parameters/Election"]
       responses:
         "200":
@@ -165,14 +165,14 @@ paths:
     get:
       tags: [election]
       operationId: verify
-      summary: Ask the voters whether a term still leads, and get a promise
+      summary: Ask the voters to confirm a term, and get a time in which nobody else can lead
       description: |
-        For an act that no resource can refuse. A handover waits for the promised time and `timing.fenceMargin`.
+        Call this before an operation whose target cannot check fencing tokens. A handover waits for the promised time and `timing.fenceMargin`.
       parameters:
         - { name: term, in: query, required: true, schema: { $ref: "#/components/schemas/Term" } }
         - name: forMs
           in: query
-          description: The most time to promise. Without it, all that is left of the lease. 0 only verifies the term.
+          description: The maximum duration of your operation. The default is the rest of the lease. 0 only verifies the term.
           schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/Election"
       responses:
@@ -236,7 +236,7 @@ paths:
       parameters:
         - name: forMs
           in: query
-          description: How long this candidate does not campaign, from 1000 on. The longest wait wins. 0 ends the wait, and hands nothing over.
+          description: How long this candidate does not campaign, at least 1000. The longest wait wins. 0 ends the wait, and hands nothing over.
           schema: { type: integer, minimum: 0, maximum: 3600000, default: 30000 }
         - name: election
           in: query
@@ -280,7 +280,7 @@ paths:
     get:
       tags: [health]
       operationId: readyz
-      summary: Whether this candidate is able to take part
+      summary: Whether this candidate can take part in the election
       parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
       responses:
         "200": { $ref: "#/components/responses/Text", description: Ready. }
@@ -479,7 +479,7 @@ components:
         stopInMs: { $ref: "#/components/schemas/StopIn" }
         endsInMs: { $ref: "#/components/schemas/EndsIn" }
         reason:
-          description: Present if the work must stop; `stopInMs` is then 0 for good. For logs; more words may be added.
+          description: Present if the work must stop; `stopInMs` is then 0 for good. For logs; more values may be added.
           type: string
           examples: [resigned, shutdown, silent, lapsed, lost]
 
@@ -488,7 +488,7 @@ components:
       required: [error, code]
       properties:
         error: { type: string, description: "A message for people, with the remedy." }
-        code: { type: string, description: A word for programs. Each response names its words. }
+        code: { type: string, description: A machine-readable error code. Each response lists its codes. }
 
     NotTaken:
       type: object
@@ -501,10 +501,10 @@ components:
           enum: [locked, voters-missing, voters-started, undecided, paused, other-voters, other-format, other-trust-servers]
         holder: { $ref: "#/components/schemas/Leader" }
         holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: "With a `limit`: one for each slot." }
-        retryInMs: { $ref: "#/components/schemas/Milliseconds", description: "From when another try can succeed, unless the lease is renewed. It is renewed during a hold, too." }
+        retryInMs: { $ref: "#/components/schemas/Milliseconds", description: "The time until a retry can succeed, unless the lease is renewed. It is renewed during a hold, too." }
 
     Leader:
-      description: Who leads, or holds a name; null if nobody is known to.
+      description: Who leads, or holds a name; null if none is known.
       type: [object, "null"]
       required: [identity, cluster, address, term]
       properties:
@@ -555,7 +555,7 @@ components:
         absentRevisions: { $ref: "#/components/schemas/AbsentRevisions" }
 
     SetStatus:
-      description: Of a process with several elections, if the request names none.
+      description: The summary of a process with several elections, if the request names none.
       type: object
       required: [identity, ttlMs, quorum, voters, elections, candidates]
       properties:

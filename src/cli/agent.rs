@@ -12,13 +12,13 @@ use super::{Exit, Supervision, output};
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = shown)]
 pub(super) struct AgentArguments {
-    /// Print the effective configuration as YAML, passwords masked, and end
+    /// Print the effective configuration as YAML, passwords masked, and exit
     #[arg(long)]
     print_config: bool,
-    /// The most leases at a time, including those that requests wait for; lowered to fit the limit of open files
+    /// The maximum number of leases, including those that requests wait for; lowered to fit the limit of open files
     #[arg(long, value_name = "NUMBER", default_value_t = 4096, value_parser = value_parser!(u16).range(1..))]
     max_leases: u16,
-    /// The most requests that wait at a time; one with a limit counts once for each slot
+    /// The maximum number of waiting requests; one with a limit counts once for each slot
     #[arg(long, value_name = "NUMBER", default_value_t = 1024, value_parser = value_parser!(u16).range(1..))]
     max_waiting: u16,
     #[command(flatten)]

@@ -28,7 +28,7 @@ pub(super) struct ChangeVotersArguments {
     /// The longest TTL of any election or lock of the key prefix; replaces the 10m that a voter assumes after losing its data
     #[arg(long, value_name = "DURATION", value_parser = positive)]
     max_ttl: Option<Duration>,
-    /// How long to wait for voters and holders in all; waits for a TTL to pass do not count
+    /// The total time to wait for voters and lease holders; waits for a TTL to pass do not count
     #[arg(long, value_name = "DURATION", value_parser = positive, default_value = "10m")]
     timeout: Duration,
     #[command(flatten)]
@@ -78,7 +78,7 @@ impl Operator for Terminal {
     }
 
     fn confirm(&mut self) -> io::Result<bool> {
-        output::is_confirmed("Do all candidates have both lists, and shall the voters be changed?")
+        output::is_confirmed("All candidates must have both lists. Change the voters now?")
     }
 }
 
@@ -97,9 +97,7 @@ async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Ex
     } else if io::stdin().is_terminal() {
         ChangeMode::Confirm
     } else {
-        output::print_error(
-            "change-voters asks before it changes anything, and there is no terminal to ask at; give --yes",
-        );
+        output::print_error("change-voters needs confirmation, and there is no terminal; give --yes");
         return Ok(Exit::Usage);
     };
     let summary = change.summary();

@@ -7,7 +7,7 @@ use quorate_config::keys;
 
 use super::{Exit, output};
 
-/// Print the completions of a shell
+/// Print the completion script for a shell
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct CompletionArguments {
@@ -18,7 +18,7 @@ pub(super) struct CompletionArguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  # bash, in this shell; put the line into ~/.bashrc for all
+  # bash, in this shell; put the line into ~/.bashrc for every shell
   source <(quorate completion bash)
 
   # zsh
@@ -27,7 +27,7 @@ Examples:
   # fish
   quorate completion fish > ~/.config/fish/completions/quorate.fish
 
-zsh looks where fpath says: have ~/.zfunc in it before compinit runs.";
+For zsh, add ~/.zfunc to fpath before compinit runs.";
 
 pub(super) fn execute(arguments: &CompletionArguments, command: clap::Command) -> anyhow::Result<Exit> {
     let mut script = Vec::new();

@@ -5,7 +5,7 @@ use quorate_demo::Outcome;
 
 use super::{Exit, output};
 
-/// Start five Redis servers and three candidates here, and break them: by keys, or as a script does
+/// Start five Redis servers and three candidates here, and make them fail, interactively or by a script
 ///
 /// On a terminal it shows all of them live: who leads until when, what each voter remembers, and what happened and why.
 /// Keys kill, stop, resume or gracefully end a candidate, and kill or restart a voter, empty or with its data. With
@@ -13,7 +13,7 @@ use super::{Exit, output};
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct DemoArguments {
-    /// Play the eight scenes and end
+    /// Run eight scripted failure and recovery scenarios, and exit
     #[arg(long)]
     pub(super) script: bool,
 }
@@ -29,7 +29,7 @@ Examples:
 Needs redis-server or valkey-server on the PATH, and nothing else: ports are free ones on loopback, files are in a \
 temporary directory, and all of it is gone at the end.
 
-Exits with 1 if anything was not as the protocol promises.";
+Exits with 1 if the demo sees a violation of the protocol's guarantees.";
 
 pub(super) fn execute(arguments: &DemoArguments) -> anyhow::Result<Exit> {
     let DemoArguments { script } = arguments;

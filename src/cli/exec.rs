@@ -24,7 +24,7 @@ use super::since::{self, SINCE_0_2, SINCE_0_3};
 use super::variables::{self, Variables};
 use super::{Exit, Supervision, campaigning, output};
 
-/// Run a command while leading, never longer, and nowhere else at the same time
+/// Run a command only on the leader, and stop it before another candidate leads
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = variables::in_help, groups = since::groups())]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
@@ -32,16 +32,16 @@ pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
     #[arg(long, group = SINCE_0_3)]
     once: bool,
-    /// The signal that asks the command to stop. A shell passes none on: let it start a server by `exec`, above all for WINCH,
-    /// which does not even end the shell [default: TERM]
+    /// The signal that asks the command to stop. A shell forwards no signals, so let it start a server with `exec`, above
+    /// all for WINCH, which the shell ignores [default: TERM]
     #[arg(long, env = "QUORATE_STOP_SIGNAL", value_name = "SIGNAL", value_parser = signal)]
     stop_signal: Option<Signal>,
-    /// After the command has ended by itself: hand over, campaign and run it again; or, after exit code 0, restart it at
-    /// once under the same lease; or exit with its exit code; or go on leading without it [default: release]
+    /// What to do when the command exits by itself. release: hand over and campaign again; restart: after exit code 0, rerun
+    /// it under the same lease; exit: exit with its code; hold: keep leading without it [default: release]
     #[arg(long, env = "QUORATE_ON_EXIT", value_enum)]
     on_exit: Option<WhenExited>,
-    /// After the command has exited with an error, or has failed a probe or hook: do as after any other end;
-    /// or hand over and exit with its exit code, so that a container restarts. Of several elections, none ends the others.
+    /// What to do if the command exits with an error, or fails a probe or hook. continue: follow --on-exit; exit: hand over
+    /// and exit with its exit code, so that a container restarts. With several elections, a failure in one does not end the others.
     /// With --once, exit also skips the hold, so that a retry can begin
     #[arg(long, value_enum, default_value_t = WhenFailed::Continue)]
     #[arg(env = "QUORATE_ON_FAILURE", group = SINCE_0_2)]
@@ -181,10 +181,10 @@ The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
 
 When leadership ends the command gets the stop signal, and is killed with everything it has started before anybody \
-else can lead; docs/reference/exec.md names what can survive. SIGTERM ends the command within timing.drainTimeout, then releases the lease; a second one ends at \
+else can lead; docs/reference/exec.md names what can survive. SIGTERM ends the command within timing.drainTimeout, then releases the lease; a second signal exits at \
 once. SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM and SIGWINCH are forwarded, unless they were ignored from the start (nohup). \
-If the command exits within timing.drainTimeout after one of them, exec exits too instead of running it again. Without a \
-command SIGHUP and SIGQUIT end exec.
+If the command exits within timing.drainTimeout after one of them, exec exits too instead of running it again. While no \
+command runs, SIGHUP and SIGQUIT end exec.
 
 A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, and after SIGTERM, exec \
 exits with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \

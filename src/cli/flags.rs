@@ -45,7 +45,7 @@ impl Args for ConfigFlags {
             .value_parser(value_parser!(PathBuf));
         let default = "$QUORATE_CONFIG, else /etc/quorate/quorate.yaml if it is there";
         command
-            .next_help_heading("Configuration (stronger than QUORATE_* and the file)")
+            .next_help_heading("Configuration (overrides QUORATE_* and the file)")
             .arg(file.help(format!("The YAML file [default: {default}]")))
             .args(KEYS.iter().filter_map(argument))
     }

@@ -13,8 +13,8 @@ use super::since::SINCE_0_3;
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Health checks of the work (too many failures in a row: hand over)")]
 pub(super) struct HealthFlags {
-    /// Check this URL; a status from 200 to 399 is healthy. Under `exec` with several elections, {election} in its path or query
-    /// is the name
+    /// Check this URL; a status from 200 to 399 is healthy. Under `exec` with several elections, {election} in its path or query is
+    /// replaced by the election's name
     #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = |url: &str| without_ipv4_brackets(url).parse::<HealthTarget>())]
     #[arg(env = "QUORATE_HEALTH_HTTP")]
     http: Option<HealthTarget>,
@@ -22,7 +22,7 @@ pub(super) struct HealthFlags {
     #[arg(long = "health-tcp", group = "probe", value_name = "HOST:PORT", value_parser = |address: &str| without_ipv4_brackets(address).parse::<HealthPort>())]
     #[arg(env = "QUORATE_HEALTH_TCP")]
     tcp: Option<HealthPort>,
-    /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
+    /// Run this with sh -c; code 0 is healthy. Under `exec` it runs in the environment of the command, but outside of its PID namespace
     #[arg(long = "health-cmd", env = "QUORATE_HEALTH_CMD", group = "probe", value_name = "LINE")]
     cmd: Option<String>,
     /// Send the httpGet or grpc of a probe in a pod's manifest, such as {"grpc":{"port":9000}}: for HTTPS, headers or gRPC
@@ -33,7 +33,7 @@ pub(super) struct HealthFlags {
     #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
     #[arg(env = "QUORATE_HEALTH_INTERVAL")]
     interval: Duration,
-    /// A check that takes longer has failed
+    /// The timeout of each health check
     #[arg(long = "health-timeout", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "2s", value_parser = positive)]
     #[arg(env = "QUORATE_HEALTH_TIMEOUT")]
     timeout: Duration,

@@ -28,7 +28,7 @@ use wrapping::WrappingFlags;
 /// The maximum input size: several times the manifests of the largest charts with their custom resources.
 const INPUT_LIMIT_BYTES: u64 = 64 << 20;
 
-/// Make the workloads in Kubernetes manifests singletons: manifests in, manifests out
+/// Add leader election to the workloads in Kubernetes manifests, and print the result
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("source"))]
 #[command(group = ArgGroup::new("task").args(["release", "voter", "remove", "reuse_values"]).multiple(true).required(true))]
@@ -40,7 +40,7 @@ pub(super) struct InjectArguments {
     /// Use the voters of this Helm release of Quorate, in the workload's namespace
     #[arg(long, group = "source", value_name = "NAME", value_parser = name)]
     release: Option<String>,
-    /// What the names of the release's objects begin with, if it has fullnameOverride, nameOverride or an alias
+    /// The name prefix of the release's objects, if it has fullnameOverride, nameOverride or an alias
     #[arg(long, conflicts_with_all = ["voter", "remove"], value_name = "NAME", value_parser = name)]
     fullname: Option<String>,
     /// Use your own voters instead of a release. Repeat the flag for each
@@ -53,7 +53,7 @@ pub(super) struct InjectArguments {
     /// with --release also auth-N, sentinel-N or tls-N for voter N. May be repeated
     #[arg(long, value_name = "[USE=]NAME", value_parser = secret)]
     secret: Vec<(String, String)>,
-    /// What is trusted of your own voters; a release has the value trustServers [default: none]
+    /// How far to trust the servers of your own voters; for a release, set the value trustServers [default: none]
     #[arg(long, conflicts_with_all = ["release", "remove"], value_name = "WHAT", value_parser = ["none", "data", "all"])]
     trust_servers: Option<String>,
     /// Undo the injection. A workload that was injected at 0 replicas gets 1, unless it is at 0 now
@@ -77,12 +77,12 @@ pub(super) struct InjectArguments {
     /// The same as --mode agent. The containers find its socket by `QUORATE_SOCKET`
     #[arg(long, conflicts_with_all = ["mode", "remove"])]
     agent: bool,
-    /// Which pods are Ready. Readiness gates traffic and stops no work. leader also sets a strategy with which
-    /// rollouts end [default: candidate]
+    /// Which pods are Ready. Readiness gates traffic and stops no work. leader also sets an update strategy that
+    /// lets rollouts finish [default: candidate]
     #[arg(long, value_enum, value_name = "WHO")]
     readiness: Option<ReadinessFlag>,
-    /// Which pods get requests. leader: the leader labels its pod, a Role lets it, and the Services and monitors in the
-    /// input leave the standbys out. All pods stay Ready, so rollouts end [default: all]
+    /// Which pods get requests. leader: the leader labels its pod, a Role permits that, and the Services and monitors in the
+    /// input leave the standbys out. All pods stay Ready, so rollouts finish [default: all]
     #[arg(long, value_enum, value_name = "WHO")]
     traffic: Option<TrafficFlag>,
     /// The name of the election. Begin it with `$(POD_NAMESPACE)/`, so that a copy in another namespace has its own
@@ -101,7 +101,7 @@ pub(super) struct InjectArguments {
     /// from the registry]
     #[arg(long, value_name = "LINE", value_parser = words)]
     command: Option<Words>,
-    /// Ask no registry for the command of an image
+    /// Do not look up an image's command in its registry
     #[arg(long)]
     no_registry: bool,
     #[command(flatten)]
@@ -109,10 +109,10 @@ pub(super) struct InjectArguments {
     /// The candidate's port [default: the first from 9797 that the pod does not name]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1024..))]
     port: Option<u16>,
-    /// Check the work's health at this URL, and not as its probes do
+    /// Check the work's health at this URL, instead of with its probes
     #[arg(long, group = "health", value_name = "URL")]
     health_http: Option<String>,
-    /// Check the work's health with sh -c, and not as its probes do
+    /// Check the work's health with sh -c, instead of with its probes
     #[arg(long, group = "health", value_name = "LINE")]
     health_cmd: Option<String>,
     /// Do not check the work by its probes
@@ -151,7 +151,7 @@ Examples:
   kubectl get deployment billing -o yaml | quorate inject --reuse-values \\
     --no-trials | kubectl apply -f -
 
-  # its Service leads to that pod alone
+  # route its Service only to the leader
   quorate inject --release leader --traffic leader billing.yaml
 
   # after Kustomize, on your own voters
@@ -165,7 +165,7 @@ Examples:
   # an operator that asks an agent in its pod for leases
   quorate inject --release leader --agent operator.yaml
 
-  # as it was before
+  # undo the injection
   kubectl get deployment billing -o yaml | quorate inject --remove \\
     | kubectl apply -f -
 

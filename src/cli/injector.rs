@@ -54,10 +54,10 @@ pub(super) struct InjectorArguments {
     /// How long it keeps serving after SIGTERM
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = delay)]
     shutdown_delay: Duration,
-    /// The least important level that is logged
+    /// The minimum level that is logged
     #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = one_of(LogLevel::ALL, LogLevel::word))]
     log_level: LogLevel,
-    /// The shape of a line in the log
+    /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value = "auto", value_parser = one_of(LogFormat::ALL, LogFormat::word))]
     log_format: LogFormat,
     /// Flags of `quorate inject` for all pods. A pod's annotations add more

@@ -27,8 +27,8 @@ Examples:
   quorate install /opt/quorate
 
 The worker's container, of any image, then runs /opt/quorate/quorate exec -- ./worker from the same volume. \
-The copy replaces an older one at once and whole. It runs in an image without a C library only where this program was \
-built statically (`make static`, and so the image): it says so if not.";
+The copy replaces an older one atomically. It runs in an image without a C library only if this program was \
+built statically, as by `make static` and in Quorate's image. Otherwise install prints a warning.";
 
 pub(super) fn execute(arguments: &InstallArguments) -> anyhow::Result<Exit> {
     let directory = &arguments.directory;

@@ -13,21 +13,21 @@ use super::flags::{ConfigFlags, election_name, of_asking};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
 
-/// Let nobody lead for a while: the work stops everywhere, and goes on by itself afterwards
+/// Pause an election for a given time: the work stops everywhere, and resumes automatically
 #[derive(Debug, Args)]
 #[command(after_help = PAUSE_EXAMPLES)]
 pub(super) struct PauseArguments {
     /// How long nobody leads, from 1s to 720h
     #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", value_parser = lasting)]
     lasts: Duration,
-    /// Why, for those who wonder; at most 200 characters
+    /// The reason for the pause, shown in the status and the log; at most 200 characters
     #[arg(long, value_name = "TEXT", value_parser = reason)]
     reason: Option<String>,
     #[command(flatten)]
     pub(super) common: CommonArguments,
 }
 
-/// End a pause before its time
+/// End a pause early
 #[derive(Debug, Args)]
 #[command(after_help = RESUME_EXAMPLES)]
 pub(super) struct ResumeArguments {
@@ -68,11 +68,11 @@ Candidates that are started meanwhile wait, too. `quorate status`, /status and t
 election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. A pause never shortens one \
 with another author or reason. `quorate resume` ends both.
 
-It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
+It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks are not paused: one that is held for longer counts as an \
 election that is still led. If the voters' user may not list the elections (HSCAN), it cannot wait, and exits with 75.
 
 Exits with 0 when nobody leads, 69 if fewer than a quorum of voters respond or they store another list of voters, and 75 if somebody still leads although the time to \
-stop the work (timing.drainTimeout) or the pause itself is over: candidates of earlier versions know no pause.";
+stop the work (timing.drainTimeout) or the pause itself is over: candidates of earlier versions do not support pauses.";
 
 const RESUME_EXAMPLES: &str = "\
 Examples:
@@ -83,7 +83,7 @@ Examples:
 
 With --all, elections that were also paused one by one stay paused, and are named.
 
-Exits with 0, also if there was no pause, with 1 if the election stays paused because all of the key prefix are, and with 69 if \
+Exits with 0, also if there was no pause, with 1 if the election stays paused because the whole key prefix is paused, and with 69 if \
 fewer than a quorum of voters respond or they store another list of voters.";
 
 pub(super) const NO_TRIAL: &str =

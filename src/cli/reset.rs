@@ -43,18 +43,18 @@ Examples:
   # from a, b, c to a, d, e; the servers of b and c are gone for good
   quorate reset --config new.yaml --gone b --gone c
 
-Voters keep one memory for all elections of a key prefix (keyPrefix), so a reset concerns every one of them: it lists \
+All elections of a key prefix (keyPrefix) share their data on the voters, so a reset affects every one of them. It lists \
 those that are held.
 
 `quorate change-voters` changes the voters while candidates run. Or stop all candidates, reset with the new list, start \
 them with it. With formerVoters, a reset undoes an unfinished change. After a halt \
 (onEpochReset: halt): stop all candidates, reset, start them; if all voters are empty, any candidate that starts \
-ends the halt. To uninstall: stop all candidates, reset; the memory \
+ends the halt. To uninstall: stop all candidates, reset; the data \
 has no TTL and stays for ever otherwise.
 
 It watches the voters for a little more than the longest TTL known there. It refuses if anything changes meanwhile, \
-or if a leader may live on voters that cannot be read. The next start is an epoch reset, whose terms are larger than \
-all before because they begin at the clock.
+or if a leader may hold a lease at voters that cannot be read. The next start is an epoch reset, whose terms are larger than \
+all before because they start from the current time.
 
 Exits with 0 if nothing is left, with 1 if it refused or could not finish, and with 69 if fewer than a quorum of the \
 configured voters respond.";
@@ -63,9 +63,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &ResetArguments) -> anyhow::Res
     let config = warned(loaded);
     let is_asked = !arguments.yes;
     if is_asked && !std::io::stdin().is_terminal() {
-        output::print_error(
-            "reset asks before it removes anything, and there is no terminal to ask at; give --yes",
-        );
+        output::print_error("reset needs confirmation, and there is no terminal; give --yes");
         return Ok(Exit::Usage);
     }
     Ok(block_on(reset(&config, arguments, is_asked))?
@@ -79,7 +77,7 @@ async fn reset(config: &Config, arguments: &ResetArguments, is_asked: bool) -> R
         return Ok(print_leftovers(reset.unread().as_slice()));
     }
     output::print(&text::plan(config, &reset))?;
-    if is_asked && !output::is_confirmed("Have all candidates been stopped, and shall this be removed?")? {
+    if is_asked && !output::is_confirmed("All candidates must be stopped. Remove this data now?")? {
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
     }

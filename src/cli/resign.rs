@@ -18,27 +18,27 @@ use quorate_config::duration;
 use super::output::{OutputFormat, quoted};
 use super::{Exit, block_on, output};
 
-/// Ask an agent to hand over leadership, and not to campaign for a while
+/// Ask a candidate to hand over leadership, and not to campaign for a while
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ResignArguments {
-    /// How long the agent does not campaign afterwards, from 1s to 1h. 0 ends the wait of an earlier resign, and stops no work
+    /// How long the candidate does not campaign afterwards, from 1s to 1h. 0 ends the wait of an earlier resign, and stops no work
     #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = stand_back)]
     stand_back: Duration,
-    /// The election that the agent takes part in; an agent of another one is left alone [default: that of the
+    /// The candidate's election; a candidate of another one is left alone [default: that of the
     /// configuration, if there is one]. Of several elections, the ones to hand over; repeat it for each [default: all]
     #[arg(long, value_name = "NAME")]
     election: Vec<String>,
     /// The same as --election
     #[arg(value_name = "ELECTION", conflicts_with_all = ["election", "all"])]
     name: Option<String>,
-    /// Ask every agent of this host, whatever its elections and its port. This also stops cron jobs that are running
+    /// Ask every quorate process on this host, whatever its elections and its port. This also stops cron jobs that are running
     #[arg(long, conflicts_with_all = ["election", "address"])]
     all: bool,
-    /// The address of the agent [default: this host, at the port of http.listen]
+    /// The address of the candidate [default: this host, at the port of http.listen]
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     address: Option<String>,
-    /// The file with the agent's token, to ask from another host [default, for the agent of this host: http.resignTokenFile]
+    /// The file with the candidate's token, to ask from another host [default, for a candidate on this host: http.resignTokenFile]
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
     /// Messages for people, or JSON for programs
@@ -61,13 +61,13 @@ Examples:
   # the maintenance is over: campaign again
   quorate resign --all --for 0
 
-  # the candidate of the configured election; it names what still leads here
+  # the configured election; also lists what else this host still leads
   quorate resign
 
-  # of several candidates on this host, that of this election
+  # choose by election, if several candidates run on this host
   quorate resign reports
 
-  # of many elections of an agent, only these
+  # only some of a candidate's elections
   quorate resign --election shard-7 --election=shard-{10..19}
 
   # in a pod
@@ -76,7 +76,7 @@ Examples:
   # in a pod of the chart's mode: exec
   kubectl exec orders-7c9f-x2x4v -- /opt/quorate/quorate resign
 
-  # another host's agent, whose http.resignTokenFile holds this token
+  # a candidate on another host, whose http.resignTokenFile holds this token
   quorate resign --address 10.1.2.3:9797 --token-file token
 
   # the same without this program
@@ -84,13 +84,12 @@ Examples:
 
 The leader stops its work, releases the lease, notifies the other candidates, and does not campaign for the \
 given time. Another candidate takes over; if there is none, nobody leads. A standby does not campaign for that \
-time either. Of several waits, the longest applies. An agent accepts this from its own host, or from anyone who has its token.
+time either. Of several waits, the longest applies. A candidate accepts this from its own host, or from anyone who has its token.
 
-Exits with 0 when the agent does not lead any more, and with 1 if it refuses, does not respond, or is of another election. \
+Exits with 0 when the candidate does not lead any more, and with 1 if it refuses, does not respond, or belongs to another election. \
 With --all it exits with 0 when nothing leads on this host any more. With --for 0 it exits with 0 when the wait has ended.";
 
-const WAITING: &str =
-    "no answer yet: it comes when the work has stopped and the lease is released; waiting for it";
+const WAITING: &str = "no answer yet: waiting until the work has stopped and the lease is released";
 
 /// The range of `--for` that agents accept.
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));

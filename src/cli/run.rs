@@ -46,13 +46,13 @@ Examples:
   # lead only while the worker next to it is healthy
   quorate run --config quorate.yaml --health-http http://localhost:8080/healthz
 
-  # what would it do? (64 and a message if something is wrong)
+  # validate and print the configuration; exits with 64 if it is invalid
   quorate run --config quorate.yaml --print-config
 
-  # who may act now?
+  # does this candidate lead now?
   curl -i http://localhost:9797/leaderz?election=orders-writer
 
-SIGTERM, SIGINT and SIGHUP stop leading, release the lease, and exit with 0; a second one ends at once. \
+SIGTERM, SIGINT and SIGHUP stop leading, release the lease, and exit with 0; a second signal exits at once. \
 Under nohup, SIGHUP does nothing.";
 
 pub(super) fn execute(

@@ -27,7 +27,7 @@ use super::output::{Reader, TableFormat};
 use super::style::Paint;
 use super::{Exit, block_on, output, warned};
 
-/// Ask the voters who leads; needs no running agent
+/// Ask the voters who leads; needs no running candidate
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
 #[command(arg = election_name().conflicts_with("all"))]

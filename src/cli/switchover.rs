@@ -11,7 +11,7 @@ use super::flags::{ConfigFlags, election_name, of_asking, positive};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
 
-/// Hand leadership over to a certain candidate
+/// Hand leadership over to a candidate that you choose
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
 #[command(arg = election_name())]
@@ -19,7 +19,7 @@ pub(super) struct SwitchoverArguments {
     /// The identity of the candidate that leads next
     #[arg(long, value_name = "IDENTITY", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     to: String,
-    /// Say whether it could lead, and change nothing
+    /// Report whether that candidate could lead, and change nothing
     #[arg(long)]
     dry_run: bool,
     /// How long to wait until the work of the new leader is ready
@@ -40,7 +40,7 @@ Examples:
   # go to another site before the maintenance of this one
   quorate switchover --config quorate.yaml --to orders-2
 
-  # the same by any candidate, without this program
+  # the same over HTTP, at any candidate
   curl -X POST 'http://localhost:9797/switchover?election=orders&to=orders-2'
 
 Refuses unless the candidate responds, reaches a majority of the voters quickly enough, and nothing else keeps it from \

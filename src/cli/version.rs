@@ -6,11 +6,11 @@ use serde::Serialize;
 
 use super::{Exit, output};
 
-/// Print the version, and the format of what it stores on the voters
+/// Print the version, and the format version of the data on the voters
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct VersionArguments {
-    /// For people, or for programs
+    /// Text for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = VersionOutput::Text)]
     output: VersionOutput,
 }

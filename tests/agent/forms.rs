@@ -313,7 +313,7 @@ fn a_switchover_chooses_the_next_leader(form: Form) {
         team.history() == ["first switchover", "third switchover", "second -"]
     });
     let refused = team.command(&["switchover", "--to=nobody"]).unwrap_err();
-    assert!(refused.contains("there are first, second, third"), "{refused}");
+    assert!(refused.contains("the candidates are first, second, third"), "{refused}");
 }
 
 fn a_higher_priority_takes_over_and_a_lower_one_follows(form: Form) {

@@ -118,7 +118,7 @@ fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_wait
         code == Some(0) && out.contains("is released") && out.contains("second leads term"),
         "{out}{err}"
     );
-    assert!(err.contains("it comes when the work has stopped"), "{err}");
+    assert!(err.contains("waiting until the work has stopped"), "{err}");
     eventually("the second one works", || has("works"));
     assert!(has("well"), "it began before the first one had stopped");
     assert_eq!(second.end().0, Some(143));
@@ -229,7 +229,7 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
         });
         stream.set_nonblocking(false).unwrap();
         let (code, response) = ask_over(stream, request, &[]);
-        assert!(code == 403 && response.contains("only this host may ask"), "{request}: {response}");
+        assert!(code == 403 && response.contains("must come from this host"), "{request}: {response}");
     }
     assert_eq!((leader.leads(), leader.term()), (true, term));
     let refusals = || count(&leader.log(), "asked to resign, and refused");
@@ -332,7 +332,7 @@ fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated
     let stale = directory.path().join("stale");
     std::fs::write(&stale, "first-token").unwrap();
     let (code, _, err) = resign(&["--address", &address, "--token-file", stale.to_str().unwrap()]);
-    assert!(code == Some(1) && err.contains("refuses: the token is not the one"), "{err}");
+    assert!(code == Some(1) && err.contains("refuses: the token does not match"), "{err}");
 }
 
 #[test]
@@ -346,13 +346,16 @@ fn what_cannot_be_asked_gets_a_message() {
     let closed = ReservedPort::new().unwrap();
     let free = closed.address().to_string();
     let (code, _, err) = resign(&["--address", &free]);
-    assert!(code == Some(1) && err.contains(&format!("no agent answers at {free}")), "{err}");
+    assert!(code == Some(1) && err.contains(&format!("no quorate process responds at {free}")), "{err}");
     // It takes the connection and says nothing.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let asked = boot();
     let place = silent.local_addr().unwrap().to_string();
     let (code, _, err) = resign(&["--address", &place]);
-    assert!(code == Some(1) && err.contains(&format!("no agent answers at {place} (not in time)")), "{err}");
+    assert!(
+        code == Some(1) && err.contains(&format!("no quorate process responds at {place} (not in time)")),
+        "{err}"
+    );
     assert!(since(asked) < TEST_TIMEOUT * 2, "{:?}", since(asked));
 
     // Without an address, the configuration tells where the local agent is; nothing else of it is read.
@@ -361,7 +364,7 @@ fn what_cannot_be_asked_gets_a_message() {
     let config = ["--config", file.to_str().unwrap()];
     std::fs::write(&file, format!("election: orders\nhttp: {{listen: \"{free}\"}}\n")).unwrap();
     let (code, _, err) = resign(&config);
-    assert!(code == Some(1) && err.contains(&format!("no agent answers at {free}")), "{err}");
+    assert!(code == Some(1) && err.contains(&format!("no quorate process responds at {free}")), "{err}");
     std::fs::write(&file, "http: {listen: \"127.0.0.1:0\"}\n").unwrap();
     let (code, _, err) = resign(&config);
     assert!(code == Some(64) && err.contains("give --address"), "{err}");

@@ -331,7 +331,7 @@ fn what_is_for_one_election_is_refused_for_several() {
         launch.flag(option, value).election(SHARDS).refused(64)
     };
     assert!(launch("--hard-fence", "exit").contains("leave it out, or use `exec`"));
-    assert!(launch("--election", "shard-{3..0}").contains("must not go down"));
+    assert!(launch("--election", "shard-{3..0}").contains("must be ascending"));
 }
 
 /// A candidate that reads its names from a file with this text.

@@ -98,7 +98,7 @@ const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
     ),
     (
         &["voters[0].name=a", "voters[0].url=redis://a?socket_timeout=5", "allowSingleVoter=true"],
-        &["the chart does not take", "all options but db"],
+        &["the chart does not accept", "all options but db"],
     ),
     (&["voters[0].name=a", "voters[0].url=http://a", "allowSingleVoter=true"], &["url"]),
     (

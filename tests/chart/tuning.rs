@@ -119,7 +119,7 @@ fn the_notes_lead_to_the_next_step_and_warn() {
         notes("replicas=0,fullnameOverride=own").contains("--release leader --fullname own --replicas 1 |")
     );
     let warned = notes("terminationGracePeriodSeconds=10,service.type=NodePort,resources.limits.cpu=1");
-    for words in ["less than the 35", "service.type has no effect", "throttling loses leases"] {
+    for words in ["less than the 35", "service.type has no effect", "a throttled leader may lose its lease"] {
         assert!(warned.contains(words), "{warned}");
     }
 }

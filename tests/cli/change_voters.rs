@@ -57,7 +57,7 @@ fn from_one_voter_to_three() {
     let said = the_leader_keeps_its_term("a", "abc", None);
     says(
         &said,
-        &["b and c have joined", "done: a,b,c decide", "1. see that no old configuration can reach a,"],
+        &["b and c have joined", "done: a,b,c decide", "1. make sure that no old configuration can reach a,"],
     );
 }
 
@@ -65,7 +65,7 @@ fn from_one_voter_to_three() {
 #[ignore = "needs other versions of the server"]
 fn from_three_voters_to_five() {
     let said = the_leader_keeps_its_term("abc", "abcde", None);
-    says(&said, &["1. see that no old configuration can reach a, b and c", "2. remove formerVoters"]);
+    says(&said, &["1. make sure that no old configuration can reach a, b and c", "2. remove formerVoters"]);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn from_five_voters_to_three() {
         &said,
         &[
             "1. take away Quorate's access to a and b",
-            "2. see that no old configuration can reach c, d and e",
+            "2. make sure that no old configuration can reach c, d and e",
         ],
     );
 }

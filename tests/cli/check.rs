@@ -267,10 +267,10 @@ fn a_young_memory_is_checked_for_the_configured_ttl() {
     };
     // Marks prove the age. A long ttl that came after the floor concerns no lost data.
     assert_eq!(standing(&[":waited", "0", ":age", "21000", ":told", "600000"], "10s"), "");
-    says(standing(&[":age", "21000"], "30s"), ["\"warning\"", "older than the TTL"]);
+    says(standing(&[":age", "21000"], "30s"), ["\"warning\"", "for longer than the TTL"]);
     // As after a reset that could not read the other voters: at most twice the configured ttl counts.
     assert_eq!(standing(&[":lost", "600000"], "10s"), "");
-    says(standing(&[":age", "19000"], "10s"), ["\"warning\"", "for the present leader only"]);
+    says(standing(&[":age", "19000"], "10s"), ["\"warning\"", "only for the current leader"]);
     says(standing(&[":unused", "60000"], "10s"), ["\"warning\"", "locks can use it"]);
 }
 
@@ -420,7 +420,7 @@ fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
     let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "100ms").output().unwrap();
     let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
     is_found(&verdict, "b", "roundTrip", "failure", "timing.voterTimeout is 100ms");
-    is_found(&verdict, "b", "connection", "warning", "to connect takes");
+    is_found(&verdict, "b", "connection", "warning", "connecting takes");
     assert!(verdict["voter"][1]["roundTripMs"].as_f64().unwrap() >= 120.0, "{verdict:#}");
 }
 

@@ -173,7 +173,9 @@ fn prepared() -> Servers {
 fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
     let mut servers = prepared();
     servers.mark("abcde", JOINT);
-    for (lists, hidden) in [(OLD, "may live on d and e"), (NEW, "may live on a and b")] {
+    for (lists, hidden) in
+        [(OLD, "may still hold a lease at d and e"), (NEW, "may still hold a lease at a and b")]
+    {
         let (code, said) = servers.run(&["reset", "--yes"], lists);
         says(&said, &[hidden, "Reset with both lists (voters c,d,e; formerVoters a,b,c)"]);
         assert_eq!((code, servers.remember()), (Some(1), 5));
@@ -204,7 +206,7 @@ fn a_reset_after_a_change_needs_the_new_list_alone() {
     let (code, said) = servers.run(&["reset", "--yes"], BOTH);
     says(&said, &["the change to c, d and e has finished", "remove formerVoters"]);
     assert_eq!((code, servers.remember()), (Some(1), 5));
-    says(&servers.run(&["reset", "--yes"], OLD).1, &["may live on d and e"]);
+    says(&servers.run(&["reset", "--yes"], OLD).1, &["may still hold a lease at d and e"]);
 
     let (code, said) = servers.run(&["reset", "--yes"], NEW);
     assert_eq!((code, servers.remember()), (Some(0), 2), "{said}");

@@ -105,7 +105,7 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
     for (flags, code, said) in [
         (&["--release=leader"][..], 1, "--command"),
         (&[], 2, "--release"),
-        (&["--release=Leader"], 2, "small letters"),
+        (&["--release=Leader"], 2, "lower-case letters"),
         (&["--voter=a=redis://a", "--voter=b=redis://b"], 2, "--voter must be an odd"),
         (&["--voter=a=redis://:hunter2@a"], 2, "--secret"),
         (&["--voter=a=redis://a", "--former-voter=b=redis://:hunter2@b"], 2, "--secret"),

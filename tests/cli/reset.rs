@@ -166,10 +166,13 @@ fn a_leader_that_may_live_on_voters_that_cannot_be_read_is_not_forgotten_unless_
     let others = [Version::Redis70.start(), Version::Redis70.start()];
     let urls = [("a", voters.servers[0].url()), ("d", others[0].url()), ("e", others[1].url())];
     let (code, said) = reset(&urls, &["--yes"]);
-    says(&said, &["belongs to the voters a, b and c", "may live on b and c", "--gone b --gone c"]);
+    says(
+        &said,
+        &["belongs to the voters a, b and c", "may still hold a lease at b and c", "--gone b --gone c"],
+    );
     assert_eq!((code, remembers(&voters.servers[0])), (Some(1), true));
     let (code, said) = reset(&urls, &["--yes", "--gone=a"]);
-    says(&said, &["--gone a: it is there and answers"]);
+    says(&said, &["--gone a: this voter still responds"]);
     assert_eq!(code, Some(1));
     says(&reset(&urls, &["--yes", "--gone=x"]).1, &["--gone x: no voter stores such a name"]);
     // One of the two leaves no quorum to the other.
@@ -278,7 +281,7 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
 fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
     let mut voters = Voters::experienced(3, TTL);
     let (code, said) = reset(&voters.urls(), &[]);
-    says(&said, &["there is no terminal to ask at; give --yes"]);
+    says(&said, &["there is no terminal; give --yes"]);
     assert_eq!((code, voters.servers.iter().all(remembers)), (Some(2), true));
 
     voters.servers[0].command(&["HSET", MEMORY, ":highest", "9007199254740990"]).unwrap();
@@ -287,7 +290,7 @@ fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
     assert_eq!(code, Some(1));
     voters.servers[0].command(&["HSET", MEMORY, ":highest", "7", ":format", "3"]).unwrap();
     let (code, said) = reset(&voters.urls(), &["--yes"]);
-    says(&said, &["what a stores has format 3, and this version of Quorate knows format 2"]);
+    says(&said, &["the data at a has format 3, and this version of Quorate knows format 2"]);
     assert_eq!(code, Some(1));
     voters.servers[0].command(&["HSET", MEMORY, ":format", "2"]).unwrap();
 

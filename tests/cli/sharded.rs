@@ -150,6 +150,6 @@ fn a_hashing_policy_that_ignores_tags_is_named_as_the_cause() {
         let (code, said) = service.output("a", &[command]);
         let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(code != Some(0) && said.contains("standard hashing policy"), "{said}");
-        assert!(!said.contains("that passes"), "{said}");
+        assert!(!said.contains("this is temporary"), "{said}");
     }
 }

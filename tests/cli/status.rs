@@ -126,7 +126,10 @@ async fn a_leader_is_reported_with_term_validity_and_margin_and_nothing_is_chang
     let before = trio.everything();
     let (text, code) = trio.reported();
     says(&text, &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"]);
-    says(&text, &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader, 1 more than needed"]);
+    says(
+        &text,
+        &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader's lease, 1 more than needed"],
+    );
     says(&text, &[&Version::Redis70.number()]);
     assert!(!text.contains('\x1b'), "no colours where nobody can see them");
     assert_eq!(code, Some(0));
@@ -224,7 +227,7 @@ async fn a_replica_counts_for_nothing() {
     let elsewhere = Version::Redis70.start();
     trio.servers[2].replicate(Some(&elsewhere)).unwrap();
     let (text, code) = trio.reported();
-    says(&text, &["it is a replica; a voter must be a primary of its own", "orders-1", "2 of 3 can vote"]);
+    says(&text, &["it is a replica; a voter must be an independent primary", "orders-1", "2 of 3 can vote"]);
     assert_eq!(code, Some(0));
 }
 
@@ -246,7 +249,7 @@ async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_reported_by
     trio.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
     let (text, _) = trio.reported();
     says(&text, &["a: the lease key belongs to a client that is not Quorate and has no TTL", "foreign"]);
-    says(&text, &["b: maxmemory-policy allkeys-lru may evict what the voter remembers"]);
+    says(&text, &["b: maxmemory-policy allkeys-lru may evict Quorate's data"]);
     assert_eq!(trio.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
 }
 

@@ -152,7 +152,7 @@ fn limits_that_cannot_be_kept_are_refused() {
         ("--hold-at-most=1s --hold-at-least=2s".to_owned(), 64, "shorter than --hold-at-least"),
         ("--hold-at-most=1s --on-exit=hold".to_owned(), 64, "keeps the lease without a limit"),
         (format!("--hold-at-most=1s {roles}"), 64, "it is for jobs"),
-        (format!("--limit=2 {roles}"), 64, "there is one leader"),
+        (format!("--limit=2 {roles}"), 64, "a single leader"),
         ("--once --on-exit=restart".to_owned(), 64, "--once keeps a command from running again"),
         ("--limit=2 --priority=1".to_owned(), 64, "slots go to any candidate"),
         ("--limit=2 --election=b".to_owned(), 64, "it is for one name"),

@@ -289,6 +289,9 @@ fn a_candidate_ends_with_an_error_if_the_thread_of_its_status_file_has_ended() {
     for name in ["orders", SET] {
         let one = start(run(&stage, "one").election(name).environment("PLANTED_STATUS_FILE_BREAKS", "1"));
         let (code, log) = one.ended();
-        assert!(code == Some(1) && log.contains("the thread of the status file broke"), "{code:?}: {log}");
+        assert!(
+            code == Some(1) && log.contains("the thread that writes the status file failed"),
+            "{code:?}: {log}"
+        );
     }
 }

@@ -157,8 +157,10 @@ fn resign_finds_the_one_of_several_that_leads_the_election_and_no_other() {
     let expected = [
         format!(r#"0 {{ "agent": "{address}", "election": "second","#),
         r#"0 { "agent": "127.0.0.1:9797", "election": "first","#.to_owned(),
-        "1 quorate: the agent at 127.0.0.1:9797 has the election first".to_owned(),
-        format!("1 quorate: several agents run on this host (first at 127.0.0.1:9797, second at {address})"),
+        "1 quorate: the process at 127.0.0.1:9797 has the election first".to_owned(),
+        format!(
+            "1 quorate: several quorate processes run on this host (first at 127.0.0.1:9797, second at {address})"
+        ),
     ];
     assert_eq!(said.lines().count(), expected.len(), "{said}");
     for (line, expected) in said.lines().zip(expected) {

@@ -193,5 +193,5 @@ fn what_is_not_granted_is_reported_with_what_to_grant_and_leading_goes_on() {
     eventually("it is counted", || candidate.metric(failures) >= 2.0);
     let (code, log) = candidate.end();
     assert_eq!(code, Some(0), "{log}");
-    assert!(log.contains("grant what deploy/rbac has for this gate"), "{log}");
+    assert!(log.contains("grant the permissions in deploy/rbac"), "{log}");
 }

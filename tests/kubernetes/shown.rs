@@ -237,7 +237,7 @@ fn a_service_that_is_missing_is_said_and_used_once_it_is_there() {
     let slice = space.account("slice");
     let pod = space.pod("a");
     let candidate = space.launch(&voters, &pod, &slice, &ALL[1..3]).start();
-    eventually("it says so", || candidate.log().contains("make one without a selector"));
+    eventually("it says so", || candidate.log().contains("create one without a selector"));
     space.service("orders-leader");
     eventually("it is routed", || space.routed().as_deref() == Some("a"));
 }

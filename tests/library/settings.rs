@@ -78,7 +78,7 @@ fn an_election_whose_runtime_is_gone_says_so() {
     let mut election = block_on(async { Election::builder("orders").start(&voters) }).unwrap();
     let error = block_on(election.campaign()).unwrap_err();
     assert!(matches!(error, Error::Ended { .. }), "{error}");
-    assert!(error.to_string().contains("start the election anew"));
+    assert!(error.to_string().contains("start the election again"));
 }
 
 #[test]

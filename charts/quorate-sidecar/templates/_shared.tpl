@@ -395,7 +395,7 @@ to its values. */}}
   {{- $voters := include "quorate-sidecar.voters" . | fromYamlArray -}}
   {{- $count := len $voters -}}
   {{- if and (eq $count 1) (not .Values.allowSingleVoter) -}}
-    {{- fail "quorate: voters has one server, whose every restart loses the memory of the election: name 3, 5, 7 or 9, or set allowSingleVoter=true knowingly" -}}
+    {{- fail "quorate: voters has one server, so nobody leads while it is down: name 3, 5, 7 or 9, or set allowSingleVoter=true to accept that" -}}
   {{- else if eq (mod $count 2) 0 -}}
     {{- fail (printf "quorate: voters has %d servers, an even number, which tolerates no more failures than %d: name 3, 5, 7 or 9" $count (sub $count 1)) -}}
   {{- end -}}
@@ -439,13 +439,13 @@ to its values. */}}
     {{- end -}}
     {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
     {{- if not (include "quorate-sidecar.isUrl" .url) -}}
-      {{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
+      {{- fail (printf "quorate: the chart does not accept the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
     {{- end -}}
     {{- if and .sentinelAuth (ne (include "quorate-sidecar.kindOfUrl" .url) "sentinel") -}}
       {{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
     {{- end -}}
     {{- if hasKey $names .name -}}
-      {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
+      {{- fail (printf "quorate: two voters have the name %s: give each its own permanent name" .name) -}}
     {{- end -}}
     {{- range $address := include "quorate-sidecar.addresses" .url | splitList " " -}}
       {{- with get $addresses $address -}}
@@ -676,7 +676,7 @@ compared. */}}
   {{- range .Values.extraArgs -}}
     {{- $flag := splitList "=" . | first -}}
     {{- with get $compared $flag -}}
-      {{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+      {{- fail (printf "quorate: extraArgs has %s, which bypasses the chart's check for changes that can cause two leaders: set %s" $flag .) -}}
     {{- end -}}
   {{- end -}}
   {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
@@ -704,7 +704,7 @@ compared. */}}
     {{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
     {{- $trust := include "quorate-sidecar.trust" $root | default "none" -}}
     {{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
+      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store cannot be elected: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
     {{- end -}}
   {{- end -}}
   {{- with get $installed "quorate.dev/election" -}}
@@ -719,7 +719,7 @@ compared. */}}
     {{/* No candidate has ever run with a ttl that they refuse. */}}
     {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
     {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-      {{- fail (printf "quorate: the TTL is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+      {{- fail (printf "quorate: the TTL is %d ms and would become %d ms, and candidates that differ by more than a factor of two cannot be elected: change it by at most that factor at a time, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
@@ -757,7 +757,7 @@ finished, to NEW. Takes the root and the installed lists, which differ from thos
       {{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
     {{- end -}}
   {{- else if not (include "quorate-sidecar.isCorrected" (list (last $installed) $set)) -}}
-    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may keep running: stop its old server for good, then upgrade with that value. They may also keep running if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
   {{- end -}}
 {{- end -}}
 

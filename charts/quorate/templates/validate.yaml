@@ -159,7 +159,7 @@ needs a message with a remedy. */ -}}
 {{- range include "quorate.allVoters" . | fromYamlArray -}}
   {{- /* The URL may contain a password, so the message omits it. */ -}}
   {{- if and .qualifiedUrl (not (include "quorate.isUrl" .qualifiedUrl)) -}}
-    {{- fail (printf "quorate: the chart does not take the qualifiedUrl of voter %s: write it like its url, without a login, and with a host that is found from every namespace" .name) -}}
+    {{- fail (printf "quorate: the chart does not accept the qualifiedUrl of voter %s: write it like its url, without a login, and with a host that is found from every namespace" .name) -}}
   {{- end -}}
 {{- end -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}

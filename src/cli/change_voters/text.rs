@@ -106,7 +106,7 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
     if !staying.is_empty() {
         let together = if *are_staying_a_quorum { "" } else { ", together with a retired voter" };
         steps.push(format!(
-            "see that no old configuration can reach {}: after a loss of data \
+            "make sure that no old configuration can reach {}: after a loss of data \
              there{together}, a candidate with only the old list could lead next to the real leader",
             names(staying)
         ));

@@ -12,15 +12,15 @@ use crate::cli::since::SINCE_0_2;
     next_help_heading = "Probes and hooks of the work (as in a pod's manifest, in JSON, with numbers for ports)"
 )]
 pub(super) struct LifecycleFlags {
-    /// Holds the other probes back after each start of the command. If it fails, hand over
+    /// A probe that must pass after each start of the command, before the other probes run. If it fails, the leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
     #[arg(group = SINCE_0_2)]
     startup_probe: Option<ContainerProbe>,
-    /// If it fails, hand over
+    /// A probe of the running command. If it fails, the leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
     #[arg(group = SINCE_0_2)]
     liveness_probe: Option<ContainerProbe>,
-    /// While it fails, the command runs on, but is not ready
+    /// While this probe fails, the command keeps running, but is not ready
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
     #[arg(group = SINCE_0_2)]
     readiness_probe: Option<ContainerProbe>,
@@ -28,11 +28,11 @@ pub(super) struct LifecycleFlags {
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
     #[arg(group = SINCE_0_2)]
     other_container_probe: Vec<ContainerProbe>,
-    /// Runs after each start of the command. If it fails, hand over
+    /// A hook that runs after each start of the command. If it fails, the leader hands over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
     #[arg(group = SINCE_0_2)]
     post_start: Option<Hook>,
-    /// Runs before the stop signal at each handover, within timing.drainTimeout. It is left out if renewals fail
+    /// A hook that runs before the stop signal at each handover, within timing.drainTimeout. It is left out if renewals fail
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
     #[arg(group = SINCE_0_2)]
     pre_stop: Option<Hook>,

@@ -18,7 +18,7 @@ pub(super) struct RolloutFlags {
     /// The revision of this pod, such as its label pod-template-hash. Empty: there are no trials
     #[arg(long, group = SINCE_0_2, requires = "workload", value_name = "NAME")]
     revision: Option<String>,
-    /// What all its revisions have in common
+    /// The workload that this pod belongs to; the same for all revisions
     #[arg(long, group = SINCE_0_2, value_name = "NAMESPACE/KIND/NAME")]
     workload: Option<String>,
     /// How long work must be ready to prove its revision
@@ -37,7 +37,7 @@ pub(super) struct RolloutFlags {
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5m", value_parser = positive)]
     #[arg(group = SINCE_0_2)]
     unready_timeout: Duration,
-    /// At the exit, add to this existing file why the revision has failed [default: the container's terminationMessagePath]
+    /// On exit, append the reason why the revision has failed to this existing file [default: the container's terminationMessagePath]
     #[arg(long, group = SINCE_0_3, value_name = "FILE")]
     termination_log: Option<PathBuf>,
 }

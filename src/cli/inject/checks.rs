@@ -48,7 +48,7 @@ impl InjectArguments {
         {
             "--traffic leader labels the one pod that leads, and with many elections every pod leads some: leave it out"
         } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
-            "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
+            "--voter has a login in its URL, which would be visible in the manifests: give --secret NAME, and \
              --options '--username USER'; for Sentinels --secret sentinel=NAME"
         } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
             "--secret for a single voter needs --release: with --voter there are auth, sentinel and tls"

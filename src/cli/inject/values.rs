@@ -10,7 +10,7 @@ pub(super) fn name(text: &str) -> Result<String, String> {
         && text.chars().all(|one| is_inner(one) || "-.".contains(one));
     is_name
         .then(|| text.to_owned())
-        .ok_or_else(|| "names in Kubernetes have small letters, digits, - and .".into())
+        .ok_or_else(|| "names in Kubernetes have lower-case letters, digits, - and .".into())
 }
 
 pub(super) fn image(text: &str) -> Result<String, String> {
@@ -24,7 +24,7 @@ pub(super) fn secret(text: &str) -> Result<(String, String), String> {
     // The suffix is a voter's index, below 18: the maximum number of current and former voters together.
     let is_number = (0..18).any(|number: u8| number.to_string() == voter);
     if !["auth", "sentinel", "tls"].contains(&kind) || !is_number {
-        return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
+        return Err("the part before = must be auth, sentinel or tls, or one of them with -N".into());
     }
     Ok((purpose.to_owned(), name(secret)?))
 }
@@ -35,7 +35,7 @@ pub(super) fn words(line: &str) -> Result<Words, String> {
         let lists = serde_json::Deserializer::from_str(line).into_iter::<Option<Vec<String>>>();
         let lists: Result<Vec<_>, _> = lists.collect();
         lists
-            .map_err(|_| r#"in JSON it is a list of texts: ["/app", "--flag"]"#)?
+            .map_err(|_| r#"in JSON it must be a list of strings: ["/app", "--flag"]"#)?
             .into_iter()
             .flatten()
             .flatten()

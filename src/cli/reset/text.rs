@@ -73,7 +73,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     let _ = writeln!(
         text,
         "\nIf nothing changes for {wait}, everything that {} store for the key prefix {} will be removed: that concerns every \
-         election with this prefix. Nobody will then remember who led, and the next start takes some {wait} before somebody leads.",
+         election with this prefix. The history of leaders will be lost, and the next start takes about {wait} before somebody leads.",
         names(&plan.removable),
         config.key_prefix
     );
@@ -161,7 +161,7 @@ fn at_one(surveyed: &Surveyed) -> String {
 pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
     format!(
         "removed from {}: nothing is left there for the key prefix {key_prefix}, and no lease key of Quorate. The next start is \
-         an epoch reset; its terms begin at the clock and are larger than all before.\n",
+         an epoch reset; its terms start from the current time and are larger than all before.\n",
         names(at)
     )
 }

@@ -57,7 +57,7 @@ fn print_report(HostReport { agents, left }: &HostReport, stand_back: Duration) 
     }
     match (left.is_empty(), agents.is_empty()) {
         (true, true) => output::print(
-            "no agent runs on this host; one in a container with its own network is not seen from here\n",
+            "no quorate process runs on this host; one in a container with its own network is not seen from here\n",
         ),
         (true, false) if !stand_back.is_zero() => output::print("no candidate of this host leads any more\n"),
         _ => Ok(()),

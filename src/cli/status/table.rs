@@ -52,7 +52,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     fact("voters", &voters(report), voters_mark(report));
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
-        fact("margin", &format!("{held} hold the leader, {spare} more than needed"), Mark::None);
+        fact("margin", &format!("{held} hold the leader's lease, {spare} more than needed"), Mark::None);
     }
     change::line(report, &mut fact);
     super::trust::line(report.trust_servers, report.voters, &mut fact);
@@ -100,7 +100,7 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
     match report.state {
         State::Leading => report.leader.as_ref().map_or_else(String::new, LeaderReport::name),
         State::Unclear => format!(
-            "unclear: {held} of {voters} voters visibly hold {}, term {last_term}, and others that cannot be read may",
+            "unclear: {held} of {voters} voters visibly hold {}, term {last_term}, and the unreadable voters may hold it, too",
             last()
         ),
         State::Electing => {
@@ -169,7 +169,8 @@ pub(super) fn voters(report: &Report) -> String {
         } else {
             "after a first wait"
         };
-        return format!("{voters} of {voters} answer, quorum {quorum}: they are new, and vote {wait}");
+        let state = if voters == 1 { "it is new, and votes" } else { "they are new, and vote" };
+        return format!("{voters} of {voters} answer, quorum {quorum}: {state} {wait}");
     }
     let exception = report
         .shared_node

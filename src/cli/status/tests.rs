@@ -14,7 +14,7 @@ fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
     let text = table(&report, WALL_US, Paint::Plain);
     assert!(text.contains("orders-1 (eu, 10.1.2.3:9797)\n"), "{text}");
     assert!(text.contains("2026-01-02T03:03:00Z (1m5s ago)"), "{text}");
-    assert!(text.contains("3 hold the leader, 1 more than needed"), "{text}");
+    assert!(text.contains("3 hold the leader's lease, 1 more than needed"), "{text}");
     assert!(line(&report, WALL_US).starts_with("2026-01-02T03:04:05.000Z orders-1"));
 }
 

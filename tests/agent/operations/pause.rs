@@ -210,7 +210,7 @@ fn what_too_few_voters_take_is_reported() {
     assert!(refused.code == Some(69) && refused.err.contains("it may still take effect"), "{refused:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     let refused = quorate_without((2, "set"), "resume", &voters, &[]);
-    assert!(refused.code == Some(69) && refused.err.contains("may not hear of it; try again"), "{refused:?}");
+    assert!(refused.code == Some(69) && refused.err.contains("may not see it; try again"), "{refused:?}");
     let unsure = quorate_without((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
     assert!(unsure.code == Some(75) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
 }

@@ -110,7 +110,7 @@ fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
         let done = quorate("switchover", &voters, &["--to", to]);
         assert!(done.code == Some(1) && done.err.contains(reported), "{reported}: {done:?}");
     };
-    refused("x", "no candidate is called x; there are a, b");
+    refused("x", "no candidate is called x; the candidates are a, b");
     b.resign(&["--for=1m"]);
     refused("b", "b cannot lead now: it was asked to resign, and campaigns again when");
     a.still_leads(term);
@@ -186,7 +186,7 @@ fn a_switchover_that_too_few_voters_take_is_taken_back() {
     // Or it may read the wish at the third voter before that is taken back, and hand over.
     a.signal(Signal::SIGSTOP);
     let refused = quorate_without((2, "set"), "switchover", &voters, &["--to=b"]);
-    assert!(refused.code == Some(69) && refused.err.contains("it was taken back"), "{refused:?}");
+    assert!(refused.code == Some(69) && refused.err.contains("it was withdrawn"), "{refused:?}");
     let is_over = |server: &LocalServer| {
         !has_wishes(server) || server.command(&["GET", NOTES]).unwrap().contains(r#"\"wish\":null"#)
     };

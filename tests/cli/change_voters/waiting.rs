@@ -96,7 +96,7 @@ fn nothing_is_written_until_the_user_has_agreed() {
     let lists = servers.lists("a", "abc");
     let before = servers.writes();
     let (code, said) = lists.run(&[]);
-    says(&said, &["there is no terminal to ask at; give --yes"]);
+    says(&said, &["there is no terminal; give --yes"]);
     assert_eq!((code, at_a_terminal(&lists, || "")), (Some(2), 1));
     let agree = || {
         assert_eq!(servers.writes(), before);

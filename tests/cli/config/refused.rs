@@ -224,7 +224,7 @@ fn unreadable_files_are_refused() {
 fn a_user_that_no_server_can_have_is_refused() {
     for name in ["orders writer", "orders\\n"] {
         let text = format!("auth: {{username: \"{name}\", passwordFile: quorate.yaml}}\n");
-        Setting::valid_and(&text).refused_with(&["auth.username", "no user of Redis has any"]);
+        Setting::valid_and(&text).refused_with(&["auth.username", "Redis allows none in a username"]);
     }
 }
 
@@ -284,7 +284,7 @@ fn credentials_that_contradict_are_refused() {
     let printed = with("auth: {username: u}\n", "redis://three").print();
     printed.refused_with(&["auth.username = \"u\"", "needs a password"]);
     assert_eq!(printed.err.lines().count(), 1, "once, not for each voter: {}", printed.err);
-    with("auth: {previousPasswordFile: password}\n", "redis://three").refused_with(&["present password"]);
+    with("auth: {previousPasswordFile: password}\n", "redis://three").refused_with(&["current password"]);
     with("auth: {passwordFile: password, passwordEnv: P}\n", "redis://three").refused_with(&["keep one"]);
     with("auth: {passwordEnv: P}\n", "redis://three").refused_with(&["passwordEnv = \"P\"", "not set"]);
     let text = format!("auth: {{passwordEnv: {PASSWORD}}}\n");

@@ -40,7 +40,7 @@ fn a_lone_voter_is_refused_in_place_of_a_longer_list_or_if_it_is_forbidden() {
 fn several_urls_get_the_same_named_line_in_any_order() {
     let refused = with_voters(&["redis://y", "redis://z", "redis://x/1"]).print();
     let line = "--voter a=redis://x/1 --voter b=redis://y --voter c=redis://z";
-    refused.refused_with(&["the names outlive the addresses", line, "as --former-voter"]);
+    refused.refused_with(&["a voter is identified by its name", line, "as --former-voter"]);
     assert_eq!(refused.err.lines().count(), 3);
     assert_eq!(with_voters(&["redis://z", "redis://x/1", "redis://y"]).print(), refused);
 

@@ -38,7 +38,7 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
             "{refusal}"
         );
     };
-    is_refused(&[], "its authority is unknown. Give its authority as --registry-ca");
+    is_refused(&[], "its certificate authority is unknown. Give its authority as --registry-ca");
     is_refused(&[&trust], "there is no login for 127.0.0.1");
     write_docker_config(home, "{\"auths\": hunter2");
     is_refused(&[&trust], "config.json is not valid JSON in line 1");

@@ -120,7 +120,7 @@ async fn a_broken_response_is_refused_and_not_repeated() {
         (|_| status(503, ""), "status 503"),
         (|_| status(404, ""), "does not have the image"),
         (|_| status(302, "location: /again"), "redirects too often"),
-        (|_| ok(r#"{"config": "hunter2"}"#), "something else than the JSON"),
+        (|_| ok(r#"{"config": "hunter2"}"#), "a response that is not the JSON"),
         (|_| ok(vec![b' '; 5 << 20]), "more than 4 MiB"),
         (|_| ok(r#"{"config": {"digest": "../../hunter2"}}"#), "invalid digest"),
         (|request| content(request, &request.path), "does not match its digest"),

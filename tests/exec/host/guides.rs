@@ -208,7 +208,8 @@ fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
         assert!(!forgotten.stop().contains("command started"));
         let checked = printed(&machine, &format!("quorate check {ONE_VOTER}"));
         assert!(
-            checked.contains("the user lacks ~quorate:*") && checked.contains("was locked out"),
+            checked.contains("the user lacks ~quorate:*")
+                && checked.contains("do:  if this user was locked out"),
             "{checked}"
         );
         let _worker = start_worker(&machine, "--config quorate.yaml --election billing");

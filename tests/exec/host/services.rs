@@ -86,7 +86,7 @@ fn the_documented_check_passes_in_every_slot() {
 fn resign_names_what_still_leads_and_all_empties_the_host() {
     on_own_host(|| {
         let (code, out, _) = resign(&["--all"]);
-        assert!(code == Some(0) && out.starts_with("no agent runs on this host"), "{out}");
+        assert!(code == Some(0) && out.starts_with("no quorate process runs on this host"), "{out}");
 
         let voters = Voters::experienced(3, STEADY);
         let orders = without_port(service("orders", &voters, &[])).start();

@@ -126,7 +126,7 @@ fn a_pod_names_a_shared_service_a_network_policy_and_an_autoscaler() {
     pod["metadata"]["annotations"] = json!({"quorate.dev/traffic": "leader"});
     let expected = [
         "service/own sends them traffic",
-        "service/shared stays as it is, and leads to standbys, too, because it also selects the pods of deployment/web",
+        "service/shared stays as it is, and routes to standbys, too, because it also selects the pods of deployment/web",
         "networkpolicy/tight may cut the pods off from bundled voters",
         "let horizontalpodautoscaler/a keep",
     ];

@@ -105,7 +105,7 @@ on_every_server! {
         replica.replicate(Some(&primary)).unwrap();
         let reply = look(&Voter::new(settings(&replica.url())), TEST_TIMEOUT).await;
         assert_eq!(reply.response, VoterResponse::Replica);
-        assert!(reply.error.unwrap().to_string().contains("primary of its own"));
+        assert!(reply.error.unwrap().to_string().contains("independent primary"));
     }
 }
 

@@ -54,7 +54,7 @@ to its values. */}}
   {{- $voters := include "quorate.voters" . | fromYamlArray -}}
   {{- $count := len $voters -}}
   {{- if and (eq $count 1) (not .Values.allowSingleVoter) -}}
-    {{- fail "quorate: voters has one server, whose every restart loses the memory of the election: name 3, 5, 7 or 9, or set allowSingleVoter=true knowingly" -}}
+    {{- fail "quorate: voters has one server, so nobody leads while it is down: name 3, 5, 7 or 9, or set allowSingleVoter=true to accept that" -}}
   {{- else if eq (mod $count 2) 0 -}}
     {{- fail (printf "quorate: voters has %d servers, an even number, which tolerates no more failures than %d: name 3, 5, 7 or 9" $count (sub $count 1)) -}}
   {{- end -}}
@@ -98,13 +98,13 @@ to its values. */}}
     {{- end -}}
     {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
     {{- if not (include "quorate.isUrl" .url) -}}
-      {{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
+      {{- fail (printf "quorate: the chart does not accept the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
     {{- end -}}
     {{- if and .sentinelAuth (ne (include "quorate.kindOfUrl" .url) "sentinel") -}}
       {{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
     {{- end -}}
     {{- if hasKey $names .name -}}
-      {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
+      {{- fail (printf "quorate: two voters have the name %s: give each its own permanent name" .name) -}}
     {{- end -}}
     {{- range $address := include "quorate.addresses" .url | splitList " " -}}
       {{- with get $addresses $address -}}

@@ -7,7 +7,7 @@ compared. */}}
   {{- range .Values.extraArgs -}}
     {{- $flag := splitList "=" . | first -}}
     {{- with get $compared $flag -}}
-      {{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+      {{- fail (printf "quorate: extraArgs has %s, which bypasses the chart's check for changes that can cause two leaders: set %s" $flag .) -}}
     {{- end -}}
   {{- end -}}
   {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
@@ -35,7 +35,7 @@ compared. */}}
     {{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
     {{- $trust := include "quorate.trust" $root | default "none" -}}
     {{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
+      {{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store cannot be elected: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
     {{- end -}}
   {{- end -}}
   {{- with get $installed "quorate.dev/election" -}}
@@ -50,7 +50,7 @@ compared. */}}
     {{/* No candidate has ever run with a ttl that they refuse. */}}
     {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
     {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-      {{- fail (printf "quorate: the TTL is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+      {{- fail (printf "quorate: the TTL is %d ms and would become %d ms, and candidates that differ by more than a factor of two cannot be elected: change it by at most that factor at a time, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
@@ -88,7 +88,7 @@ finished, to NEW. Takes the root and the installed lists, which differ from thos
       {{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
     {{- end -}}
   {{- else if not (include "quorate.isCorrected" (list (last $installed) $set)) -}}
-    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+    {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may keep running: stop its old server for good, then upgrade with that value. They may also keep running if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
   {{- end -}}
 {{- end -}}
 

@@ -308,7 +308,11 @@ impl ElectionBuilder {
         let on_epoch_reset = self.on_epoch_reset.unwrap_or_default();
         if would_never_halt(on_epoch_reset, voters.trust()) {
             let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
-            return Err(Error::setting("on_epoch_reset", rule, "leave it out, or trust the servers less"));
+            return Err(Error::setting(
+                "on_epoch_reset",
+                rule,
+                "leave it out, or choose TrustServers::None or TrustServers::Data",
+            ));
         }
         check_key_prefix(self.prefix()).map_err(|unfit| Error::unfit("key_prefix", self.prefix(), unfit))?;
         for (setting, text) in
@@ -377,6 +381,7 @@ impl ElectionBuilder {
 }
 
 fn host_name() -> Result<String, Error> {
-    let unknown = || Error::setting("identity", "must be given where there is no host name", "call identity");
+    let unknown =
+        || Error::setting("identity", "must be given, because this host has no name", "call identity");
     nix::unistd::gethostname().ok().and_then(|name| name.into_string().ok()).ok_or_else(unknown)
 }

@@ -271,7 +271,7 @@ impl Election {
     }
 
     fn ended(&self) -> Error {
-        let unasked = || "because it broke or its runtime is shutting down".to_owned();
+        let unasked = || "because it failed or its runtime is shutting down".to_owned();
         Error::Ended { cause: self.inner.ended.get().cloned().unwrap_or_else(unasked) }
     }
 }

@@ -47,7 +47,7 @@ pub enum Error {
     /// The voters serve an election of the same name for another list of voters. This candidate can campaign again
     /// once that is repaired.
     #[error(
-        "the voters serve this election for other voters ({theirs}) than the configured ones ({ours}): correct \
+        "the servers store a list of voters ({theirs}) that differs from the configured one ({ours}): correct \
          the list or its names, as `quorate check` advises. If a stray client wrote to \
          one voter, which that command names, delete Quorate's data at that voter \
          (docs/operate/redis.md#delete-quorates-data)"
@@ -122,7 +122,7 @@ pub enum Error {
         lock: String,
     },
     /// The time limit passed before the lock was taken or another holder was seen.
-    #[error("{lock} was not locked within {waited:?}, and nobody is seen to have it: wait longer")]
+    #[error("{lock} was not locked within {waited:?}, and no holder was seen: wait longer")]
     Undecided {
         /// The lock's name.
         lock: String,
@@ -151,7 +151,7 @@ pub enum Error {
         details: String,
     },
     /// The election's task has ended: the runtime is shutting down, or the operating system refused something.
-    #[error("the election's task has ended, {cause}: start the election anew")]
+    #[error("the election's task has ended, {cause}: start the election again")]
     Ended {
         /// Why the task has ended.
         cause: String,

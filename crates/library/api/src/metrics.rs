@@ -121,7 +121,7 @@ impl fmt::Debug for Metrics {
 impl Source {
     fn new(info: &CandidateInfo, voters: &Voters) -> Result<Self, Error> {
         let series = metrics::Metrics::new(info, MAX_NAMED).map_err(|error| Error::Ended {
-            cause: format!("because its metrics cannot be made: {error}"),
+            cause: format!("because its metrics cannot be registered: {error}"),
         })?;
         Ok(Self { series: Arc::new(series), directories: Vec::new(), admission: voters.admission.clone() })
     }

@@ -359,7 +359,8 @@ fn duplicate_error(duplicate: Duplicate<'_>) -> Error {
         Duplicate::Server(first) => {
             let server = first.endpoint.address.server();
             let rule = format!("must be a server of its own, and {} is {server} already", first.name);
-            let remedy = "give each voter its own server: another database or scheme does not make one";
+            let remedy =
+                "give each voter its own server: another database or scheme is still the same server";
             Error::setting("voter", rule, remedy)
         }
     }

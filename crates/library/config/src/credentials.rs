@@ -132,7 +132,7 @@ impl AuthSection<'_> {
             .transpose();
         let previous = problems.record(previous);
         let [username, sentinel_username] = ["auth.username", "auth.sentinelUsername"].map(|key| {
-            let rule = "must not contain blanks or line ends, because no user of Redis has any";
+            let rule = "must not contain blanks or line ends, because Redis allows none in a username";
             let is_name = |name: &str| !name.contains(char::is_whitespace);
             problems.record(self.text(key, is_name, [rule, "write the name alone"]))
         });
@@ -146,7 +146,7 @@ impl AuthSection<'_> {
         if let (Some(_), None) = (&auth.previous_password_file, &auth.password) {
             let remedy = "give auth.passwordFile or auth.passwordEnv too";
             let key = self.name("auth.previousPasswordFile");
-            problems.push(Problem::new(key, "needs a present password, too", remedy));
+            problems.push(Problem::new(key, "needs the current password, too", remedy));
             return None;
         }
         Some(auth)
@@ -173,7 +173,7 @@ impl AuthSection<'_> {
         let server_name = problems.record(self.text(
             "tls.serverName",
             |name| rustls::pki_types::ServerName::try_from(name).is_ok(),
-            ["must be a DNS name or an IP address", "give the name that stands in the voters' certificates"],
+            ["must be a DNS name or an IP address", "give the name that is in the voters' certificates"],
         ))?;
         Some(TlsSettings { ca_file: ca_file.ok()?, identity, server_name })
     }

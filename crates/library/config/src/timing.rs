@@ -73,7 +73,11 @@ fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
     if is_valid_ttl(ttl) {
         return Some(ttl);
     }
-    validator.refuse("timing.ttl", "must be whole milliseconds from 1s to 10m", "the voters count in them");
+    validator.refuse(
+        "timing.ttl",
+        "must be whole milliseconds from 1s to 10m",
+        "the voters store the TTL in milliseconds",
+    );
     None
 }
 

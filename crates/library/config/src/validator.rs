@@ -99,7 +99,7 @@ impl<'a> Validator<'a> {
             return Some(*value);
         }
         let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-        self.refuse(key, format!("must be one of {}", names.join(", ")), "choose one, in small letters");
+        self.refuse(key, format!("must be one of {}", names.join(", ")), "choose one, in lower case");
         None
     }
 

@@ -11,7 +11,7 @@ use super::masking::masked_url;
 use super::problem::{Origin, Problem, Problems};
 use super::values::{WrittenVoter, WrittenVoters};
 
-const RULE: &str = "needs a name for each of several servers, because the names outlive the addresses";
+const RULE: &str = "needs a name for each of several servers, because a voter is identified by its name even if its address changes";
 
 /// Records one problem for each list of voters in which a voter has no name.
 pub(super) fn check(present: &WrittenVoters, former: Option<&WrittenVoters>, problems: &mut Problems) {

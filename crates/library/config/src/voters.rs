@@ -211,9 +211,10 @@ fn joined(
         CredentialsError::TwoUsernames => {
             problem("has a username, and auth has one too", "remove one of the two")
         }
-        CredentialsError::TwoPasswords => {
-            problem("has a password, and auth has one too", "remove one of the two, best that in the URL")
-        }
+        CredentialsError::TwoPasswords => problem(
+            "has a password, and auth has one too",
+            "remove one of the two, preferably the one in the URL",
+        ),
         CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
     })?;
     // If the username comes from the top-level `auth`, the missing password is reported once for all voters.

@@ -130,7 +130,12 @@ impl<'a> Document<'a> {
     fn node(&mut self, event: Event<'a>, origin: &Origin, depth: usize) -> Result<Node, Problem> {
         if depth > DEPTH_LIMIT {
             let rule = format!("must not nest deeper than {DEPTH_LIMIT} levels");
-            return Err(Problem::new("the file", rule, "no key does").at(origin));
+            return Err(Problem::new(
+                "the file",
+                rule,
+                "no configuration key is that deep, so check the indentation and brackets",
+            )
+            .at(origin));
         }
         match event {
             Event::Scalar(text, style, 0, None) => Ok(match (style, text.as_ref()) {
@@ -185,7 +190,7 @@ impl<'a> Document<'a> {
                 return Err(Problem::new("the file", rule, remedy).at(&name_origin));
             }
             if let Some(first) = fields.iter().find(|field| field.name == name) {
-                let remedy = format!("keep one of the two; the other stands at {}", first.name_origin);
+                let remedy = format!("keep one of the two; the other is at {}", first.name_origin);
                 return Err(Problem::new(name, "is given twice", remedy).at(&name_origin));
             }
             fields.push(Field { name, name_origin, node, node_origin });
@@ -325,7 +330,7 @@ fn not_a_value(path: String, origin: &Origin) -> Problem {
 fn not_a_mapping<'a>(path: &str, origin: &Origin, known: impl Iterator<Item = &'a str>) -> Problem {
     let below: Vec<&str> =
         known.filter(|key| is_below(key, path)).filter_map(|key| key.get(path.len() + 1..)).collect();
-    Problem::new(path, "must be a mapping", format!("it knows the keys {}", below.join(", "))).at(origin)
+    Problem::new(path, "must be a mapping", format!("its valid keys are {}", below.join(", "))).at(origin)
 }
 
 fn unknown<'a>(full: &str, path: &str, origin: &Origin, known: impl Iterator<Item = &'a str>) -> Problem {
@@ -333,7 +338,7 @@ fn unknown<'a>(full: &str, path: &str, origin: &Origin, known: impl Iterator<Ite
     let candidates: BTreeSet<&str> =
         known.flat_map(|key| key.match_indices('.').map(|(end, _)| &key[..end]).chain([key])).collect();
     let remedy = keys::nearest(path, candidates).map_or_else(
-        || "docs/reference/configuration.md lists all there are".to_owned(),
+        || "docs/reference/configuration.md lists all keys".to_owned(),
         |nearest| format!("the nearest known one is `{nearest}`"),
     );
     Problem::new(full, "is an unknown key", remedy).at(origin)

@@ -143,18 +143,18 @@ impl VoterErrorKind {
             Self::NoReplicas => {
                 "no writes, because too few replicas follow (NOREPLICAS); set min-replicas-to-write to 0, a voter needs no replicas"
             }
-            Self::ReadOnly => "no writes (READONLY): it is a replica; a voter must be a primary of its own",
+            Self::ReadOnly => "no writes (READONLY): it is a replica; a voter must be an independent primary",
             Self::OutOfMemory => {
                 "no writes, because the memory is full (OOM); raise maxmemory or free memory"
             }
             Self::Cluster => {
-                "the keys are not served there; that passes if a cluster fails over or moves their slot, else see `CLUSTER INFO`"
+                "the keys are not served there; this is temporary while a cluster fails over or moves their slot, else see `CLUSTER INFO`"
             }
             Self::Witnesses => {
-                "no majority of the witnesses names one primary; that passes after a failover, else `quorate check` shows what each says"
+                "no majority of the witnesses names one primary; this is temporary during a failover, else `quorate check` shows what each says"
             }
             Self::MaxClients => "no connection left (maxclients); raise maxclients or close idle clients",
-            Self::Replica => "it is a replica; a voter must be a primary of its own",
+            Self::Replica => "it is a replica; a voter must be an independent primary",
             Self::Mismatch => {
                 "its data belongs to another configuration; give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/operate/redis.md"
             }

@@ -24,7 +24,7 @@ pub(super) async fn read<T: Send + 'static>(
     file: &Path,
     how: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, String> {
-    let hangs = || format!("{} cannot be read in time: does its file system answer?", file.display());
+    let hangs = || format!("{} cannot be read in time: check whether its file system hangs", file.display());
     let Some(in_flight) = begin(file) else { return Err(hangs()) };
     let path = file.to_owned();
     let reading = tokio::task::spawn_blocking(move || {
@@ -71,7 +71,7 @@ mod tests {
         std::fs::write(&file, "").unwrap();
         let tries = (0..2 * MAX_CONCURRENT_READS).map(|_| read(&file, hang));
         for refused in futures_util::future::join_all(tries).await {
-            assert!(refused.unwrap_err().ends_with("does its file system answer?"));
+            assert!(refused.unwrap_err().ends_with("check whether its file system hangs"));
         }
         let in_flight = || IN_FLIGHT.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
         assert_eq!(in_flight(), MAX_CONCURRENT_READS);

@@ -52,7 +52,7 @@ pub fn check_voter(name: &str) -> Result<(), InvalidText> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     let is_fit = (1..=VOTER_LIMIT).contains(&name.len()) && name.chars().all(is_allowed);
     let rule = || format!("must be 1 to {VOTER_LIMIT} letters, digits, `.`, `_` or `-`");
-    fit(is_fit, rule, "choose a short name such as a, b, c; a voter keeps it for good")
+    fit(is_fit, rule, "choose a short name such as a, b, c; a voter's name is permanent")
 }
 
 /// Validates a text that is only displayed to users.

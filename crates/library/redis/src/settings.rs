@@ -222,7 +222,7 @@ impl Credentials {
         if self.sentinel_username.is_some() && from_url.sentinel_username.is_some()
             || self.sentinel_password.is_some() && from_url.sentinel_password.is_some()
         {
-            let rule = "has a user or password for the Sentinels, and one is given next to it";
+            let rule = "has a user or password for the Sentinels, and the settings have one, too";
             return refuse(rule, "remove one of the two");
         }
         self.sentinel_username = self.sentinel_username.take().or_else(|| from_url.sentinel_username.clone());

@@ -265,7 +265,7 @@ fn decoded(text: &str) -> Result<Option<String>, InvalidText> {
     // Reject an incomplete escape, which the `percent_encoding` crate would leave unchanged.
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     if !text.split('%').skip(1).all(is_escape) {
-        return complaint("has a `%` that two hexadecimal digits do not follow", "write a `%` as %25");
+        return complaint("has a `%` that is not followed by two hexadecimal digits", "write a `%` as %25");
     }
     match percent_encoding::percent_decode_str(text).decode_utf8() {
         Ok(text) => Ok(Some(text.into_owned()).filter(|text| !text.is_empty())),

@@ -48,7 +48,7 @@ pub enum QuorumError {
     )]
     OtherVoters(Vec<String>),
     /// Fewer than a quorum of voters have stored the operator's request. The successful writes are not rolled back.
-    #[error("{}fewer than a quorum of voters have taken it: it may still take effect, but some candidates may not hear of it; try again", lines(.0))]
+    #[error("{}fewer than a quorum of voters have stored the request: it may still take effect, but some candidates may not see it; try again", lines(.0))]
     PartlyWritten(Vec<VoterFailure>),
 }
 

@@ -60,7 +60,7 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
         findings.failure(
             Topic::Format,
             format!("a program of record format 1 (version 0.1.0-pre1) holds {}", some_of(&led)),
-            "this version converts the records, and that program cannot read them afterwards: next to it two may lead",
+            "this version converts the records, and that program cannot read them afterwards: while it runs there may be two leaders",
             "stop all such programs before a candidate of this version starts, or upgrade them to 0.1.0-pre2 first \
              (docs/operate/upgrading.md)",
         );

@@ -106,7 +106,7 @@ pub enum PauseError {
     NoQuorum(#[from] QuorumError),
     /// The voters have no room for another pause.
     #[error(
-        "too many elections are paused one by one, at most {MAX_PAUSES} can be: give --all, or resume some of them"
+        "too many elections are paused individually, and the limit is {MAX_PAUSES}: give --all, or resume some of them"
     )]
     TooMany,
     /// One election cannot be resumed while all are paused.
@@ -114,8 +114,8 @@ pub enum PauseError {
     AllPaused(Box<Pause>),
     /// The pause expired before all leaders had stopped.
     #[error(
-        "the pause was over before the work had stopped: {led}. Let `--for` be longer than that takes. If the leader runs an \
-         earlier version, which knows no pause, stop it there"
+        "the pause was over before the work had stopped: {led}. Give a `--for` that is longer than the work takes to stop. If the leader runs an \
+         earlier version, which does not support pauses, stop it there"
     )]
     TimeUp {
         /// The elections that still have a leader, and those leaders, as text.
@@ -129,7 +129,7 @@ pub enum PauseError {
     },
     /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
     #[error(
-        "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which knows no pause: \
+        "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which does not support pauses: \
          stop it there. For all others the pause has begun"
     )]
     StillLed {
@@ -144,7 +144,7 @@ pub enum PauseError {
     /// The pause expired before new or emptied voters were old enough to prove that there is no leader.
     #[error(
         "the pause was over before it was certain that no work runs: voters that are new or have lost their data prove that \
-         only after a TTL. Let `--for` be longer"
+         only after a TTL. Give a longer `--for`"
     )]
     Unproven,
     /// The pause is stored, but the Redis user may not list the elections.

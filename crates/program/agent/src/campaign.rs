@@ -276,7 +276,7 @@ impl Agent<'_> {
                 }
                 () = self.file.broken() => {
                     tracing::error!("the thread of the status file has ended: handing over");
-                    failure = Some(anyhow::anyhow!("the thread of the status file broke"));
+                    failure = Some(anyhow::anyhow!("the thread that writes the status file failed"));
                 }
                 Some(ended) = self.running.join_next() => failure = election_failure(ended),
                 names = name_file.changed() => set.set_names(names),

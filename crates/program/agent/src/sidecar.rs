@@ -47,7 +47,7 @@ pub fn validate(settings: &SidecarSettings, config: &Config) -> Result<(), Start
 
 fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
     let one_process = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
-                       leave it out, or use `exec`, which has one for each command";
+                       leave it out, or use `exec`, which has a watchdog for each command";
     if watchdog(config) != Watchdog::None {
         return Some(one_process.to_owned());
     }
@@ -89,7 +89,7 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
                 let leadership = LocalLeadership { handle: only.work.clone(), slot: 0 };
                 fence::run_watchdog(&leadership, kind, deadline_sender)
                     .await
-                    .context("the kernel refuses a timer")
+                    .context("cannot create the watchdog's kernel timer")
             };
             let checks = worker_health(&config, settings).map(|health| health.start(AllElections(directory)));
             let checks = checks.transpose().context("cannot start the thread for health checks")?;

@@ -106,7 +106,7 @@ fn conclude(model: &Model) -> anyhow::Result<Outcome> {
     let terms = model.leaderships.reigns.len();
     let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
     output::print(&format!(
-        "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Yours next: \
+        "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Try next: \
          `quorate run --help`.\n"
     ))?;
     Ok(Outcome::Passed)

@@ -99,5 +99,5 @@ fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
     );
     let verdict = demo.printer.paint.on(&verdict, Mark::Bold);
     demo.printer.line(&format!("\n  {verdict}"))?;
-    demo.printer.line("  Yours next: `quorate run --help`. What this rests on: docs/reference/guarantees.md.")
+    demo.printer.line("  Try next: `quorate run --help`. What this rests on: docs/reference/guarantees.md.")
 }

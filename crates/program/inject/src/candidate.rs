@@ -46,7 +46,7 @@ pub(crate) fn add(
     let before = object.clone();
     let pod = &workload.template(&before)["spec"];
     if workload.name.is_empty() {
-        return Err("it needs metadata.name, a text".into());
+        return Err("it needs metadata.name, as a string".into());
     }
     if pod["os"]["name"] == "windows" || pod["nodeSelector"]["kubernetes.io/os"] == "windows" {
         return Err("its pods are for Windows, and Quorate runs on Linux: leave it out with --only".into());
@@ -194,7 +194,7 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
     }
     report.warn(
         "a sidecar stops no work, and neither does readiness: the worker must ask http://$QUORATE_ADDRESS/leaderz \
-         before each act",
+         before each operation",
     );
     parts.sidecar(options(derived, parts.settings))
 }

@@ -135,7 +135,7 @@ fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Repo
     let line = command.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
     if line.split([';', '|', '&', '(', ')', '`', '\n']).any(finds_candidate) {
         report.warn(format!(
-            "the {key} may take the candidate for the work: the candidate is process 1, and has the work's command \
+            "the {key} may mistake the candidate for the work: the candidate is process 1, and has the work's command \
              among its arguments. Find the work by `pgrep -x`, `pkill -x` or a pid file"
         ));
     }

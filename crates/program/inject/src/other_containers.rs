@@ -38,7 +38,7 @@ pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mu
             options.push((FLAG, json));
         } else {
             report.warn(format!(
-                "a trial cannot see whether container {name} runs: a release that breaks only it takes the work. \
+                "a trial cannot see whether container {name} runs: a release that breaks only this container still takes over the work. \
                  Give it a probe by httpGet, tcpSocket or grpc"
             ));
         }

@@ -100,14 +100,14 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
     } else if service["spec"]["publishNotReadyAddresses"] == true
         || service["spec"]["clusterIP"] == "None" && selected.any(|group| group.naming_service == *name)
     {
-        "the pods find each other, or have their names, by it".into()
+        "the pods use it to find each other, or for their DNS names".into()
     } else if !service["spec"]["selector"][key].is_null() {
         format!("it selects by another value of {key}")
     } else {
         return None;
     };
     Some(format!(
-        "{} stays as it is, and leads to standbys, too, because {why}. For the leader, add a Service whose selector also \
+        "{} stays as it is, and routes to standbys, too, because {why}. For the leader, add a Service whose selector also \
          has {key}: {LEADER}",
         neighbours::title(service)
     ))

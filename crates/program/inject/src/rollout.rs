@@ -197,7 +197,9 @@ pub(crate) fn check_old_pods(
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),
         _ if replicas::is_stopped(before) => {
-            report.note("it is scaled to 0. Pods that are still ending do not show here, so wait for those if you have not");
+            report.note(
+                "it is scaled to 0. Terminating pods do not show here, so make sure that they are gone",
+            );
             return Ok(());
         }
         _ if replicas == 0 => "wait until they are gone".to_owned(),
@@ -212,8 +214,9 @@ pub(crate) fn check_old_pods(
     if adds_old_pods && former.is_none() && live::is_live(before) {
         return Err(format!("{old}, and with --replicas more pods would work at once than do now: {remedy}"));
     }
-    let consequence =
-        format!("during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}");
+    let consequence = format!(
+        "during this rollout the old pods keep working alongside the new leader. To avoid that, {remedy}"
+    );
     if former.is_some() || live::is_live(before) {
         report.warn(format!("{old}: {consequence}"));
     } else {

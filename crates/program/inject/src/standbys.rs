@@ -188,7 +188,7 @@ impl Standbys<'_> {
         }
         if services.is_empty() && !self.neighbours.has_all_services && !has_label {
             let text = format!(
-                "standbys are Ready, too. If a Service leads to these pods and only the leader serves, {remedy}"
+                "standbys are Ready, too. If a Service routes to these pods and only the leader serves, {remedy}"
             );
             let has_ports = self
                 .work()

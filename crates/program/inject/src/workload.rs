@@ -189,7 +189,7 @@ impl Workload {
         (self.kind == Kind::Rollout && other.is_object()).then(|| {
             let kind = other["kind"].as_str().unwrap_or("Deployment").to_lowercase();
             format!(
-                "by its workloadRef it has the pods of {kind}/{}: inject that one. The Rollout's pods then get no trials",
+                "its workloadRef takes the pod template from {kind}/{}: inject that one. The Rollout's pods then get no trials",
                 fields::name(other)
             )
         })

@@ -129,7 +129,7 @@ impl Reviewer {
             format!("{namespace}/{}", pod["spec"]["serviceAccountName"].as_str().unwrap_or("default"));
         (!self.traffic_accounts.contains(&account)).then(|| {
             format!(
-                "the leader may lack the rights to label its pod, and a Service would then lead nowhere: add {account} \
+                "the leader may lack the rights to label its pod, and a Service would then have no endpoints: add {account} \
                  to the value traffic.serviceAccounts of Quorate's release"
             )
         })
@@ -142,7 +142,7 @@ async fn read_owners(namespace: &Namespace, pod: &Value) -> Result<Vec<Value>, S
         let object =
             api::send(namespace.objects((group, version, kind)).get(name)).await.map_err(|error| {
                 format!(
-                    "its election follows from the {kind} {name}, which cannot be read: {}",
+                    "its election is derived from the {kind} {name}, which cannot be read: {}",
                     error.message
                 )
             })?;

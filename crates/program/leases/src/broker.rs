@@ -223,7 +223,10 @@ impl Leases {
                 return taken;
             }
             shared.tasks.spawn(task::own(tokio::time::sleep(LEAVING_TIME)));
-            Err(Refusal::failed(LeaseFailure::ShuttingDown, "this agent is ending: ask the next one"))
+            Err(Refusal::failed(
+                LeaseFailure::ShuttingDown,
+                "this agent is shutting down: try again when it has restarted",
+            ))
         };
         AbortOnDropHandle::new(tasks.spawn_on(task::own(taking), runtime)).await.map_err(Refusal::internal)?
     }

@@ -184,5 +184,5 @@ fn is_linux(os: Option<&str>) -> bool {
 
 /// Parses a JSON response. Discards the parser's error, which would quote the body.
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Error> {
-    serde_json::from_slice(body).or(Err(Error::Response("sends something else than the JSON of an image")))
+    serde_json::from_slice(body).or(Err(Error::Response("sends a response that is not the JSON of an image")))
 }

@@ -189,7 +189,7 @@ impl<'a> Repository<'a> {
             found.map(|(_, value)| value.to_unescaped())
         };
         let realm =
-            parameter("realm").ok_or(Error::Response("wants a token, and does not say from where"))?;
+            parameter("realm").ok_or(Error::Response("requires a token, but names no token service"))?;
         let realm = self.transport.follow(response.url(), &realm)?;
         // After a redirect, use the scope that the target asks for, because the repository may have another name there.
         let scope = match parameter("scope") {
@@ -312,7 +312,7 @@ async fn content(response: Response, digest: Option<&str>) -> Result<Vec<u8>, Er
     let body = transport::body(response).await?;
     match digest {
         Some(digest) if !has_digest(&body, digest) => {
-            Err(Error::Response("sends what does not match its digest"))
+            Err(Error::Response("sends content that does not match its digest"))
         }
         Some(_) | None => Ok(body),
     }

@@ -133,7 +133,7 @@ fn failure(url: &Url, error: &reqwest::Error) -> Error {
         Some(error)
             if *error == CertificateError::UnknownIssuer.into() || is_webpki(error, "CaUsedAsEndEntity") =>
         {
-            Error::Certificate { host, cause: "its authority is unknown".into() }
+            Error::Certificate { host, cause: "its certificate authority is unknown".into() }
         }
         Some(rustls::Error::InvalidCertificate(why)) => Error::Certificate { host, cause: why.to_string() },
         _ if cause.is::<reqwest::Error>() => Error::Unreachable { host, cause: "the request failed".into() },

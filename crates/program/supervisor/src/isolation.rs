@@ -28,7 +28,7 @@ pub enum PidNamespace {
 /// A PID namespace is required, and cannot be made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "--pid-namespace always: no PID namespace can be made here; it takes CAP_SYS_ADMIN and a /proc of this namespace"
+    "--pid-namespace always: no PID namespace can be created here; that needs CAP_SYS_ADMIN and a /proc of this namespace"
 )]
 pub struct NoNamespace;
 

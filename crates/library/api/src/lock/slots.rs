@@ -28,7 +28,7 @@ impl LockBuilder {
         if LOCK_LIMIT.contains(&self.limit) {
             return Ok(());
         }
-        let remedy = "give how many may have the lock at a time";
+        let remedy = "give the maximum number of concurrent holders";
         let error = Error::out_of_range("limit", &LOCK_LIMIT, remedy);
         Err(error.with_value(&self.limit.to_string()))
     }

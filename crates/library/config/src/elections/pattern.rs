@@ -51,7 +51,7 @@ impl<'a> Pattern<'a> {
         self.ranges.iter().try_fold(1_usize, |count, (_, range @ Range { first, last, .. })| {
             if first > last {
                 return Err(InvalidText {
-                    rule: format!("has the range {{{first}..{last}}}, which must not go down"),
+                    rule: format!("has the range {{{first}..{last}}}, which must be ascending"),
                     remedy: "write the smaller number first",
                 });
             }

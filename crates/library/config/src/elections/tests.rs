@@ -33,7 +33,7 @@ fn a_range_stands_for_its_numbers_and_other_braces_for_themselves() {
 #[test]
 fn ranges_that_cannot_be_meant_are_refused() {
     for (text, reason) in [
-        ("{3..1}", "must not go down"),
+        ("{3..1}", "must be ascending"),
         ("{0..10000}", "at most 10000 elections"),
         ("{0..999}{0..999}", "at most 10000 elections"),
         ("{0..999999999}{0..999999999}{0..999999999}", "at most 10000"),

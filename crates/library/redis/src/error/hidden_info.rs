@@ -11,8 +11,8 @@ impl VoterError {
             _ => (VoterErrorKind::Unsuitable, "use Redis or Valkey with INFO allowed in scripts"),
         };
         let remedy = format!(
-            "{allow}, or set `trustServers: data` (--trust-servers data, in a program trust_servers), with which two \
-             may lead after a failover to a lagging replica or a restart with an old file; see docs/reference/guarantees.md"
+            "{allow}, or set `trustServers: data` (--trust-servers data, in a program trust_servers), which risks \
+             two leaders after a failover to a lagging replica or a restart with an old file; see docs/reference/guarantees.md"
         );
         Self { kind, remedy: Some(remedy), lacks: None, is_info_hidden: true, ..self }
     }

@@ -23,7 +23,7 @@ pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
         }
         _ if is_webpki(error, "CaUsedAsEndEntity") => (
             "the server shows the certificate of an authority (CA:TRUE) as its own",
-            "add this very certificate to tls.caFile, or make one for the server with CA:FALSE: `openssl req -x509 … \
+            "add the server's certificate itself to tls.caFile, or make one for the server with CA:FALSE: `openssl req -x509 … \
              -addext basicConstraints=CA:FALSE`",
         ),
         _ if is_webpki(error, "UnsupportedCriticalExtension") => (
@@ -50,11 +50,11 @@ fn advice_for_certificate(error: &CertificateError) -> Option<(&'static str, &'s
         ),
         Is::BadSignature => (
             "the server's certificate is signed by another authority of the same name",
-            "the authority was probably made anew: put its present certificate into tls.caFile",
+            "the authority was probably recreated: put its current certificate into tls.caFile",
         ),
         Is::NotValidForNameContext { presented, .. } if presented.is_empty() => (
             "the server's certificate has no subjectAltName, and its common name does not count",
-            concat!("name this very certificate in tls.caFile; or ", sign_again!()),
+            concat!("name the server's certificate itself in tls.caFile; or ", sign_again!()),
         ),
         Is::NotValidForNameContext { .. } => (
             "the server's certificate is for another name",
@@ -62,7 +62,7 @@ fn advice_for_certificate(error: &CertificateError) -> Option<(&'static str, &'s
         ),
         Is::Expired | Is::ExpiredContext { .. } | Is::NotValidYet | Is::NotValidYetContext { .. } => (
             "the server's certificate is not valid at this time",
-            "renew the server's certificate, or set the clock of this host right",
+            "renew the server's certificate, or correct the clock of this host",
         ),
         Is::InvalidPurpose | Is::InvalidPurposeContext { .. } => (
             "the server shows a certificate that is not for servers",
@@ -71,7 +71,7 @@ fn advice_for_certificate(error: &CertificateError) -> Option<(&'static str, &'s
         Is::UnsupportedSignatureAlgorithmContext { .. }
         | Is::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => (
             "the server's certificate is signed in a way that is not supported, such as SHA-1 or P-521",
-            "name this very certificate in tls.caFile; or sign it with SHA-256 and a key of RSA, P-256, P-384 or Ed25519",
+            "name the server's certificate itself in tls.caFile; or sign it with SHA-256 and a key of RSA, P-256, P-384 or Ed25519",
         ),
         _ => return None,
     })
@@ -91,7 +91,7 @@ fn advice_for_alert(alert: AlertDescription) -> Option<(&'static str, &'static s
         ),
         Is::DecryptError => (
             "the server finds a wrong signature on the certificate in tls.certFile, or by tls.keyFile",
-            "give a certificate and a key that belong together, signed by the server's present authority",
+            "give a certificate and a key that belong together, signed by the server's current authority",
         ),
         Is::CertificateExpired => ("the certificate in tls.certFile has expired", "renew it"),
         // TLS 1.2 has no alert of its own for a missing client certificate.

@@ -214,7 +214,7 @@ fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
             "remove the option, if these checks are enough",
         ),
         "credential_provider" | "redis_connect_func" | "valkey_connect_func" => Refused(
-            "Quorate calls no code of the program to log in",
+            "Quorate does not support callbacks for logging in",
             "give a URL without it, and password_file (auth.passwordFile), which may change at any time",
         ),
         _ if IGNORED.contains(&name) => Ignored,

@@ -27,9 +27,9 @@ macro_rules! families {
 
         impl Families {
             pub(super) fn register(registry: &Registry) -> MetricResult<Self> {
-                let build_info = Opts::new("quorate_build_info", "1; the version is in the label");
+                let build_info = Opts::new("quorate_build_info", "Always 1; the label has the version of Quorate");
                 // Other Kubernetes controllers use this name and label.
-                let master_status = Opts::new("leader_election_master_status", "As quorate_is_leader; the election is in the label");
+                let master_status = Opts::new("leader_election_master_status", "The same as quorate_is_leader; the election is in the label");
                 Ok(Self {
                     $($field: register(registry, $kind($($argument),*)?)?,)*
                     build_info: register(registry, GaugeVec::new(build_info, &["version"])?)?,
@@ -41,9 +41,9 @@ macro_rules! families {
 }
 
 families! {
-    is_leader: GaugeVec = gauge("is_leader", "1 while this candidate's validity has not ended, else 0; computed at the scrape", &[]);
+    is_leader: GaugeVec = gauge("is_leader", "1 while this candidate holds a valid lease, else 0; computed at the scrape", &[]);
     leader_tenure: GaugeVec = gauge("leader_tenure_seconds", "How long this candidate has led without interruption; 0 on a standby", &[]);
-    validity_remaining: GaugeVec = gauge("validity_remaining_seconds", "What is left of this candidate's lease; 0 on a standby", &[]);
+    validity_remaining: GaugeVec = gauge("validity_remaining_seconds", "The remaining time of this candidate's lease; 0 on a standby", &[]);
     ttl: GaugeVec = gauge("ttl_seconds", "The configured TTL", &[]);
     start: GaugeVec = gauge("start_timestamp_seconds", "When this process started, with its counters at 0, in seconds since 1970", &[]);
     term: GaugeVec = gauge("term", "The term of the leader that this candidate knows, itself included; 0: none", &[]);
@@ -59,19 +59,19 @@ families! {
     paused: GaugeVec = gauge("paused", "1 while this candidate knows that the election is paused, or one of the set, so that nobody leads; else 0", &[]);
     paused_until: GaugeVec = gauge("paused_until_timestamp_seconds", "When the pause ends, in seconds since 1970, by the clock of the host that requested it; 0 without a pause", &[]);
     elections: IntCounterVec = counter("elections_total", "Attempts to be elected, by how they ended", &["result"]);
-    transitions: IntCounterVec = counter("transitions_total", "Changes of this candidate's role: elected after what, ended why", &["reason"]);
+    transitions: IntCounterVec = counter("transitions_total", "Times that this candidate gained or lost leadership, by reason", &["reason"]);
     renewals: IntCounterVec = counter("renewals_total", "Renewal rounds, by how they ended", &["result"]);
-    renew_duration: HistogramVec = histogram("renew_duration_seconds", "From sending a renewal to the acknowledgement that completed its quorum", &[], ROUND_TRIP_SECONDS);
-    renew_headroom: HistogramVec = histogram("renew_headroom_ratio", "Validity left when a renewal was acknowledged, divided by the TTL", &[], HEADROOM);
+    renew_duration: HistogramVec = histogram("renew_duration_seconds", "Time from sending a renewal to the acknowledgement that completed its quorum", &[], ROUND_TRIP_SECONDS);
+    renew_headroom: HistogramVec = histogram("renew_headroom_ratio", "The remaining time of the lease when a renewal was acknowledged, divided by the TTL", &[], HEADROOM);
     overruns: IntCounterVec = counter("overruns_total", "Times the leader was suspended or starved of CPU past the end of its lease", &[]);
-    failover: HistogramVec = histogram("failover_seconds", "From the release, or the last sign of life, of the former leader to the election of this candidate", &["kind"], FAILOVER_SECONDS);
+    failover: HistogramVec = histogram("failover_seconds", "Time from the release, or the last sign of life, of the former leader to the election of this candidate", &["kind"], FAILOVER_SECONDS);
     voters: GaugeVec = gauge("voters", "The number of voters", &[]);
     quorum: GaugeVec = gauge("quorum", "The number of voters that a leader needs", &[]);
     voter_change: GaugeVec = gauge("voter_change", "1 while this candidate has formerVoters and the change of voters is at this stage, else 0", &["stage"]);
-    voters_held: GaugeVec = gauge("voters_held", "The number of voters that count towards this candidate's validity; 0 on a standby", &[]);
+    voters_held: GaugeVec = gauge("voters_held", "The number of voters that count towards this candidate's lease; 0 on a standby", &[]);
     voters_share_node: GaugeVec = gauge("voters_share_node", "1 while so many bundled voters run on one node that its loss would end the quorum, else 0", &[]);
     voter_up: GaugeVec = gauge("voter_up", "1 if the voter responded to the last poll, and is not the same server as another voter; else 0", &["voter"]);
-    voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "From sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_SECONDS);
+    voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "Time from sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_SECONDS);
     voter_errors: IntCounterVec = counter("voter_errors_total", "Requests to a voter that failed, by kind of error", &["voter", "kind"]);
     voter_clock_offset: GaugeVec = gauge("voter_clock_offset_seconds", "The voter's wall clock minus this host's", &["voter"]);
     voter_amnesia: IntCounterVec = counter("voter_amnesia_total", "Times that the voter was seen to have lost its data", &["voter"]);
@@ -87,8 +87,8 @@ families! {
     churn_term: GaugeVec = gauge("churn_term", "The term whose end was the latest change of a single election that counts as churn; else 0", &[]);
     ignored_change: GaugeVec = gauge("ignored_change_timestamp_seconds", "When the latest, second latest and so on change of leader happened that does not count as churn; rank 1 is 0 if there is none", &["rank"]);
     worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
-    worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how", &["how"]);
-    epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epochs that this candidate began or began with others, by kind", &["kind"]);
+    worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how it ended", &["how"]);
+    epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epoch resets that this candidate performed, alone or with others, by kind", &["kind"]);
     recoveries: IntCounterVec = counter("recoveries_total", "Leases that were kept although the only voter had lost its data", &[]);
     clock_trips: IntCounterVec = counter("clock_trips_total", "Leaderships given up because the clocks could not be trusted, by kind", &["kind"]);
     last_overrun: GaugeVec = gauge("last_overrun_timestamp_seconds", "When quorate_overruns_total last grew; else 0", &[]);
@@ -97,9 +97,9 @@ families! {
     last_recovery: GaugeVec = gauge("last_recovery_timestamp_seconds", "When quorate_recoveries_total last grew; else 0", &[]);
     last_clock_trip: GaugeVec = gauge("last_clock_trip_timestamp_seconds", "When quorate_clock_trips_total last grew; else 0", &["kind"]);
     loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task woke up", &[], DELAY_SECONDS);
-    gate_writes: IntCounterVec = counter("gate_writes_total", "Changes that a gate asked the API server for", &["gate"]);
-    gate_failures: IntCounterVec = counter("gate_failures_total", "Requests of a gate to the API server that did not do what it wanted, by kind", &["gate", "kind"]);
-    gate_failing: GaugeVec = gauge("gate_failing", "1 while the API server does not show what the gate wants it to show, else 0", &["gate"]);
+    gate_writes: IntCounterVec = counter("gate_writes_total", "Write requests to the Kubernetes API server that publish the leader", &["gate"]);
+    gate_failures: IntCounterVec = counter("gate_failures_total", "Failed requests to the Kubernetes API server for publishing the leader, by kind", &["gate", "kind"]);
+    gate_failing: GaugeVec = gauge("gate_failing", "1 while the Kubernetes object that publishes the leader differs from its desired state, else 0", &["gate"]);
 }
 
 type MetricResult<T> = Result<T, prometheus::Error>;

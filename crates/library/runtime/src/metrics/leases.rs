@@ -86,8 +86,14 @@ impl LeaseMetrics {
         let metrics = Self {
             held: gauge("quorate_leases_held", "The number of leases that the agent holds for its clients")?,
             waiting: gauge("quorate_leases_waiting", "The number of requests that wait for a lease")?,
-            wait_time: histogram("quorate_lease_wait_seconds", "From the request for a lease to its grant")?,
-            hold_time: histogram("quorate_lease_hold_seconds", "From the grant of a lease to its release")?,
+            wait_time: histogram(
+                "quorate_lease_wait_seconds",
+                "Time from the request for a lease to its grant",
+            )?,
+            hold_time: histogram(
+                "quorate_lease_hold_seconds",
+                "Time from the grant of a lease to its release",
+            )?,
             failures: register(registry, IntCounterVec::new(failures, &["kind", "reason"])?)?,
         };
         for kind in LeaseKind::ALL.iter().map(|kind| kind.word()) {

@@ -7,7 +7,7 @@ pub enum SwitchoverError {
     #[error("fewer than a quorum of voters answer: `quorate status` says which do not")]
     NoQuorum,
     /// Too many requests are waiting.
-    #[error("too many switchovers are asked for at once; try again in a moment")]
+    #[error("too many switchovers are requested at once; try again in a moment")]
     Busy,
     /// The process that got the request is ending.
     #[error("this candidate is being stopped; ask another one")]
@@ -15,14 +15,14 @@ pub enum SwitchoverError {
     /// Fewer than a quorum of voters stored the request, so it was withdrawn. Holds one voter's name and
     /// error.
     #[error(
-        "fewer than a quorum of voters have taken it, so it was taken back; the leader may have begun to hand over already; {0}"
+        "fewer than a quorum of voters have stored the request, so it was withdrawn; the leader may have begun to hand over already; {0}"
     )]
     TakenBack(String),
     /// The voters store so many pauses and switchovers that another one could evict a pause.
     #[error("too many switchovers and pauses of this key prefix are under way; try again in a minute")]
     TooMany,
     /// The election is paused.
-    #[error("the election is {0}; end that by `quorate resume`")]
+    #[error("the election is {0}; end the pause with `quorate resume`")]
     Paused(String),
     /// Nobody leads.
     #[error("nobody leads, so there is nothing to hand over; `quorate status` says why")]
@@ -32,7 +32,7 @@ pub enum SwitchoverError {
     LeadsAlready(String),
     /// The leader does not read switchovers.
     #[error(
-        "the leader {0} knows no switchover: it runs an earlier version, names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
+        "the leader {0} does not support a switchover: it runs an earlier version, names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
     )]
     UnsupportedByLeader(String),
     /// No candidate has this name.

@@ -39,7 +39,7 @@ pub(super) fn check_names(
         0 if !candidates.is_empty() => {
             let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
             names.sort_unstable();
-            let known = format!("there are {}", names.join(", "));
+            let known = format!("the candidates are {}", names.join(", "));
             Err(SwitchoverError::Unknown { wanted: to.to_owned(), known })
         }
         _ if count(leader) == 0 => Err(SwitchoverError::UnsupportedByLeader(leader.to_owned())),
@@ -129,8 +129,8 @@ mod tests {
         let check = |from, to| check_names(&all.each_ref(), &leader(from), to).map_err(|why| why.to_string());
         assert_eq!((check("a", "b"), check("b", "b")), (Ok(()), Ok(())));
         assert_eq!(check("a", "a").unwrap_err(), "a leads already");
-        assert_eq!(check("a", "x").unwrap_err(), "no candidate is called x; there are a, b, b");
-        assert!(check("old", "b").unwrap_err().contains("knows no switchover"));
+        assert_eq!(check("a", "x").unwrap_err(), "no candidate is called x; the candidates are a, b, b");
+        assert!(check("old", "b").unwrap_err().contains("does not support a switchover"));
     }
 
     #[test]

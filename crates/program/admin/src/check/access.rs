@@ -35,17 +35,17 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     let Inspection { failing, subscription_error: deaf, .. } = inspection;
     let lacking = inspection.lacking_to_vote();
     if !lacking.is_empty() {
-        let unless = if lacking.iter().any(|right| right.starts_with('~')) {
-            ". But if this user was locked out after a change of voters, use the new configuration instead"
+        let warning = if lacking.iter().any(|right| right.starts_with('~')) {
+            "if this user was locked out after a change of voters, grant nothing, and use the new configuration instead. Otherwise: "
         } else {
             ""
         };
         findings.failure(
             Topic::Rights,
             format!("the user lacks {}", lacking.join(" ")),
-            "the scripts of an election need these rights, and without them the voter does not vote",
+            "Quorate's Lua scripts need these rights, and without them the voter does not vote",
             &format!(
-                "{}; the whole line is in docs/operate/redis.md{unless}",
+                "{warning}{}; the complete ACL rule is in docs/operate/redis.md",
                 grant(voter, &lacking.join(" "))
             ),
         );
@@ -80,7 +80,8 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
     }
     let why = WITHOUT_NOTIFICATIONS;
     if !inspection.may_notify() {
-        let remedy = format!("{}; the whole line is in docs/operate/redis.md", grant(voter, "+publish"));
+        let remedy =
+            format!("{}; the complete ACL rule is in docs/operate/redis.md", grant(voter, "+publish"));
         let what = "release notifications are not sent: the user lacks +publish";
         findings.warning(Topic::Hints, what, why, &remedy);
     }
@@ -93,7 +94,7 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
             format!("release notifications do not arrive: {what}"),
             why,
             &format!(
-                "{}; the whole line is in docs/operate/redis.md",
+                "{}; the complete ACL rule is in docs/operate/redis.md",
                 grant(voter, &format!("&{}* +subscribe +unsubscribe", voter.prefix))
             ),
         );

@@ -47,7 +47,7 @@ fn replicas(voter: &Examined, findings: &mut Findings<'_>) {
     let Some(count @ 1..) = voter.number("connected_slaves") else { return };
     findings.warning(
         Topic::Role,
-        format!("{count} replica{} attached, and no witnesses", if count == 1 { "" } else { "s" }),
+        format!("{count} replica{} attached, and no witnesses (Sentinels or cluster nodes) confirm the primary", if count == 1 { "" } else { "s" }),
         "if a replica is promoted while some candidates still reach the old primary, this voter votes twice, and two may lead. \
          Even a planned failover of Sentinel leaves the old primary writable for some seconds",
         "under Sentinel write redis+sentinel://S1:26379,S2:26379,S3:26379/NAME with all Sentinels. Else run it without \

@@ -40,7 +40,7 @@ pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
         findings.failure(
             Topic::VoterChange,
             "is retired, but still runs and stores the former list",
-            "it lacks the mark of the change, so candidates with only the former list can use it. With a majority of that \
+            "it has no record of the change, so candidates with only the former list can use it. With a majority of that \
              list they lead next to the real leader",
             &format!("{LOCK_OUT}; give all candidates the new list"),
         );
@@ -99,7 +99,7 @@ fn new_majority(report: &Report, findings: &mut Findings<'_>) {
             Topic::VoterChange,
             format!("{count} of {all} voters of the new list answer, and {} are needed", quorum_of(all)),
             "a candidate with both lists cannot lead, and does not become ready",
-            "fix what is reported about the others, and keep the candidates with only the former list running until then",
+            "fix the problems that are reported for each voter, and keep the candidates with only the former list running until then",
         );
     }
 }

@@ -32,14 +32,23 @@ pub(super) fn check(
     findings: &mut Findings<'_>,
 ) {
     let is_awaited = report.part == Part::New && voter.poll.lists.list().version().stage == ListStage::Former;
+    let is_only_voter = voter.poll.is_only_voter();
     match report.state {
         _ if super::trust::check(voter, report.state, findings) => {}
         Condition::Member if !report.is_back => findings.add(
             if is_first { Severity::Note } else { Severity::Warning },
             Topic::Standing,
             "is not back yet: it is new, lost its data, or has missed a release".to_owned(),
-            "it could not stand in for another voter",
-            "run `quorate wait --voters-back` before you restart another voter",
+            if is_only_voter {
+                "it cannot grant all elections and locks yet"
+            } else {
+                "it could not stand in for another voter"
+            },
+            if is_only_voter {
+                "keep a candidate running, and wait with `quorate wait --voters-back`"
+            } else {
+                "run `quorate wait --voters-back` before you restart another voter"
+            },
         ),
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica | Condition::Retired => {}
@@ -51,7 +60,7 @@ pub(super) fn check(
         ),
         Condition::Silent if access::explains_silence(voter) => {}
         Condition::Silent => {
-            let unknown = || ("does not answer about the election".to_owned(), None);
+            let unknown = || ("does not respond to requests about the election".to_owned(), None);
             let (what, remedy) = voter.poll.advice.clone().unwrap_or_else(unknown);
             let remedy = remedy.as_deref().unwrap_or("see what the server's log says");
             findings.failure(Topic::Standing, what, "candidates treat it as unreachable", remedy);
@@ -62,20 +71,24 @@ pub(super) fn check(
             Topic::Standing,
             "has not joined yet: it is new, or lost its data".to_owned(),
             why_joining(&voter.poll.response, ttl),
-            "run a candidate and wait for about one TTL; do not restart other voters meanwhile",
+            if is_only_voter {
+                "run a candidate and wait for about one TTL"
+            } else {
+                "run a candidate and wait for about one TTL; do not restart other voters meanwhile"
+            },
         ),
         Condition::Amnesia if is_first && voter.poll.trust == quorate_proto::TrustServers::Data => findings.note(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate",
-            "nothing, before the first start; else find out why the data was lost",
+            "nothing if no candidate has run yet; otherwise find out why the data was lost",
         ),
         Condition::Amnesia if is_first => findings.note(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate. Locks need not wait if Quorate has used none of the \
              servers, and all have been running for a TTL and 3 s",
-            "nothing, before the first start; else find out why the data was lost",
+            "nothing if no candidate has run yet; otherwise find out why the data was lost",
         ),
         Condition::Amnesia => findings.warning(
             Topic::Standing,
@@ -114,7 +127,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
     findings.failure(
         Topic::Electorate,
         voter.poll.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
-        "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
+        "it does not vote for this configuration, and it blocks an epoch reset. Candidates are inert (cannot be elected) while it shows a \
          holder of their election, or while no majority stores their list of voters",
         &format!(
             "{change} both lists of voters are meant to stay in use: stop all candidates of one list, give them a `keyPrefix` of \
@@ -130,13 +143,13 @@ fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
     match response {
         VoterResponse::Observed(Observation { memory, .. }) if memory.has_floor => {
             if memory.unused_for >= memory.missing_age(ttl) {
-                "locks can use it, because the server was unused. Elections wait until its memory is older than the TTL"
+                "locks can use it, because the server was unused. Elections wait until it has kept its data for longer than the TTL"
             } else {
-                "it counts for the present leader only, until a candidate has seen that its memory is older than the TTL"
+                "its vote counts only for the current leader, until a candidate has seen that it has kept its data for longer than the TTL"
             }
         }
         _ => {
-            "it counts for the present leader only, until a candidate has given it a floor and about one TTL has passed"
+            "its vote counts only for the current leader, until a candidate has given it a lower bound for terms and about one TTL has passed"
         }
     }
 }
@@ -144,7 +157,7 @@ fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
 /// Reports stored voter lists that differ from the configured list. A voter keeps all elections of a key
 /// prefix in one hash, so they need the same list.
 fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
-    let why = "a voter has one memory for all elections of a key prefix, so candidates with two lists of voters cannot run side by side";
+    let why = "a voter stores one list of voters for all elections of a key prefix, so candidates with two lists of voters cannot run side by side";
     let survey = match &voter.survey {
         Ok(survey) => survey,
         Err(error) if voter.inspection.is_ok() => {
@@ -246,7 +259,12 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
     let what =
         format!("{answering} of {voters} voters answer as voters of this election, and {quorum} are needed");
     if !report.has_quorum() {
-        findings.failure(Topic::Quorum, what, "nobody can lead", "fix what is reported about the others");
+        findings.failure(
+            Topic::Quorum,
+            what,
+            "nobody can lead",
+            "fix the problems that are reported for each voter",
+        );
     } else if *voters == 1 {
         findings.note(
             Topic::Quorum,
@@ -257,14 +275,14 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
                 }
                 _ => "nobody leads while it is down",
             },
-            "use three or more if that is too much (docs/operate/redis.md#change-the-list-of-voters)",
+            "use three or more voters for high availability (docs/operate/redis.md#change-the-list-of-voters)",
         );
     } else if answering < voters && report.list.spare(report.answering) == Some(0) {
         findings.warning(
             Topic::Quorum,
             what,
             "if one more fails, nobody can lead",
-            "fix what is reported about the others",
+            "fix the problems that are reported for each voter",
         );
     }
 }
@@ -283,15 +301,15 @@ fn leader(report: &Report, ttl: Duration, findings: &mut Findings<'_>) {
         findings.failure(
             Topic::Ttl,
             what,
-            "a candidate that differs by more than a factor of two is inert",
-            "go in steps of at most a factor of two, restarting all candidates between them",
+            "a candidate that differs by more than a factor of two is inert (cannot be elected)",
+            "change the TTL in steps of at most a factor of two, restarting all candidates between them",
         );
     } else if theirs != ours {
         findings.note(
             Topic::Ttl,
             what,
             "that is allowed, so that the TTL can be changed in steps",
-            "bring all candidates to one TTL in the end",
+            "give all candidates the same TTL after the last step",
         );
     }
 }

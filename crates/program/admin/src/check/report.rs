@@ -125,7 +125,7 @@ impl CheckReport {
                 several.names.len(),
                 config.election
             );
-            let why = "what a voter needs is the same for all elections of a key prefix";
+            let why = "the requirements for a voter are the same for all elections of a key prefix";
             found.note(Topic::Configuration, what, why, "`quorate status` shows who leads each");
         }
         let is_first = report.voter.iter().all(|voter| voter.state != Condition::Member);

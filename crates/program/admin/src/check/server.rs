@@ -57,7 +57,7 @@ fn role(voter: &Examined, findings: &mut Findings<'_>) {
             Topic::Role,
             format!("a replica of {primary}"),
             "a replica takes no writes, and its data is a copy",
-            "give the address of a primary of its own",
+            "give the address of an independent primary",
         );
     }
 }
@@ -70,7 +70,7 @@ fn backups(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_
     let why = "a backup with redis-cli --rdb attaches as a replica; when the replication backlog ends some time later, the server \
                takes a new replication id, and the voter counts as having lost its data";
     let remedy = "CONFIG SET repl-backlog-ttl 0, and the same in the server's configuration; then only the first backup or replica \
-                  after a start of the server counts as a loss of data, so back up the voters one at a time";
+                  after a start of the server counts as a loss of data, so if there are several voters, back them up one at a time";
     match inspection.backlog_ttl {
         Some(0) => {}
         Some(seconds) if was_copied => {
@@ -189,7 +189,8 @@ fn resources(voter: &Examined, findings: &mut Findings<'_>) {
 fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &mut Findings<'_>) {
     let timeout = timing.voter_timeout;
     let limit = duration::format(timeout);
-    let remedy = "raise timing.voterTimeout, with timing.ttl if need be, or bring the voter nearer";
+    let remedy =
+        "raise timing.voterTimeout, with timing.ttl if need be, or move the voter closer to the candidates";
     match voter.round_trip {
         Some(took) if took > timing.slow_voter_timeout() => findings.failure(
             Topic::RoundTrip,
@@ -217,7 +218,7 @@ fn speed(voter: &Examined, inspection: &Inspection, timing: &Timing, findings: &
     if took > timeout {
         findings.warning(
             Topic::Connection,
-            format!("to connect takes {}, and timing.voterTimeout is {limit}", milliseconds(took)),
+            format!("connecting takes {}, and timing.voterTimeout is {limit}", milliseconds(took)),
             "after each loss of the connection the first requests fail",
             remedy,
         );

@@ -21,7 +21,7 @@ pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<
     let format = poll.details.as_ref().and_then(|details| details.foreign_format.as_deref());
     match (state, &poll.advice) {
         (Condition::Mismatch, Some((what, _))) if format.and_then(trust_of_format).is_some() => {
-            let why = "it does not vote for clients with another mode";
+            let why = "it does not vote for clients with another value of trustServers";
             findings.failure(Topic::Configuration, what, why, TRUST_REMEDY);
             true
         }

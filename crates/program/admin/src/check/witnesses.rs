@@ -186,7 +186,7 @@ fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'
         findings.warning(
             Topic::Witnesses,
             format!("the url names {listed} of the {known} Sentinels that watch this primary"),
-            "fewer of them may fail than could, and candidates with different lists may follow different primaries",
+            "the voter tolerates fewer failed Sentinels than it could, and candidates with different lists may follow different primaries",
             &format!(
                 "name all (`SENTINEL SENTINELS {name}` lists the others), and {AT_ALL_CANDIDATES}. `SENTINEL RESET {name}` \
                  makes a Sentinel forget those that are gone for good"
@@ -196,7 +196,7 @@ fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'
         findings.warning(
             Topic::Witnesses,
             format!("the url names only {listed} Sentinel{}", if listed == 1 { "" } else { "s" }),
-            "if one is away, the voter does not vote",
+            "if one Sentinel is down, the voter does not vote",
             &format!("run three Sentinels on three hosts, name all, and {AT_ALL_CANDIDATES}"),
         );
     }
@@ -230,7 +230,7 @@ fn single_endpoint(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         "a primary that is cut off takes writes until the cluster's node timeout has passed, and CLUSTER FAILOVER TAKEOVER \
          does not wait for that",
         &format!(
-            "name three nodes whose addresses last, and {AT_ALL_CANDIDATES}: {scheme}+cluster://{nodes}. If there is only one \
+            "name three nodes with stable addresses, and {AT_ALL_CANDIDATES}: {scheme}+cluster://{nodes}. If there is only one \
              endpoint, force no failover while the old primary may run"
         ),
     );

@@ -47,18 +47,18 @@ pub enum ResetRefusal {
     SameServer { voter: String, other: String },
     /// A voter stores data in an unknown format.
     #[error(
-        "what {voter} stores has format {stored}, and this version of Quorate knows format {known}; reset with the \
+        "the data at {voter} has format {stored}, and this version of Quorate knows format {known}; reset with the \
          version that wrote it"
     )]
     UnknownFormat { voter: String, stored: String, known: String },
     /// A voter stores a list of voters that cannot be parsed.
     #[error(
-        "what {voter} stores belongs to the voters {stored}, written in a way that this version of Quorate does not \
+        "the data at {voter} belongs to the voters {stored}, written in a way that this version of Quorate does not \
          know; reset with the version that wrote it"
     )]
     UnknownList { voter: String, stored: String },
     /// A voter named by `--gone` still responds.
-    #[error("--gone {voter}: it is there and answers; leave it out")]
+    #[error("--gone {voter}: this voter still responds; leave the flag out")]
     GoneResponds { voter: String },
     /// A voter named by `--gone` is in no voter list.
     #[error("--gone {voter}: no voter stores such a name")]
@@ -66,8 +66,8 @@ pub enum ResetRefusal {
     /// The stored data names a list of voters that could have an unseen leader: a quorum of them is neither
     /// readable nor `--gone`.
     #[error(
-        "what {} store belongs to the voters {}, and those that can be read with this configuration are {}; a leader may \
-         live on {}. Reset with {configuration} first; or, where those servers are gone for good, say so: --gone {}",
+        "the data at {} belongs to the voters {}, and those that can be read with this configuration are {}; a leader may still \
+         hold a lease at {}. Reset with {configuration} first; or, if those servers are gone for good, add --gone {}",
         names(stored_at),
         names(list),
         names(readable),
@@ -83,8 +83,8 @@ pub enum ResetRefusal {
     },
     /// Terms after the reset would start from the voters' clocks, and so be smaller than a stored term.
     #[error(
-        "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), at which the terms of the next \
-         epoch begin, so that they would fall; set the clocks right. If somebody wrote that term by hand and no resource has \
+        "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), from which terms start after \
+         a reset, so terms would decrease; correct the clocks. If somebody wrote that term by hand and no resource has \
          seen it, correct it by hand first (the field `:highest` of `{{keyPrefix}}:memory`)",
         names(stored_at)
     )]
@@ -127,7 +127,7 @@ pub enum ResetRefusal {
 pub enum Leftover {
     /// The data of these voters has changed between the last check and the removal.
     #[error(
-        "something changed at {} in the last moment, so the memory is still there: a candidate still runs; stop \
+        "something changed at {} at the last moment, so its data was not removed: a candidate still runs; stop \
          all of them and reset again",
         names(.0)
     )]

@@ -7,7 +7,8 @@ use quorate_config::ConfigError;
 use quorate_host::files::FileError;
 use quorate_http::agent_discovery::SOCKET_TABLE;
 
-const TOKEN_REMEDY: &str = "give the path of a file that holds the agent's token";
+const TOKEN_REMEDY: &str =
+    "give the path of a file that holds the token of the candidate's http.resignTokenFile";
 
 /// Why the options and the configuration name no agent. No message contains the token.
 #[derive(Debug, thiserror::Error)]
@@ -19,7 +20,7 @@ pub enum TargetError {
     #[error(transparent)]
     Config(#[from] ConfigError),
     /// The configured port is 0, so the agent's actual port is unknown.
-    #[error("http.listen has port 0, so that only the agent's log tells where it answers; give --address")]
+    #[error("http.listen has port 0, so the actual port is only in the candidate's log; give --address")]
     UnknownPort,
     /// The token file cannot be read.
     #[error("the token file {} {source}; {TOKEN_REMEDY}", file.display())]
@@ -39,48 +40,52 @@ pub enum TargetError {
 #[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
 pub enum ResignError {
     /// The address gives no HTTP response.
-    #[error("no agent answers at {address} ({cause}); start one there, or give its --address")]
+    #[error("no quorate process responds at {address} ({cause}); start one there, or give its --address")]
     Unreachable { address: String, cause: String },
     /// The response to `/status` does not come from an agent.
-    #[error("the server at {address} is not an agent")]
+    #[error("the server at {address} is not a quorate process")]
     NotAnAgent { address: String },
     /// The response to `/resign` does not come from an agent.
     #[error(
-        "the server at {address} is not an agent that can resign (HTTP {code}); give the --address of one"
+        "the server at {address} is not a quorate process that can resign (HTTP {code}); give the --address of one"
     )]
     CannotResign { address: String, code: u16 },
     /// The agent does not know `forMs=0`.
     #[error(
-        "the agent at {address} is older than 0.5.0, and does not know --for 0; restart it to end its wait"
+        "the process at {address} is older than 0.5.0, and does not know --for 0; restart it to end its wait"
     )]
     CannotCancel { address: String },
     /// The agent's elections or identity differ from the expected ones.
     #[error(
-        "the agent at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
-         right one, or give its --address, which its log has in the line \"listening\". --all asks every agent of this host"
+        "the process at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
+         right one, or give its --address, which its log has in the line \"listening\". --all asks every quorate process on this host"
     )]
     OtherAgent { address: String, elections: String, identity: String, wanted: String },
     /// The agent lacks one of the named elections.
-    #[error("the agent at {address} takes no part in the election {election}, so it was not asked to resign")]
+    #[error(
+        "the process at {address} takes no part in the election {election}, so it was not asked to resign"
+    )]
     UnknownElection { address: String, election: String },
     /// More than one agent matches the target.
     #[error(
-        "several agents run on this host ({}); name one by {}, or give --all",
+        "several quorate processes run on this host ({}); name one by {}, or give --all",
         agents.join(", "),
         if *is_one_election { "--address" } else { "--election or --address" }
     )]
     SeveralAgents { agents: Vec<String>, is_one_election: bool },
     /// The kernel's list of sockets cannot be read.
-    #[error("cannot list the agents of this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address")]
+    #[error(
+        "cannot list the quorate processes on this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address"
+    )]
     NotListed(#[source] io::Error),
     /// The agent does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },
     /// The agent still leads after the longest time allowed for stopping work.
-    #[error("its work has still not stopped; look at it there")]
+    #[error("its work has still not stopped; check its log")]
     NotStopped,
     /// The agent has stopped responding before it has shown that its work has stopped.
-    #[error("the agent at {address} does not answer any more, so its work may still run; look at it there")]
+    #[error("the process at {address} does not answer any more, so its work may still run; check its log")]
     FellSilent { address: String },
     /// The caller's progress callback has failed.
     #[error(transparent)]

@@ -149,13 +149,15 @@ async fn outcome<T>(agent: &Agent, result: Result<T, ResignError>) -> Option<Res
         Err(ResignError::NotAnAgent { .. }) => return None,
         Err(ResignError::Unreachable { .. }) if agent.is_gone().await => return None,
         Err(ResignError::Unreachable { cause, .. }) => {
-            format!("the agent at {address} does not answer ({cause}), and may still lead; stop its service")
+            format!(
+                "the process at {address} does not answer ({cause}), and may still lead; stop its service"
+            )
         }
         Err(error @ ResignError::Refused { .. }) => {
             format!("{error}; ask it with --address {address} --token-file FILE")
         }
         Err(error @ ResignError::CannotCancel { .. }) => error.to_string(),
-        Err(error) => format!("the agent at {address} has not resigned: {error}"),
+        Err(error) => format!("the process at {address} has not resigned: {error}"),
     };
     Some(Err(AgentFailure { agent: address.clone(), error }))
 }

@@ -13,7 +13,7 @@ pub(crate) struct LongTtl(Duration);
 
 impl LongTtl {
     pub(crate) const COST: &str =
-        "the voters remember that, so each one that restarts takes as long to be back";
+        "the voters store the longest TTL, so a restarted voter takes that long to vote for all names again";
     pub(crate) const REMEDY: &str = "give long TTLs a keyPrefix or a Helm release of their own. To clear this one, stop all \
                                      clients of the key prefix and run `quorate reset`, which erases all its elections \
                                      (docs/operate/redis.md#long-ttls)";

@@ -29,7 +29,7 @@ pub(super) fn for_people(
             condition => standing(poll, condition, polls),
         }
     };
-    let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, all voters have lost their data.";
+    let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, Quorate's data in Redis has been lost.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
     first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
 }
@@ -43,7 +43,8 @@ pub(super) fn not_back(
     let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == Condition::Member);
     let note = |poll: &PollResult| {
         let why = why_not_back(poll, leader)?;
-        Some(format!("{}: is not back yet: {why}; restart no other voter until it is", poll.name))
+        let advice = if poll.is_only_voter() { "" } else { "; restart no other voter until it is" };
+        Some(format!("{}: is not back yet: {why}{advice}", poll.name))
     };
     members.filter_map(|(poll, _)| note(poll)).collect()
 }
@@ -78,7 +79,7 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
     } else {
         "is the only voter: nobody leads while it is down"
     };
-    (poll.lists.list().deciding() == poll.lists.set_of([poll.name.as_str()])).then(|| warning.to_owned())
+    poll.is_only_voter().then(|| warning.to_owned())
 }
 
 fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {
@@ -86,8 +87,8 @@ fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Op
         Condition::Member => None,
         Condition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {LOCK_OUT}")),
         Condition::Joining => Some(
-            "is new or lost its data; running candidates let it rejoin after about one TTL, and until then it \
-             counts for the present leader only"
+            "is new or lost its data; running candidates let it rejoin after about one TTL, and until then its \
+             vote counts only for the current leader"
                 .to_owned(),
         ),
         Condition::Amnesia => {
@@ -122,7 +123,7 @@ fn foreign_key(poll: &PollResult) -> Option<String> {
 fn eviction(poll: &PollResult) -> Option<String> {
     let policy = poll.details.as_ref().map(|details| details.eviction_policy.as_str())?;
     let risk = match policy.split('-').next()? {
-        "allkeys" => "may evict what the voter remembers",
+        "allkeys" => "may evict Quorate's data",
         "volatile" => "may evict the lease key",
         _ => return None,
     };

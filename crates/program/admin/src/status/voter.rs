@@ -44,6 +44,10 @@ pub(crate) struct PollResult {
 }
 
 impl PollResult {
+    pub(crate) fn is_only_voter(&self) -> bool {
+        self.lists.list().deciding() == self.lists.set_of([self.name.as_str()])
+    }
+
     pub(super) fn observation(&self) -> Option<&Observation> {
         if let VoterResponse::Observed(observation) = &self.response { Some(observation) } else { None }
     }

@@ -66,13 +66,15 @@ impl SingleCommand {
                 unstarted.take().context("a single election has begun twice")?;
             election.expect_command(&plan);
             let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
-                .context("no thread for the command")?;
+                .context("cannot start the thread that supervises the command")?;
             // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
             let _ = started.send(outcome);
             Ok(vec![gate])
         });
         let companion = Box::pin(async move {
-            let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
+            let Ok(outcome) = is_started.await?.await else {
+                bail!("the thread that supervises the command failed")
+            };
             Ok(policy.exit(outcome))
         });
         AgentExtension { gates, companion, outlasts: true }
@@ -91,7 +93,7 @@ impl SingleCommand {
                     unstarted.take().context("a slot has begun twice")?;
                 let outcome = builder
                     .start(&slots, plan, shutdown, deadline_sender)
-                    .context("no thread for the command")?;
+                    .context("cannot start the thread that supervises the command")?;
                 // Ignore a failed send: the receiver is dropped only when `exec` is exiting.
                 let _ = started.send((slots, outcome));
             }
@@ -106,7 +108,7 @@ impl SingleCommand {
                 outcome = outcome => outcome,
                 never = slots.campaign(&shutdown) => match never {},
             };
-            let Ok(outcome) = outcome else { bail!("the thread of the command broke") };
+            let Ok(outcome) = outcome else { bail!("the thread that supervises the command failed") };
             Ok(policy.exit(outcome))
         });
         AgentExtension { gates, companion, outlasts: true }

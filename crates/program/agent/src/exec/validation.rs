@@ -48,7 +48,7 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
             config.election_set.is_some(),
             "--once: it is for one election, and several are given. Start one exec for each job",
         ),
-        (settings.roles.is_some(), "--once: it is for jobs, and not for a command that can be promoted"),
+        (settings.roles.is_some(), "--once: it is for jobs, and cannot be combined with --promote"),
         (
             settings.on_exit == OnExit::Restart && !settings.hold_at_least.is_zero(),
             "--once keeps a command from running again, and --on-exit restart runs it again; remove one of the two",
@@ -71,26 +71,32 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
     let is_given = [
         (
             settings.on_exit == OnExit::Hold,
-            "--on-exit hold: nobody leads without a command that can be promoted",
+            "--on-exit hold: it cannot be combined with --promote, which needs a running command to lead",
         ),
         (
             settings.on_exit == OnExit::Restart,
-            "--on-exit restart: a command that can be promoted is started again anyway, as a standby. Remove the flag",
+            "--on-exit restart: with --promote the command is restarted anyway, as a standby. Remove the flag",
         ),
-        (settings.gives_up(), "--acquire-timeout: a command that can be promoted runs on standbys, too"),
+        (
+            settings.gives_up(),
+            "--acquire-timeout: it cannot be combined with --promote, because the command then runs on standbys, too",
+        ),
         (
             !settings.hold_at_least.is_zero(),
-            "--hold-at-least: it is for jobs, and not for a command that can be promoted",
+            "--hold-at-least: it is for jobs, and cannot be combined with --promote",
         ),
         (
             settings.hold_at_most.is_some(),
-            "--hold-at-most: it is for jobs, and not for a command that can be promoted",
+            "--hold-at-most: it is for jobs, and cannot be combined with --promote",
         ),
         (
             settings.children_timeout.is_some(),
-            "--children-timeout: it is for jobs, and not for a command that can be promoted",
+            "--children-timeout: it is for jobs, and cannot be combined with --promote",
         ),
-        (settings.limit > 1, "--limit: only the leader's command is promoted, and there is one leader"),
+        (
+            settings.limit > 1,
+            "--limit: it cannot be combined with --promote, which promotes the command of a single leader",
+        ),
     ];
     is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))
 }
@@ -128,7 +134,7 @@ fn slots_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static s
         ),
         (
             shows_leader,
-            "--limit: gates show one leader in Kubernetes, and slots have several. Switch off all gates but events",
+            "--limit: the settings under gates publish one leader in Kubernetes, and slots have several. Turn off all except gates.events",
         ),
     ];
     is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.limit > 1).then_some(message))

@@ -64,14 +64,14 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
             }),
         )
         .fallback(async move || {
-            text_response(StatusCode::NOT_FOUND, format!("nothing is here; ask for one of {PATHS}{more}"))
+            text_response(StatusCode::NOT_FOUND, format!("unknown path; use one of {PATHS}{more}"))
         })
         .with_state(endpoints)
         .merge(leases.unwrap_or_default())
 }
 
 fn only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
-    route.fallback(async || text_response(StatusCode::METHOD_NOT_ALLOWED, "this path is only read: use GET"))
+    route.fallback(async || text_response(StatusCode::METHOD_NOT_ALLOWED, "this path is read-only: use GET"))
 }
 
 /// Adds the allowed methods to responses to OPTIONS.
@@ -103,7 +103,8 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
     {
         text_response(StatusCode::OK, "alive")
     } else {
-        let message = "the election has not run for a TTL, or still leads when it must have stopped";
+        let message =
+            "the election loop has not run for a TTL, or this candidate still leads after its deadline";
         text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     }
 }

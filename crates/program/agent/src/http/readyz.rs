@@ -136,7 +136,7 @@ impl<'a> Probe<'a> {
             Reason::WorkNotReady(state) => &format!("leading, but the state of the work is {}", state.word()),
             Reason::UnprovenRevision(revision) => &revision.message(),
             Reason::WorkerUnhealthy => {
-                "the worker is not healthy, or the pause after a handover for that is not over"
+                "the worker is not healthy, or the backoff after failed health checks is not over"
             }
             Reason::CommandFailed => "the command failed here: waiting before it is tried again",
             Reason::CommandUntried => {

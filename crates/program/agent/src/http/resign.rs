@@ -101,7 +101,7 @@ pub(super) async fn resign(
     let who = match &entries[..] {
         [entry] => match entry.handle.leader(now).and_then(|leader| leader.identity) {
             Some(name) => format!("this candidate does not lead, {name} does"),
-            None => "this candidate does not lead, nobody is known to".to_owned(),
+            None => "this candidate does not lead, and no leader is known".to_owned(),
         },
         entries => format!("this candidate leads none of {} elections", entries.len()),
     };
@@ -133,7 +133,7 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
     let is_known = |pair: &str| pair.starts_with("forMs=") || pair.starts_with("election=");
     if times().count() > 1 || !pairs().all(is_known) {
-        let message = "give forMs=MILLISECONDS once, or nothing; and election=NAME for some of several";
+        let message = "invalid query: give forMs=MILLISECONDS at most once, and election=NAME for each election to hand over; both are optional";
         return Err(message.to_owned());
     }
     let Some(asked) = times().next() else { return Ok(STAND_BACK) };
@@ -191,7 +191,7 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
             text_response(StatusCode::OK, message)
         }
         Ok(endings) if endings.contains(&Ending::WithAgent) => {
-            text_response(StatusCode::OK, format!("{what} over, because this agent is ending"))
+            text_response(StatusCode::OK, format!("{what} over, because this process is shutting down"))
         }
         Ok(_) => {
             let message = format!("{what} released; this candidate does not campaign for {seconds} s");
@@ -243,15 +243,15 @@ pub(super) async fn allowed(
             if scheme.eq_ignore_ascii_case(BEARER) && is_it.into() {
                 Ok(())
             } else {
-                Err("the token is not the one of http.resignTokenFile")
+                Err("the token does not match http.resignTokenFile")
             }
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
         (None, _) if FORWARDED.iter().any(|name| headers.contains_key(*name)) => Err(PROXIES),
         (None, _) if is_here(connection.peer) => Ok(()),
-        (None, _) => {
-            Err("only this host may ask, over loopback, or anyone who has the token of http.resignTokenFile")
-        }
+        (None, _) => Err(
+            "the request must come from this host over loopback, or have the token of http.resignTokenFile",
+        ),
     }
 }
 

@@ -29,7 +29,7 @@ pub(super) async fn verify(
         Verification::Stopping => text_response(
             StatusCode::SERVICE_UNAVAILABLE,
             format!(
-                "term {term} is being given up, so no more time is promised; leave the act to the next leader"
+                "term {term} is being given up, so no more time is promised; leave the operation to the next leader"
             ),
         ),
         Verification::OtherTerm(confirmed) => {
@@ -45,10 +45,10 @@ pub(super) async fn verify(
 /// Parses the query into the term to verify and the maximum validity that the caller wants.
 fn parse(query: Option<&str>) -> Result<(Term, Duration), &'static str> {
     let term = parameter(query, "term").next().and_then(|text| text.parse().ok());
-    let term = term.ok_or("say which term is to be verified: /verify?term=N, N a whole number")?;
+    let term = term.ok_or("missing or invalid term: use /verify?term=N, where N is a whole number")?;
     let Some(asked) = parameter(query, "forMs").next() else { return Ok((term, Duration::MAX)) };
     let for_ms = asked.parse().map_err(|_| {
-        "invalid forMs: give the whole milliseconds that the act takes at most, or leave it out to get all that is left"
+        "invalid forMs: give the maximum duration of your operation in whole milliseconds, or leave it out to get the rest of the lease"
     })?;
     Ok((term, Duration::from_millis(for_ms)))
 }

@@ -56,7 +56,7 @@ pub(super) async fn watch(
         events_of(&entry, is_election_set)
     };
     let Ok(place) = endpoints.watchers.try_acquire_owned() else {
-        let message = "too many are watching; try again later".to_owned();
+        let message = "too many clients are watching; try again later".to_owned();
         return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, message));
     };
     let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);

@@ -133,7 +133,7 @@ impl ApiClient {
             return RequestError::new(GateErrorKind::Timeout, format!("no answer within {REQUEST_LIMIT:?}"));
         }
         let text = format!(
-            "address, token or authorities cannot be read within {REQUEST_LIMIT:?}: does the file system answer that has them?"
+            "the API server's address, token or CA certificates cannot be read within {REQUEST_LIMIT:?}: check whether their file system hangs"
         );
         RequestError::new(GateErrorKind::Credentials, text)
     }
@@ -179,8 +179,8 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
     match error {
         E::Api(status) => {
             let (kind, remedy) = match status.code {
-                401 => (GateErrorKind::Unauthorized, ": the token is not (or no longer) good"),
-                403 => (GateErrorKind::Forbidden, ": grant what deploy/rbac has for this gate"),
+                401 => (GateErrorKind::Unauthorized, ": the token is invalid or has expired"),
+                403 => (GateErrorKind::Forbidden, ": grant the permissions in deploy/rbac for this feature"),
                 404 => (GateErrorKind::Missing, ""),
                 409 => (GateErrorKind::Conflict, ""),
                 429 => (GateErrorKind::Throttled, ""),

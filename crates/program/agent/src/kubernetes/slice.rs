@@ -71,7 +71,7 @@ impl Slices {
         let name = &self.service;
         let read = async |client| Api::<Service>::namespaced(client, &pod.namespace).get_opt(name).await;
         let Some(service) = server.send_request(read).await? else {
-            let message = format!("the Service {name} is not there: make one without a selector");
+            let message = format!("the Service {name} does not exist: create one without a selector");
             return Err(RequestError::new(GateErrorKind::Missing, message));
         };
         self.owner = belongs_to("Service", name, service.metadata.uid.as_deref());
@@ -224,7 +224,7 @@ fn endpoint_port(service: &str, port: ServicePort) -> Result<EndpointPort, Reque
         Some(IntOrString::Int(number)) => number,
         Some(IntOrString::String(named)) => {
             let message = format!(
-                "the Service {service} has the targetPort {named}, and names are looked up by a selector: give the number"
+                "the Service {service} has the targetPort {named}, and a named port needs a selector: give the number"
             );
             return Err(RequestError::new(GateErrorKind::Rejected, message));
         }

@@ -51,7 +51,7 @@ pub(super) fn wrap(
     for (key, probe) in parts.probes() {
         record::replace(container, key, probe, &mut record.former_container);
     }
-    report.change(format!("its probes ask the candidate, on port {}", parts.port));
+    report.change(format!("its probes now go to the candidate, on port {}", parts.port));
 
     if items(&parts.pod["containers"]).len() > 1 {
         report.warn(

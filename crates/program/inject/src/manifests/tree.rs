@@ -143,7 +143,8 @@ impl<'a> Reader<'a> {
             }
             Event::Alias(anchor) => {
                 let value = self.anchors.get(&anchor).cloned();
-                let value = value.ok_or_else(|| self.error(span, "an alias stands within its own anchor"))?;
+                let value = value
+                    .ok_or_else(|| self.error(span, "an alias refers to the anchor that contains it"))?;
                 self.count_copy(&value, span, depth)?;
                 (0, value)
             }
@@ -167,7 +168,7 @@ impl<'a> Reader<'a> {
     fn count_copy(&mut self, value: &Value, span: &Span, depth: usize) -> Result<(), Error> {
         self.copied_bytes += size_of::<Value>() + value.as_str().map_or(0, str::len);
         if self.copied_bytes > COPIES_LIMIT_BYTES || depth > DEPTH_LIMIT {
-            return Err(self.error(span, "its aliases stand for more than Kubernetes would take"));
+            return Err(self.error(span, "its aliases expand to more than Kubernetes accepts"));
         }
         for (key, part) in value.as_object().into_iter().flatten() {
             self.copied_bytes += key.len();

@@ -70,7 +70,7 @@ fn a_command_that_would_find_the_candidate_is_named() {
     for line in
         ["pkill -f worker", "kill $(/usr/bin/pgrep -of worker)", "ps ax|grep worker", "kill -INT 1; wait"]
     {
-        assert!(of_hook(line).contains("the preStop may take the candidate for the work"), "{line}");
+        assert!(of_hook(line).contains("the preStop may mistake the candidate for the work"), "{line}");
     }
     for line in ["pkill -x worker; rm -f ready", "kill $(cat pid) && sleep 1", "drain --steps 1"] {
         assert_eq!(of_hook(line), "", "{line}");

@@ -253,7 +253,7 @@ fn filter_and_injector_say_the_same_of_a_service_that_must_not_be_narrowed() {
     other["metadata"]["labels"] = json!({"quorate.dev/inject": "disabled"});
     for (object, neighbours, why) in [
         (server("Deployment"), vec![service(), other], "it also selects the pods of daemonset/a"),
-        (named, vec![headless], "have their names"),
+        (named, vec![headless], "for their DNS names"),
         (rollout, vec![service()], "Argo Rollouts refuses"),
     ] {
         for settings in [settings(), to_leader()] {

@@ -89,7 +89,7 @@ fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
             json!([web, server("Deployment", "a"), server("Deployment", "b")]),
             "also selects the pods of deployment/b",
         ),
-        (json!([headless, set]), "have their names"),
+        (json!([headless, set]), "for their DNS names"),
         (json!([web, rollout]), "Argo Rollouts refuses"),
         (
             json!([service(&json!({"app": "a", ROLE: "leader"})), server("Deployment", "a")]),

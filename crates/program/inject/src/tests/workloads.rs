@@ -71,8 +71,9 @@ fn with_one_ready_pod_no_rollout_waits_for_a_second() {
 
 #[test]
 fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
-    let warns =
-        |object: &Value, settings: &Settings| injected(object, settings).1.contains("the old pods work on");
+    let warns = |object: &Value, settings: &Settings| {
+        injected(object, settings).1.contains("the old pods keep working")
+    };
     let mut before = probed("Deployment");
     before["metadata"]["namespace"] = "shop".into();
     let (once, report) = injected(&before, &settings());

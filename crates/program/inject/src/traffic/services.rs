@@ -73,10 +73,10 @@ pub(super) fn update(
                 report.warn(warning);
             } else {
                 narrow(&mut service, key);
-                report.change(format!("{name} leads to the leader alone"));
+                report.change(format!("{name} routes only to the leader"));
             }
         }
-        None if is_marked(object) => report.change(format!("{name} leads to all pods again")),
+        None if is_marked(object) => report.change(format!("{name} routes to all pods again")),
         None => {
             if let Some(key) =
                 selected.iter().filter_map(|backend| backend.former_label()).find(is_selected_by)
@@ -129,7 +129,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
             patch(key, LEADER.into())
         )),
         (None, Some(key)) if !backend.has_service => report.warn(format!(
-            "no pod will have the label {key}, so a Service that selects by it leads nowhere. Pipe it through inject, \
+            "no pod will have the label {key}, so a Service that selects by it has no endpoints. Pipe it through inject, \
              too, or run `{}`",
             patch(key, Value::Null)
         )),
@@ -144,7 +144,7 @@ pub(super) fn report(backend: &Backend, report: &mut Report) {
     {
         let pods = rollout::pod_selector(&backend.object["spec"]).unwrap_or_else(|| "NAME…".into());
         let text = format!(
-            "if pods run already, they lack the label, so the Service leads nowhere until a new pod leads. To keep their \
+            "if pods run already, they lack the label, so the Service has no endpoints until a new pod leads. To keep their \
              traffic until they are replaced, first run `kubectl label pods {pods}{namespace} {key}={LEADER}`"
         );
         if backend.is_live || backend.former_record.is_some() { report.warn(text) } else { report.note(text) }

@@ -92,7 +92,7 @@ fn script(line: &[u8], path: &Path) -> Option<String> {
         && (SHELLS.contains(&name) || (name == b"env" && !argument.starts_with(b"-")));
     if is_argument_spoilt || (interpreter.ends_with(b"\r") && is_missing(interpreter)) {
         return Some(format!(
-            "has Windows line ends, which belong to the interpreter's name here: convert it, as by `sed -i 's/\\r$//' {}`",
+            "has Windows line ends, which Linux reads as part of the interpreter's name: convert it, as by `sed -i 's/\\r$//' {}`",
             path.display()
         ));
     }

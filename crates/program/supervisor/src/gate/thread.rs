@@ -35,5 +35,5 @@ pub fn start<T: 'static>(
         }
     };
     std::thread::Builder::new().name(name.to_owned()).spawn(work)?;
-    is_ready.recv().unwrap_or_else(|_| Err(io::Error::other(format!("the thread {name} broke"))))
+    is_ready.recv().unwrap_or_else(|_| Err(io::Error::other(format!("the thread {name} failed"))))
 }

@@ -38,10 +38,10 @@ pub enum FollowError {
     #[error("cannot listen for signals")]
     Signals(#[source] io::Error),
     /// The thread that runs the command cannot be started.
-    #[error("no thread for the command")]
+    #[error("cannot start the thread that supervises the command")]
     NoThread(#[source] io::Error),
     /// The thread that runs the command has ended without an outcome.
-    #[error("the thread of the command broke")]
+    #[error("the thread that supervises the command failed")]
     RunnerBroke(#[from] oneshot::error::RecvError),
 }
 

@@ -128,7 +128,7 @@ impl Inventory {
         let mut notes = self.stored.failures.clone();
         if self.has_quorum() && !self.has_notes {
             notes.push(
-                "too few voters show their notes, so candidates and pauses may be missing, and locks are listed as \
+                "too few voters return their records of candidates and pauses, so these may be missing, and locks are listed as \
                  elections; run `quorate check`"
                     .to_owned(),
             );

@@ -98,14 +98,14 @@ impl Model {
                 Some(format!("{name} is a voter: k kills it, e and d restart it; g is for candidates"))
             }
             (Act::StartEmpty | Act::StartWithData, _) if !is_voter => {
-                Some(format!("{name} is a candidate and keeps nothing; choose a voter first (1 to 5)"))
+                Some(format!("{name} is a candidate and has no data; choose a voter first (1 to 5)"))
             }
             (Act::Kill | Act::Stop | Act::Resume | Act::End, ProcessState::Down) => {
                 Some(format!("{name} is down: {again}"))
             }
             (Act::Stop, ProcessState::Stopped) => Some(format!("{name} is stopped already: r lets it go on")),
             (Act::End, ProcessState::Stopped) => {
-                Some(format!("{name} is stopped and would hear it later only: r lets it go on first"))
+                Some(format!("{name} is stopped and cannot handle the signal: resume it with r first"))
             }
             (Act::Resume, ProcessState::Up) => Some(format!("{name} is not stopped; s stops it")),
             (Act::Stop | Act::Resume | Act::End, ProcessState::Ending) => Some(format!("{name} is ending")),

@@ -54,7 +54,7 @@ fn what_cannot_be_done_is_said_with_what_can() {
         rehearsal.model.why_not.clone().unwrap()
     };
     assert_eq!(refused("1g"), "v1 is a voter: k kills it, e and d restart it; g is for candidates");
-    assert_eq!(refused("be"), "ben is a candidate and keeps nothing; choose a voter first (1 to 5)");
+    assert_eq!(refused("be"), "ben is a candidate and has no data; choose a voter first (1 to 5)");
     assert_eq!(refused("br"), "ben is not stopped; s stops it");
     rehearsal.done(Actor::Candidate(BEN), Act::Stop);
     rehearsal.done(Actor::Voter(1), Act::Kill);
@@ -63,7 +63,7 @@ fn what_cannot_be_done_is_said_with_what_can() {
         rehearsal.model.why_not.clone().unwrap()
     };
     assert_eq!(refused('s'), "ben is stopped already: r lets it go on");
-    assert_eq!(refused('g'), "ben is stopped and would hear it later only: r lets it go on first");
+    assert_eq!(refused('g'), "ben is stopped and cannot handle the signal: resume it with r first");
     rehearsal.press('2');
     assert_eq!(rehearsal.press('k'), Reaction::Nothing);
     assert_eq!(rehearsal.model.why_not.as_deref(), Some("v2 is down: e or d starts it again"));
