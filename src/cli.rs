@@ -49,10 +49,10 @@ use tokio::runtime;
 
 use flags::ConfigFlags;
 use quorate_config::masking::masked;
-use quorate_config::{Config, ElectionName, Environment, Loaded, load_with};
+use quorate_config::{Config, Environment, LoadedConfig, NameRequirement, load_with};
 use quorate_host::files;
 use quorate_supervisor::guardian::ProcessRole;
-use variables::{Refusal, Variables};
+use variables::{ParseError, Variables};
 
 /// Leader election by a majority of independent Redis servers.
 #[derive(Debug, Parser)]
@@ -137,9 +137,9 @@ enum Command {
 #[must_use]
 pub fn main() -> Exit {
     let (supervision, line) = match ProcessRole::of(std::env::args_os()) {
-        ProcessRole::CommandLine(line) => (Supervision::Alone, line),
+        ProcessRole::CommandLine(line) => (Supervision::Unguarded, line),
         ProcessRole::Elector(guarded, line) => (Supervision::Guarded(guarded), line),
-        ProcessRole::Launcher(stage) => return Exit::Command(stage.play()),
+        ProcessRole::Launcher(launcher) => return Exit::Command(launcher.run()),
     };
     let environment = Environment::for_this_process();
     let kind = command_kind::of(&line, &environment);
@@ -148,9 +148,9 @@ pub fn main() -> Exit {
         Some(child) => child.execute(supervision),
         None => match variables.parse(&line) {
             Ok(arguments) => execute(arguments.command, kind, &variables, supervision),
-            Err(Refusal::Variable(message)) => return output::fail(&message, Exit::Configuration),
+            Err(ParseError::Variable(message)) => return output::fail(&message, Exit::Configuration),
             // Laying out the help takes time, so do that only when help or a usage error is printed.
-            Err(Refusal::Usage) => {
+            Err(ParseError::Usage) => {
                 let error = help::command().try_get_matches_from(&line).err();
                 return error.map_or(Exit::Bug, |error| print_clap_error(error, &line));
             }
@@ -167,8 +167,8 @@ pub fn main() -> Exit {
 
 /// Prints clap's text. Help and version are successes, everything else is a usage error.
 fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
-    mask(&mut error);
-    explain_dash(&mut error, line);
+    mask_secrets(&mut error);
+    add_dash_value_tip(&mut error, line);
     let printed = error.print();
     match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion if printed.is_ok() => Exit::Success,
@@ -178,14 +178,14 @@ fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
 }
 
 /// The message of a clap error without usage and tips, for flags that did not come from the command line.
-fn reason(mut error: clap::Error) -> String {
-    mask(&mut error);
+fn clap_error_message(mut error: clap::Error) -> String {
+    mask_secrets(&mut error);
     error.to_string().split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").to_owned()
 }
 
 /// Masks passwords in the error, because the refused argument may be a URL with a password, a command line, or a
 /// probe with a header.
-fn mask(error: &mut clap::Error) {
+fn mask_secrets(error: &mut clap::Error) {
     let may_be_secret = |flag: &str| ["<JSON>", "<LINE>", "<URL>"].iter().any(|kind| flag.ends_with(kind));
     if error.kind() == ErrorKind::ValueValidation
         && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if may_be_secret(flag))
@@ -204,7 +204,7 @@ fn mask(error: &mut clap::Error) {
 
 /// clap takes a value that begins with a dash for a flag, and suggests writing it after `--`, where `exec` has its
 /// command. This suggests `--flag=value` instead.
-fn explain_dash(error: &mut clap::Error, line: &[OsString]) {
+fn add_dash_value_tip(error: &mut clap::Error, line: &[OsString]) {
     let Some(ContextValue::String(refused)) = error.get(ContextKind::InvalidArg) else { return };
     if error.kind() != ErrorKind::UnknownArgument {
         return;
@@ -238,50 +238,56 @@ fn execute(
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     match command {
-        Command::Run(arguments) => campaigning(&arguments.config, supervision, |loaded| {
+        Command::Run(arguments) => with_candidate_config(&arguments.config, supervision, |loaded| {
             run::execute(loaded, &arguments, variables, supervision)
         }),
         Command::Exec(mut arguments) => exec::execute(&mut arguments, kind, variables, supervision),
-        Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Ignored, |loaded| {
+        Command::Agent(arguments) => with_config_for(&arguments.config, NameRequirement::Ignored, |loaded| {
             agent::execute(loaded, &arguments, supervision)
         }),
         Command::Wait(arguments) => {
-            let name = if arguments.voters_back { ElectionName::Optional } else { ElectionName::Required };
-            configured_with(&arguments.config, name, |loaded| wait::execute(loaded, &arguments))
+            let name =
+                if arguments.voters_back { NameRequirement::Optional } else { NameRequirement::Required };
+            with_config_for(&arguments.config, name, |loaded| wait::execute(loaded, &arguments))
         }
         Command::Status(arguments) => {
-            configured_with(&arguments.config, arguments.election_name(), |loaded| {
+            with_config_for(&arguments.config, arguments.election_name(), |loaded| {
                 status::execute(loaded, &arguments)
             })
         }
-        Command::Check(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
-            check::execute(&loaded, &arguments)
-        }),
-        Command::Resign(arguments) => resign::execute(&arguments),
-        Command::Switchover(arguments) => {
-            configured(&arguments.config, single(|loaded| switchover::execute(loaded, &arguments)))
+        Command::Check(arguments) => {
+            with_config_for(&arguments.config, NameRequirement::Optional, |loaded| {
+                check::execute(&loaded, &arguments)
+            })
         }
+        Command::Resign(arguments) => resign::execute(&arguments),
+        Command::Switchover(arguments) => with_config(
+            &arguments.config,
+            require_single_election(|loaded| switchover::execute(loaded, &arguments)),
+        ),
         Command::Pause(arguments) => {
             let pause = |loaded| pause::execute(loaded, &arguments);
-            one_or_all(&arguments.common.config, arguments.common.all, pause)
+            with_one_or_all_elections(&arguments.common.config, arguments.common.all, pause)
         }
         Command::Resume(arguments) => {
             let resume = |loaded| pause::resume(loaded, &arguments);
-            one_or_all(&arguments.common.config, arguments.common.all, resume)
+            with_one_or_all_elections(&arguments.common.config, arguments.common.all, resume)
         }
         Command::History(arguments) => {
-            configured_with(&arguments.config, arguments.config.name_or_all(arguments.all), |loaded| {
+            with_config_for(&arguments.config, arguments.config.name_requirement(arguments.all), |loaded| {
                 history::execute(loaded, &arguments)
             })
         }
         Command::ChangeVoters(arguments) => {
-            configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+            with_config_for(&arguments.config, NameRequirement::Optional, |loaded| {
                 change_voters::execute(loaded, &arguments)
             })
         }
-        Command::Reset(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
-            reset::execute(loaded, &arguments)
-        }),
+        Command::Reset(arguments) => {
+            with_config_for(&arguments.config, NameRequirement::Optional, |loaded| {
+                reset::execute(loaded, &arguments)
+            })
+        }
         #[cfg(feature = "demo")]
         Command::Demo(arguments) => demo::execute(&arguments),
         Command::Inject(arguments) => inject::execute(&arguments),
@@ -297,10 +303,10 @@ fn execute(
 }
 
 /// Refuses a configuration of several elections, for commands that handle a single election.
-fn single(
-    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
-) -> impl FnOnce(Loaded) -> anyhow::Result<Exit> {
-    move |loaded: Loaded| {
+fn require_single_election(
+    command: impl FnOnce(LoadedConfig) -> anyhow::Result<Exit>,
+) -> impl FnOnce(LoadedConfig) -> anyhow::Result<Exit> {
+    move |loaded: LoadedConfig| {
         if loaded.config.election_set.is_none() {
             return command(loaded);
         }
@@ -312,30 +318,30 @@ fn single(
 }
 
 /// Loads the configuration for a command that is about one election, or about all elections of a key prefix.
-fn one_or_all(
+fn with_one_or_all_elections(
     flags: &ConfigFlags,
-    is_about_all: bool,
-    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
+    targets_all: bool,
+    command: impl FnOnce(LoadedConfig) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
-    if is_about_all {
-        configured_with(flags, ElectionName::Optional, command)
+    if targets_all {
+        with_config_for(flags, NameRequirement::Optional, command)
     } else {
-        configured(flags, single(command))
+        with_config(flags, require_single_election(command))
     }
 }
 
 /// Loads the configuration for a command that may lead.
-fn campaigning(
+fn with_candidate_config(
     flags: &ConfigFlags,
     supervision: Supervision,
-    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
+    command: impl FnOnce(LoadedConfig) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
     // If the configuration comes from a pipe, refill the pipe after reading it. A child process runs the same
     // command line again, and must read the same text.
-    let pipe = if supervision.is_alone() { flags.pipe() } else { None };
+    let pipe = if supervision.is_unguarded() { flags.pipe() } else { None };
     let text = pipe.as_deref().map(files::read_once).transpose()?;
-    let put_back = || match (&pipe, &text) {
-        (Some(pipe), Some(text)) => files::put_back(pipe, text).with_context(|| {
+    let refill_pipe = || match (&pipe, &text) {
+        (Some(pipe), Some(text)) => files::refill_pipe(pipe, text).with_context(|| {
             format!(
                 "the configuration {}: this pipe cannot be read twice; write it to a file",
                 pipe.display()
@@ -343,32 +349,34 @@ fn campaigning(
         }),
         _ => Ok(()),
     };
-    put_back()?;
-    configured(flags, |loaded| match loaded.config.check_place(&Environment::for_this_process()) {
-        Ok(()) => {
-            put_back()?;
-            command(loaded)
-        }
-        Err(refused) => {
-            output::print_error(&refused.to_string());
-            Ok(Exit::Configuration)
+    refill_pipe()?;
+    with_config(flags, |loaded| {
+        match loaded.config.check_publisher_environment(&Environment::for_this_process()) {
+            Ok(()) => {
+                refill_pipe()?;
+                command(loaded)
+            }
+            Err(refused) => {
+                output::print_error(&refused.to_string());
+                Ok(Exit::Configuration)
+            }
         }
     })
 }
 
 /// Loads the configuration for a command that needs one.
-fn configured(
+fn with_config(
     flags: &ConfigFlags,
-    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
+    command: impl FnOnce(LoadedConfig) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
-    configured_with(flags, ElectionName::Required, command)
+    with_config_for(flags, NameRequirement::Required, command)
 }
 
-/// As [`configured`], for a command that may not need the name of an election.
-fn configured_with(
+/// As [`with_config`], for a command that may not need the name of an election.
+fn with_config_for(
     flags: &ConfigFlags,
-    name: ElectionName,
-    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
+    name: NameRequirement,
+    command: impl FnOnce(LoadedConfig) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
     match load_with(&flags.0, &Environment::for_this_process(), name) {
         Ok(loaded) => command(loaded),
@@ -380,8 +388,8 @@ fn configured_with(
 }
 
 /// Prints the warnings and returns the configuration, for commands without a log.
-fn warned(loaded: Loaded) -> Config {
-    let Loaded { config, file: _, warnings, shows_password: _ } = loaded;
+fn print_warnings(loaded: LoadedConfig) -> Config {
+    let LoadedConfig { config, file: _, warnings, has_password_in_argv: _ } = loaded;
     for warning in &warnings {
         output::print_error(warning);
     }

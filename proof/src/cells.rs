@@ -24,7 +24,7 @@ impl SimulationBatch {
         let mut cell = Self { simulations, coverage: Coverage::new(), broken: [0; Invariant::ALL.len()] };
         for_each_seed(
             0..simulations,
-            |seed| Simulation::new(Scenario { seed, ends_when_broken: false, ..setting }).run(),
+            |seed| Simulation::new(Scenario { seed, stops_at_first_violation: false, ..setting }).run(),
             |_, outcome| {
                 cell.coverage.add(&outcome.coverage);
                 outcome.violations.iter().for_each(|broken| cell.broken[broken.invariant as usize] += 1);
@@ -41,7 +41,7 @@ impl SimulationBatch {
     }
 
     /// The promises that broke, each with the number of simulations.
-    pub fn all_broken(&self) -> impl Iterator<Item = (Invariant, u64)> {
+    pub fn violated_invariants(&self) -> impl Iterator<Item = (Invariant, u64)> {
         let broken = Invariant::ALL.into_iter().map(|promise| (promise, self.broken(promise)));
         broken.filter(|(_, simulations)| *simulations > 0)
     }

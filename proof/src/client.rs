@@ -138,7 +138,7 @@ impl Client {
             Program::Redlock(client) => client.poll_action(),
             Program::Command(command) => command.poll_action(),
         };
-        if let Some(Action::Ask { voter, .. }) = &mut action {
+        if let Some(Action::SendRequest { voter, .. }) = &mut action {
             *voter = self.configuration.server(*voter)?;
         }
         action
@@ -243,9 +243,9 @@ impl VoterStore {
     }
 
     /// A client that is not Quorate takes the key if it is free. Not for Redlock: there it would be one of the clients.
-    pub fn take_foreign(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
+    pub fn set_foreign_key(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
         if let Self::Quorate(voter) = self {
-            voter.take_foreign(election, server, ttl);
+            voter.set_foreign_key(election, server, ttl);
         }
     }
 }

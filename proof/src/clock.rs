@@ -21,9 +21,9 @@ pub struct Clock {
 
 impl Clock {
     /// A clock whose rate is off by at most `bound_ppm`.
-    pub fn drawn(rng: &mut Rng, bound_ppm: i64) -> Self {
+    pub fn random(rng: &mut Rng, bound_ppm: i64) -> Self {
         let shown_ns = rng.between(1_000_000_000_000, 1_000_000_000_000_000);
-        Self { changed_ns: 0, shown_ns, rate_ppm: rng.either_way(bound_ppm) }
+        Self { changed_ns: 0, shown_ns, rate_ppm: rng.plus_or_minus(bound_ppm) }
     }
 
     /// A clock that shows `shown_ns` at `true_ns`.
@@ -77,8 +77,8 @@ pub struct WallClock {
 
 impl WallClock {
     /// Off by at most 10 ms either way.
-    pub fn drawn(rng: &mut Rng) -> Self {
-        Self { off_us: rng.either_way(10_000), stopped_since_ns: None }
+    pub fn random(rng: &mut Rng) -> Self {
+        Self { off_us: rng.plus_or_minus(10_000), stopped_since_ns: None }
     }
 
     /// Its time, in microseconds since 1970.
@@ -94,7 +94,7 @@ impl WallClock {
     }
 
     /// Lets it go on from where it stopped, if it did.
-    pub fn go_on(&mut self, true_ns: u64) {
+    pub fn resume(&mut self, true_ns: u64) {
         if let Some(since_ns) = self.stopped_since_ns.take() {
             self.off_us -= ((true_ns - since_ns) / 1000).cast_signed();
         }
@@ -109,8 +109,8 @@ mod tests {
     fn a_clock_tells_when_it_will_show_a_time() {
         let mut rng = Rng::of_seed(1);
         for _ in 0..1000 {
-            let mut clock = Clock::drawn(&mut rng, 100_000);
-            clock.run_at(rng.below(1_000_000_000), rng.either_way(100_000));
+            let mut clock = Clock::random(&mut rng, 100_000);
+            clock.run_at(rng.below(1_000_000_000), rng.plus_or_minus(100_000));
             let shown = clock.read(2_000_000_000) + rng.below(1_000_000_000_000);
             let when = clock.when(shown);
             assert!(clock.read(when) >= shown && clock.read(when - 1) < shown);
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn a_stopped_clock_shows_what_it_showed_and_never_more() {
-        let mut clock = Clock::drawn(&mut Rng::of_seed(1), 0);
+        let mut clock = Clock::random(&mut Rng::of_seed(1), 0);
         let shown = clock.read(1_000);
         clock.run_at(1_000, STOPPED_PPM);
         assert_eq!(clock.read(1_000_000), shown);

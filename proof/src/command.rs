@@ -14,7 +14,7 @@ pub struct Command {
     change: VoterChange,
     timing: Timing,
     /// It begins whatever the voters show, which must be safe.
-    is_hasty: bool,
+    ignores_obstacles: bool,
     rng: Rng,
     last_id: u64,
     /// The requests of this round, each with its response so far. Empty between two rounds.
@@ -27,11 +27,11 @@ pub struct Command {
 impl Command {
     /// One that has asked nobody yet.
     #[must_use]
-    pub fn new(settings: ChangeSettings, is_hasty: bool, rng: Rng) -> Self {
+    pub fn new(settings: ChangeSettings, ignores_obstacles: bool, rng: Rng) -> Self {
         Self {
             change: VoterChange::new(settings),
             timing: Timing::from_ttl(settings.ttl),
-            is_hasty,
+            ignores_obstacles,
             rng,
             last_id: 0,
             round: Vec::new(),
@@ -78,7 +78,7 @@ impl Command {
             self.last_id += 1;
             let id = RequestId(self.last_id);
             self.round.push((id, voter, None));
-            self.actions.push_back(Action::Ask { id, voter, request });
+            self.actions.push_back(Action::SendRequest { id, voter, request });
         }
         self.due = now.plus(self.timing.voter_timeout);
     }
@@ -88,7 +88,7 @@ impl Command {
         let responses: Vec<_> =
             round.map(|(_, voter, response)| (voter, response.unwrap_or(VoterResponse::Silent))).collect();
         self.change.on_round(now, &responses);
-        if self.is_hasty || self.change.obstacles().next().is_none() {
+        if self.ignores_obstacles || self.change.obstacles().next().is_none() {
             self.change.begin();
         }
         // Any pause must do; a long one lets more happen between two rounds.

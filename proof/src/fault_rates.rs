@@ -151,7 +151,7 @@ pub struct FaultRates {
 
 impl FaultRates {
     /// A random mixture of faults.
-    pub fn drawn(rng: &mut Rng, ttl_ns: u64, voters: usize) -> Self {
+    pub fn random(rng: &mut Rng, ttl_ns: u64, voters: usize) -> Self {
         let mut faults = Vec::new();
         for fault in FaultKind::ALL {
             if rng.happens(400) {
@@ -159,20 +159,20 @@ impl FaultRates {
                 faults.extend(std::iter::repeat_n(fault, frequency));
             }
         }
-        let intensity = |rng: &mut Rng| if rng.happens(500) { rng.magnitude(1, 250) } else { 0 };
+        let intensity = |rng: &mut Rng| if rng.happens(500) { rng.log_uniform(1, 250) } else { 0 };
         let dropped = intensity(rng);
         let duplicated = intensity(rng);
         let slow = intensity(rng);
-        let usual_ns = rng.magnitude(200_000, ttl_ns / 60);
+        let usual_ns = rng.log_uniform(200_000, ttl_ns / 60);
         Self {
             dropped,
             duplicated,
             slow,
-            slowest_ns: rng.magnitude(usual_ns, 3 * ttl_ns),
+            slowest_ns: rng.log_uniform(usual_ns, 3 * ttl_ns),
             quickest_ns: usual_ns / 10,
             usual_ns,
             faults,
-            between_ns: rng.magnitude(ttl_ns / 10, 4 * ttl_ns),
+            between_ns: rng.log_uniform(ttl_ns / 10, 4 * ttl_ns),
             driver_times_out: rng.happens(500),
             dying: if rng.happens(250) { rng.index((voters - 1) / 2 + 1) } else { 0 },
         }

@@ -12,7 +12,7 @@ use crate::rng::Rng;
 
 /// What the simulation sees of a leadership.
 #[derive(Clone, Copy, Debug)]
-pub struct Belief {
+pub struct BelievedLeadership {
     /// Its number among the leaderships of the election, from 1.
     pub leadership: u64,
     /// Its term.
@@ -42,7 +42,7 @@ pub struct ObservedAttempt {
 
 /// How long a lock tries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Try {
+pub enum LockTimeout {
     /// For a few round trips, whatever it is doing then.
     RoundTrips,
     /// Until it knows that it would have to wait, and at most for 0.3 s.
@@ -53,7 +53,7 @@ pub enum Try {
     HalfTtl,
 }
 
-impl Try {
+impl LockTimeout {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::RoundTrips, Self::Once, Self::Briefly, Self::HalfTtl];
 }
@@ -80,7 +80,7 @@ pub struct Host {
     /// The longest ttl that its process has read for its election.
     pub longest_ttl_read: Duration,
     /// Its candidates are locks that try for so long.
-    pub tries: Option<Try>,
+    pub tries: Option<LockTimeout>,
     /// No process starts here any more.
     pub is_retired: bool,
     /// The only voter that its process reaches, if that is a stray one.
@@ -108,7 +108,7 @@ pub struct Host {
     /// The same in true time, with pauses.
     pub wake_ns: u64,
     /// The leadership that it believes in.
-    pub belief: Option<Belief>,
+    pub belief: Option<BelievedLeadership>,
     /// Whether the work runs.
     pub work_running: bool,
     /// The ballot of the present attempt or leadership.
@@ -122,7 +122,7 @@ pub struct Host {
     /// The number of the election that it takes part in.
     pub election: usize,
     /// Its processes take part for a while and end, and new ones follow: like jobs.
-    pub is_visitor: bool,
+    pub is_short_lived: bool,
     /// What its processes have seen of each voter, in this life or an earlier one.
     pub known: Vec<Option<KnownVoter>>,
     /// It has done its job or given up, and is about to end.
@@ -131,9 +131,9 @@ pub struct Host {
 
 impl Host {
     /// A host whose clocks are off by at most `bound_ppm` and whose candidate does not run yet.
-    pub fn drawn(rng: &mut Rng, ttl: Duration, bound_ppm: i64) -> Self {
-        let boot = Clock::drawn(rng, bound_ppm);
-        let raw = Clock::drawn(rng, bound_ppm);
+    pub fn random(rng: &mut Rng, ttl: Duration, bound_ppm: i64) -> Self {
+        let boot = Clock::random(rng, bound_ppm);
+        let raw = Clock::random(rng, bound_ppm);
         let machine = rng.bits();
         Self {
             client: None,
@@ -151,7 +151,7 @@ impl Host {
             boot,
             raw,
             usual_ppm: (boot.rate_ppm(), raw.rate_ppm()),
-            wall: WallClock::drawn(rng),
+            wall: WallClock::random(rng),
             ttl,
             voter_timeout_ns: timeout_ns(ttl),
             electorate: 0,
@@ -166,7 +166,7 @@ impl Host {
             refused_since_ns: None,
             is_inert: false,
             election: 0,
-            is_visitor: false,
+            is_short_lived: false,
             known: vec![None; MAX_VOTERS],
             is_leaving: false,
         }
@@ -181,12 +181,12 @@ impl Host {
     /// Its electorate, unless that is a stranger's.
     #[must_use]
     pub fn usual_electorate(&self) -> usize {
-        if self.is_stranger() { 0 } else { self.electorate }
+        if self.has_foreign_voter_list() { 0 } else { self.electorate }
     }
 
     /// Whether it has a list of voters that belongs to no change.
     #[must_use]
-    pub fn is_stranger(&self) -> bool {
+    pub fn has_foreign_voter_list(&self) -> bool {
         self.electorate == 1
     }
 
@@ -224,29 +224,29 @@ impl Host {
 
     /// When a validity is over: when either clock has reached its end.
     #[must_use]
-    pub fn when_over(&self, until: Moment) -> u64 {
+    pub fn expiry_true_ns(&self, until: Moment) -> u64 {
         self.boot.when(until.boot_ns()).min(self.raw.when(until.raw_ns()))
     }
 
     /// Updates true times after a clock or a pause has changed.
-    pub fn reckon_again(&mut self, true_ns: u64) {
+    pub fn recompute_deadlines(&mut self, true_ns: u64) {
         self.set_wake(true_ns, self.wake);
         if let Some(mut belief) = self.belief {
-            belief.until_ns = self.when_over(belief.until);
+            belief.until_ns = self.expiry_true_ns(belief.until);
             self.belief = Some(belief);
         }
     }
 
     /// The leadership that it believes in at that instant.
     #[must_use]
-    pub fn believes(&self, true_ns: u64) -> Option<Belief> {
+    pub fn believes(&self, true_ns: u64) -> Option<BelievedLeadership> {
         self.belief.filter(|belief| true_ns < belief.until_ns)
     }
 
     /// Pauses the process for a while.
-    pub fn pause(&mut self, true_ns: u64, while_ns: u64) {
-        self.paused_until_ns = self.paused_until_ns.max(true_ns + while_ns);
-        self.reckon_again(true_ns);
+    pub fn pause(&mut self, true_ns: u64, duration_ns: u64) {
+        self.paused_until_ns = self.paused_until_ns.max(true_ns + duration_ns);
+        self.recompute_deadlines(true_ns);
     }
 
     /// Stops the raw clock, as in a suspend; with `boot_too` all clocks, as when a hypervisor stops the machine.
@@ -256,7 +256,7 @@ impl Host {
             self.boot.run_at(true_ns, STOPPED_PPM);
             self.wall.stop(true_ns);
         }
-        self.reckon_again(true_ns);
+        self.recompute_deadlines(true_ns);
     }
 
     /// Lets all clocks go on from where they stopped.
@@ -264,9 +264,9 @@ impl Host {
         if self.raw.rate_ppm() == STOPPED_PPM {
             self.boot.run_at(true_ns, self.usual_ppm.0);
             self.raw.run_at(true_ns, self.usual_ppm.1);
-            self.wall.go_on(true_ns);
+            self.wall.resume(true_ns);
         }
-        self.reckon_again(true_ns);
+        self.recompute_deadlines(true_ns);
     }
 
     /// Ends the process.

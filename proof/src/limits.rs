@@ -18,7 +18,7 @@ pub fn cell(limit: Limit, simulations: u64) -> SimulationBatch {
 #[must_use]
 pub fn row(limit: Limit, cell: &SimulationBatch) -> String {
     let broken: Vec<_> = cell
-        .all_broken()
+        .violated_invariants()
         .filter(|(promise, _)| *promise != Invariant::Resource)
         .map(|(promise, simulations)| format!("*{}* violated in {simulations}", promise.words()))
         .collect();

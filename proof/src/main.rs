@@ -51,20 +51,20 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    let asked = match asked() {
-        Ok(asked) => asked,
+    let arguments = match arguments() {
+        Ok(arguments) => arguments,
         Err(wrong) => {
             eprintln!("quorate-proof: {wrong}; quorate-proof --help tells what there is");
             return ExitCode::from(2);
         }
     };
-    let done = match asked.command.as_str() {
-        "simulate" => Ok(simulate(&asked)),
-        "changes" => Ok(changes(asked.from, asked.seeds.unwrap_or(1000), stop_when_told())),
-        "replay" => replay(&asked),
-        "limits" => Ok(limits::report(asked.seeds.unwrap_or(200))),
-        "exhaustive" => Ok(exhaustive(&asked)),
-        "matrix" => Ok(matrix::report(asked.seeds.unwrap_or(200))),
+    let done = match arguments.command.as_str() {
+        "simulate" => Ok(simulate(&arguments)),
+        "changes" => Ok(changes(arguments.from, arguments.seeds.unwrap_or(1000), stop_flag_from_signals())),
+        "replay" => replay(&arguments),
+        "limits" => Ok(limits::report(arguments.seeds.unwrap_or(200))),
+        "exhaustive" => Ok(exhaustive(&arguments)),
+        "matrix" => Ok(matrix::report(arguments.seeds.unwrap_or(200))),
         "help" => {
             print!("{HELP}");
             Ok(true)
@@ -81,8 +81,8 @@ fn main() -> ExitCode {
     }
 }
 
-fn asked() -> Result<Arguments, lexopt::Error> {
-    let mut asked = Arguments {
+fn arguments() -> Result<Arguments, lexopt::Error> {
+    let mut arguments = Arguments {
         command: "help".into(),
         seed: None,
         seeds: None,
@@ -95,24 +95,24 @@ fn asked() -> Result<Arguments, lexopt::Error> {
     let mut parser = lexopt::Parser::from_env();
     while let Some(arg) = parser.next()? {
         match arg {
-            Long("help") | Short('h') => asked.command = "help".into(),
-            Long("seeds") => asked.seeds = Some(number("--seeds", &parser.value()?)?),
-            Long("from") => asked.from = number("--from", &parser.value()?)?,
-            Long("states") => asked.states = Some(number("--states", &parser.value()?)?),
-            Long("forever") => asked.forever = true,
-            Long("all") => asked.all = true,
+            Long("help") | Short('h') => arguments.command = "help".into(),
+            Long("seeds") => arguments.seeds = Some(number("--seeds", &parser.value()?)?),
+            Long("from") => arguments.from = number("--from", &parser.value()?)?,
+            Long("states") => arguments.states = Some(number("--states", &parser.value()?)?),
+            Long("forever") => arguments.forever = true,
+            Long("all") => arguments.all = true,
             Value(word) if words == 0 => {
-                asked.command = word.string()?;
+                arguments.command = word.string()?;
                 words += 1;
             }
             Value(word) if words == 1 => {
-                asked.seed = Some(word.string()?);
+                arguments.seed = Some(word.string()?);
                 words += 1;
             }
             _ => return Err(arg.unexpected()),
         }
     }
-    Ok(asked)
+    Ok(arguments)
 }
 
 /// Parses a number; `what` names it in an error.
@@ -121,14 +121,14 @@ fn number<T: FromStr>(what: &str, given: &OsStr) -> Result<T, String> {
     parsed.ok_or_else(|| format!("{what} must be a whole number, and is \"{}\"", given.display()))
 }
 
-fn simulate(asked: &Arguments) -> bool {
-    let (first, seeds) = if asked.forever && asked.from == 0 {
+fn simulate(arguments: &Arguments) -> bool {
+    let (first, seeds) = if arguments.forever && arguments.from == 0 {
         (fresh_seed(), NO_END)
     } else {
-        (asked.from, asked.seeds.unwrap_or(if asked.forever { NO_END } else { 5000 }))
+        (arguments.from, arguments.seeds.unwrap_or(if arguments.forever { NO_END } else { 5000 }))
     };
     println!("simulations over {SIZES:?} voters from seed {first}");
-    let stop = stop_when_told();
+    let stop = stop_flag_from_signals();
     let mut told = Instant::now();
     let simulations =
         Simulations::run(first..first.saturating_add(seeds), seeds, Duration::ZERO, |simulations| {
@@ -172,7 +172,7 @@ fn changes(first: u64, seeds: u64, stop: &AtomicBool) -> bool {
 }
 
 /// Ctrl-C and SIGTERM end a run early, but with its results.
-fn stop_when_told() -> &'static AtomicBool {
+fn stop_flag_from_signals() -> &'static AtomicBool {
     static TOLD: AtomicBool = AtomicBool::new(false);
     let set = ctrlc::set_handler(|| TOLD.store(true, Ordering::Relaxed));
     if let Err(cause) = set {
@@ -187,8 +187,8 @@ fn fresh_seed() -> u64 {
     since.map_or(1, |since| since.as_secs())
 }
 
-fn replay(asked: &Arguments) -> Result<bool, String> {
-    let seed = asked.seed.as_deref().ok_or("replay needs a seed, as 3:177 or 177")?;
+fn replay(arguments: &Arguments) -> Result<bool, String> {
+    let seed = arguments.seed.as_deref().ok_or("replay needs a seed, as 3:177 or 177")?;
     let (voters, seed) = seed.split_once(':').unwrap_or(("3", seed));
     let seed = number("the seed", seed.as_ref())?;
     let of_size =
@@ -197,7 +197,7 @@ fn replay(asked: &Arguments) -> Result<bool, String> {
     let scenario = of_size.or(change.map(|kind| Scenario::changing(kind, seed))).ok_or_else(|| {
         format!("there are simulations of {SIZES:?} voters and of {:?}, not of {voters}", ChangeKind::ALL)
     })?;
-    let trace = if asked.all { Trace::Everything } else { Trace::Changes };
+    let trace = if arguments.all { Trace::Everything } else { Trace::Changes };
     let outcome = Simulation::new(Scenario { trace, ..scenario }).run();
     // A pager such as `less` may be closed early.
     let _closed = io::stdout().write_all(outcome.trace.as_bytes());
@@ -207,7 +207,7 @@ fn replay(asked: &Arguments) -> Result<bool, String> {
     Ok(outcome.violations.is_empty())
 }
 
-fn exhaustive(asked: &Arguments) -> bool {
+fn exhaustive(arguments: &Arguments) -> bool {
     let mut holds = true;
     for variant in Variant::BROKEN {
         let found = search(variant, variant.bounds(), |_, _, _| {});
@@ -216,7 +216,7 @@ fn exhaustive(asked: &Arguments) -> bool {
     }
     for bounds in Bounds::ALL {
         println!("all rules, {bounds}:");
-        let bounds = Bounds { max_states: asked.states.unwrap_or(bounds.max_states), ..bounds };
+        let bounds = Bounds { max_states: arguments.states.unwrap_or(bounds.max_states), ..bounds };
         let mut told = Instant::now();
         let found = search(Variant::Whole, bounds, |depth, states, new| {
             if told.elapsed() >= PROGRESS {
@@ -233,7 +233,7 @@ fn exhaustive(asked: &Arguments) -> bool {
         holds &= found.counterexample.is_some();
     }
     for bounds in change::Bounds::QUICK.into_iter().chain(change::Bounds::SLOW) {
-        let max_states = asked.states.unwrap_or(bounds.max_states);
+        let max_states = arguments.states.unwrap_or(bounds.max_states);
         let found = change::search(Mutation::none(), change::Bounds { max_states, ..bounds });
         println!("all rules, {bounds}: {found}");
         holds &= found.counterexample.is_none();

@@ -50,7 +50,7 @@ pub fn row(words: &str, [redlock, quorate]: &[SimulationBatch; 2]) -> String {
         redlock.broken(Invariant::Exclusion),
         redlock.coverage.count(Reached::LateActAccepted),
         quorate.broken(Invariant::Exclusion),
-        quorate.all_broken().map(|(_, simulations)| simulations).sum::<u64>(),
+        quorate.violated_invariants().map(|(_, simulations)| simulations).sum::<u64>(),
         quorate.coverage.count(Reached::ActRefused),
     )
 }
@@ -63,7 +63,7 @@ pub fn report(simulations: u64) -> bool {
     for (fault, words) in faults() {
         let cells = cells(fault, simulations);
         println!("{}", row(words, &cells));
-        kept &= cells[1].all_broken().next().is_none();
+        kept &= cells[1].violated_invariants().next().is_none();
     }
     kept
 }

@@ -1,6 +1,6 @@
 //! The elections of a simulation: several names may share a voter's memory, with ttls of their own.
 
-use quorate_proto::{Term, group_of};
+use quorate_proto::{Term, hash_bucket_of};
 
 use crate::invariants::{CompletedElections, Promise, Resource};
 use crate::rng::Rng;
@@ -56,12 +56,12 @@ impl SimulatedElection {
     }
 
     /// The elections of a simulation; the first is the one that its faults aim at.
-    pub fn drawn(rng: &mut Rng, count: usize, base_ttl_ns: u64) -> Vec<Self> {
+    pub fn random(rng: &mut Rng, count: usize, base_ttl_ns: u64) -> Vec<Self> {
         let first = Self::new("n".into(), base_ttl_ns);
         let shares_group = rng.happens(500);
         let others = (1..count).map(|number| {
             let candidates = (0_u32..).map(|tail| format!("n{number}-{tail}"));
-            let fits = |name: &String| !shares_group || group_of(name) == group_of(&first.name);
+            let fits = |name: &String| !shares_group || hash_bucket_of(name) == hash_bucket_of(&first.name);
             let name = candidates.into_iter().find(fits).unwrap_or_default();
             let ttl_ns = if rng.happens(200) { LONG_TTL_NS } else { base_ttl_ns * rng.between(1, 4) };
             Self::new(name, ttl_ns)
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn the_busy_name_is_in_the_group_of_the_first_election() {
-        let elections = SimulatedElection::drawn(&mut Rng::of_seed(1), 1, 1);
-        assert_eq!(group_of(BUSY_NAME), group_of(&elections[0].name));
+        let elections = SimulatedElection::random(&mut Rng::of_seed(1), 1, 1);
+        assert_eq!(hash_bucket_of(BUSY_NAME), hash_bucket_of(&elections[0].name));
     }
 }

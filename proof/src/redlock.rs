@@ -10,7 +10,7 @@ use std::time::Duration;
 use quorate_fakes::Server;
 use quorate_proto::{
     Action, Ballot, Cooldown, EndReason, Event, GrantTerm, Instance, Moment, Now, Operation, Randomness,
-    RecordVersion, Refusal, RequestId, ServerLife, Timing, VoterRequest, VoterResponse, nanos, whole_ms,
+    RecordVersion, Refusal, RequestId, ServerRunId, Timing, VoterRequest, VoterResponse, nanos, whole_ms,
 };
 
 /// What a Redlock server stores: one key.
@@ -130,7 +130,7 @@ impl<R: Randomness> RedlockClient<R> {
         let now = now.at;
         self.end_if_over(now);
         match event {
-            Event::Response { id, response, .. } => self.on_answer(now, id, response),
+            Event::Response { id, response, .. } => self.on_response(now, id, response),
             Event::Resign { cooldown: Cooldown::For(duration) } => self.on_resign(now, duration),
             Event::WorkStopped => self.on_work_stopped(now),
             Event::Verify { request } => self.actions.push_back(Action::Verified { request, term: None }),
@@ -162,7 +162,7 @@ impl<R: Randomness> RedlockClient<R> {
                 let next_renewal = now.plus(self.ttl / 5);
                 self.role = Role::Leading { ballot, until, next_renewal, stopping };
                 let operation = Operation::Confirm { ballot, term: 0, ttl: self.ttl };
-                self.ask_all(now, ballot, operation);
+                self.send_to_all(now, ballot, operation);
             }
             _ => {}
         }
@@ -172,12 +172,16 @@ impl<R: Randomness> RedlockClient<R> {
         let ballot = Ballot(self.randomness.bits_128());
         self.known.fill(Known::default());
         self.role = Role::Electing { ballot, begun: now, answered: 0 };
-        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 0, time_us: 0, run };
         let seen = RecordVersion { instance, holder: None, version: 0, released: true };
         let ttl = self.ttl;
         let term = GrantTerm::Proposed(0);
-        self.ask_all(now, ballot, Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term });
+        self.send_to_all(
+            now,
+            ballot,
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term },
+        );
     }
 
     fn fail(&mut self, now: Moment, ballot: Ballot) {
@@ -186,7 +190,7 @@ impl<R: Randomness> RedlockClient<R> {
     }
 
     fn stand_by(&mut self, now: Moment, ballot: Ballot) {
-        self.ask_all(now, ballot, Operation::Release { ballot });
+        self.send_to_all(now, ballot, Operation::Release { ballot });
         self.role = Role::Standby;
         let pause = nanos(self.ttl / 10);
         let pause = Duration::from_nanos(self.randomness.bits() % pause.max(1));
@@ -219,7 +223,7 @@ impl<R: Randomness> RedlockClient<R> {
         }
     }
 
-    fn on_answer(&mut self, now: Moment, id: RequestId, response: VoterResponse) {
+    fn on_response(&mut self, now: Moment, id: RequestId, response: VoterResponse) {
         let Some(place) = self.asked.iter().position(|asked| asked.0 == id.0) else { return };
         let Some((_, server, ballot, sent)) = self.asked.remove(place) else { return };
         let is_current = matches!(self.role, Role::Electing { ballot: own, .. } | Role::Leading { ballot: own, .. } if own == ballot);
@@ -269,7 +273,7 @@ impl<R: Randomness> RedlockClient<R> {
         }
     }
 
-    fn ask_all(&mut self, now: Moment, ballot: Ballot, operation: Operation) {
+    fn send_to_all(&mut self, now: Moment, ballot: Ballot, operation: Operation) {
         while self.asked.len() > 16 * self.known.len() {
             self.asked.pop_front();
         }
@@ -277,7 +281,7 @@ impl<R: Randomness> RedlockClient<R> {
             self.last_id += 1;
             self.asked.push_back((self.last_id, voter, ballot, now));
             let request = VoterRequest::from(operation);
-            self.actions.push_back(Action::Ask { id: RequestId(self.last_id), voter, request });
+            self.actions.push_back(Action::SendRequest { id: RequestId(self.last_id), voter, request });
         }
     }
 

@@ -25,7 +25,7 @@ impl Rng {
     }
 
     /// From `low` to `high`, each order of magnitude as likely as the next; for what may be tiny or huge.
-    pub fn magnitude(&mut self, low: u64, high: u64) -> u64 {
+    pub fn log_uniform(&mut self, low: u64, high: u64) -> u64 {
         let doublings = (high / low.max(1)).max(1).ilog2();
         let scale = low << self.below(u64::from(doublings) + 1);
         self.between(scale, (2 * scale).min(high.max(scale)))
@@ -42,7 +42,7 @@ impl Rng {
     }
 
     /// Between −`max` and `max`.
-    pub fn either_way(&mut self, max: i64) -> i64 {
+    pub fn plus_or_minus(&mut self, max: i64) -> i64 {
         let span = 2 * max.unsigned_abs() + 1;
         i64::try_from(self.below(span)).unwrap_or_default() - max
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_fakes::Server;
-use quorate_proto::{Ballot, Instance, Randomness, ServerLife};
+use quorate_proto::{Ballot, Instance, Randomness, ServerRunId};
 
 use crate::client::VoterStore;
 use crate::clock::WallClock;
@@ -18,7 +18,7 @@ pub struct VoterServer {
     /// What the other process stores: a replica that lags behind.
     pub stale: VoterStore,
     /// The primary's life.
-    pub run: ServerLife,
+    pub run: ServerRunId,
     /// The other process.
     other_process: [u8; 20],
     /// Not a primary before this.
@@ -32,11 +32,11 @@ pub struct VoterServer {
     /// It knows no marker, and its statistics show no loss of data.
     pub is_unused: bool,
     /// It still stores another list of voters after all faults have ended.
-    pub is_odd: bool,
+    pub has_mismatched_list: bool,
     /// `:told` in the last response that shows it.
     pub told: Option<(Instance, Duration)>,
     /// A client that is not Quorate has taken a lease key here.
-    pub met_foreigner: bool,
+    pub has_seen_foreign_key: bool,
     /// Whether the memory had a floor in the last response that shows it.
     pub is_member: bool,
     /// The last ballot that it granted or confirmed, by the number of the election.
@@ -47,21 +47,21 @@ pub struct VoterServer {
 
 impl VoterServer {
     /// A server without data.
-    pub fn drawn(rng: &mut Rng, memory: VoterStore, name: String) -> Self {
-        let wall = WallClock::drawn(rng);
+    pub fn random(rng: &mut Rng, memory: VoterStore, name: String) -> Self {
+        let wall = WallClock::random(rng);
         Self {
             stale: memory.clone(),
             memory,
-            run: ServerLife { process: drawn_id(rng), history: drawn_id(rng) },
-            other_process: drawn_id(rng),
+            run: ServerRunId { process: random_id(rng), history: random_id(rng) },
+            other_process: random_id(rng),
             replica_until_ns: 0,
             down_until_ns: 0,
             wall,
             started_us: wall.read_us(0),
             is_unused: true,
-            is_odd: false,
+            has_mismatched_list: false,
             told: None,
-            met_foreigner: false,
+            has_seen_foreign_key: false,
             is_member: false,
             granted: [None; MAX_ELECTIONS],
             name,
@@ -79,7 +79,7 @@ impl VoterServer {
 
     /// Restarts the server with its data.
     pub fn restart(&mut self, rng: &mut Rng, true_ns: u64) {
-        self.run = ServerLife { process: drawn_id(rng), history: drawn_id(rng) };
+        self.run = ServerRunId { process: random_id(rng), history: random_id(rng) };
         (self.started_us, self.is_unused) = (self.wall.read_us(true_ns), true);
     }
 
@@ -98,7 +98,7 @@ impl VoterServer {
 
     /// Makes the other process the primary, with the data that it has.
     pub fn fail_over(&mut self, rng: &mut Rng) {
-        (self.run.history, self.is_unused) = (drawn_id(rng), false);
+        (self.run.history, self.is_unused) = (random_id(rng), false);
         std::mem::swap(&mut self.run.process, &mut self.other_process);
         std::mem::swap(&mut self.memory, &mut self.stale);
     }
@@ -110,12 +110,12 @@ impl VoterServer {
 
     /// Makes the server the primary again, with a new history.
     pub fn promote(&mut self, rng: &mut Rng) {
-        (self.run.history, self.is_unused) = (drawn_id(rng), false);
+        (self.run.history, self.is_unused) = (random_id(rng), false);
         self.memory.clone_from(&self.stale);
     }
 }
 
-fn drawn_id(rng: &mut Rng) -> [u8; 20] {
+fn random_id(rng: &mut Rng) -> [u8; 20] {
     let mut id = [0; 20];
     id[..8].copy_from_slice(&rng.bits().to_le_bytes());
     id

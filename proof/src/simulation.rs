@@ -55,12 +55,12 @@ use crate::server::VoterServer;
 use self::balance::Group;
 pub use self::change_plan::ChangeKind;
 use self::changing::Change;
-use self::crossing::Crossings;
+use self::crossing::AddressSwaps;
 pub use self::limits::Limit;
 use self::setting::Electorate;
 pub use self::setting::{Fault, Scenario, Trace};
 pub use self::witnessed::WitnessRules;
-use self::witnessed::{Naming, Pair};
+use self::witnessed::{FailoverPair, WitnessConfirmation};
 
 const MS: u64 = 1_000_000;
 /// ρ, within which the protocol promises exclusion.
@@ -167,7 +167,7 @@ struct RequestInTransit {
     request: VoterRequest,
     /// The list of voters of the process that sent it.
     electorate: usize,
-    naming: Option<Naming>,
+    naming: Option<WitnessConfirmation>,
 }
 
 /// A response under way.
@@ -205,8 +205,8 @@ pub struct Simulation {
     /// Decides which candidates campaign; without it all do.
     group: Option<Group>,
     /// A wall clock was wrong, so that the floor of a reset may be too low.
-    lied: bool,
-    met_strangers: bool,
+    had_wrong_wall_clock: bool,
+    has_seen_foreign_voter_list: bool,
     /// The voter that stray candidates reach, once there has been one.
     stray_voter: Option<usize>,
     /// A name that is taken and released all the time.
@@ -222,9 +222,9 @@ pub struct Simulation {
     /// The same for the order of waiters.
     orders: Option<Rng>,
     /// If addresses are crossed.
-    crossings: Option<Crossings>,
+    crossings: Option<AddressSwaps>,
     /// If the first voter has witnesses.
-    pair: Option<Pair>,
+    pair: Option<FailoverPair>,
     /// If the voters are changed.
     change: Option<Change>,
     healed_ns: Option<u64>,
@@ -250,13 +250,13 @@ impl Simulation {
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0x2545_f491_4f6c_dd1d) ^ setting.voters as u64);
         let base_ttl_ns = BASE_TTLS_MS[rng.index(BASE_TTLS_MS.len())] * MS;
         let shape = setting.fault.shape(&mut rng, setting.voters);
-        let names = SimulatedElection::drawn(&mut rng, shape.names, base_ttl_ns);
+        let names = SimulatedElection::random(&mut rng, shape.names, base_ttl_ns);
         let mut hosts = Vec::with_capacity(shape.all_hosts());
         for host in 0..shape.all_hosts() {
             let name = (host + 2).saturating_sub(shape.hosts) / 2;
             let ttl = shape.ttl(host, names[name].base_ttl_ns, &mut rng);
-            let drawn = Host::drawn(&mut rng, ttl, shape.rate_bound_ppm);
-            hosts.push(Host { election: name, ..drawn });
+            let random = Host::random(&mut rng, ttl, shape.rate_bound_ppm);
+            hosts.push(Host { election: name, ..random });
         }
         let servers: Vec<_> = (0..shape.servers)
             .map(|index| {
@@ -266,11 +266,13 @@ impl Simulation {
                     }
                     Protocol::Redlock => VoterStore::Redlock(RedlockStore::default()),
                 };
-                VoterServer::drawn(&mut rng, memory, format!("v{}", index % setting.voters))
+                VoterServer::random(&mut rng, memory, format!("v{}", index % setting.voters))
             })
             .collect();
         let fault_rates = match setting.fault {
-            Fault::Mixed => FaultRates::drawn(&mut rng, base_ttl_ns, setting.voters).borne_by(setting.trust),
+            Fault::Mixed => {
+                FaultRates::random(&mut rng, base_ttl_ns, setting.voters).tolerated_by(setting.trust)
+            }
             Fault::Only(fault) => FaultRates::only(fault, base_ttl_ns),
             Fault::Network { dropped, duplicated, slow } => {
                 FaultRates { dropped, duplicated, slow, slowest_ns: 3 * base_ttl_ns, ..FaultRates::calm() }
@@ -278,15 +280,15 @@ impl Simulation {
             Fault::Beyond(_) | Fault::AtAllVoters(_) => FaultRates::calm(),
         };
         let mut electorates = Electorate::usual(setting.voters);
-        let change = Change::drawn(&setting, &mut hosts, &mut electorates);
+        let change = Change::random(&setting, &mut hosts, &mut electorates);
         let mut simulation = Self {
             scenario: setting,
             now_ns: 0,
             event_queue: EventQueue::new(),
             addresses: shape.addresses(hosts.len(), setting.voters),
             cuts: vec![vec![[0; 2]; setting.voters]; hosts.len()],
-            crossings: Crossings::drawn(&setting, hosts.len()),
-            pair: Pair::drawn(&setting, &servers[0], hosts.len()),
+            crossings: AddressSwaps::random(&setting, hosts.len()),
+            pair: FailoverPair::random(&setting, &servers[0], hosts.len()),
             rng,
             fault_rates,
             hosts,
@@ -295,22 +297,22 @@ impl Simulation {
             base_ttl_ns,
             elections: names,
             group: setting.is_balanced.then(|| Group::new(setting.seed, shape.hosts)),
-            lied: false,
-            met_strangers: false,
+            had_wrong_wall_clock: false,
+            has_seen_foreign_voter_list: false,
             stray_voter: None,
             busy_name: None,
             ends_with_tries: false,
             faults_end_ns: FAULTS_NS,
             keeps_released: false,
-            wishes: Self::drawn_wishes(&setting),
-            orders: Self::drawn_orders(&setting),
+            wishes: Self::deferral_rng(&setting),
+            orders: Self::queue_order_rng(&setting),
             change,
             healed_ns: None,
             violations: Vec::new(),
             trace: String::new(),
             coverage: Coverage::new(),
         };
-        simulation.set_out();
+        simulation.schedule_initial_events();
         simulation
     }
 
@@ -325,20 +327,20 @@ impl Simulation {
         }
         if self.rng.happens(500) {
             for server in &mut self.servers {
-                server.started_us -= self.rng.magnitude(1_000_000, 10_000_000_000);
+                server.started_us -= self.rng.log_uniform(1_000_000, 10_000_000_000);
             }
         }
         self.vary_hosts();
     }
 
     /// Adds the events that are certain to happen.
-    fn set_out(&mut self) {
+    fn schedule_initial_events(&mut self) {
         match self.scenario.fault {
             Fault::Mixed => self.vary_scenario(),
             Fault::Beyond(Limit::CloneAndStep) => self.clone_machines(),
             _ => {}
         }
-        self.set_out_change();
+        self.adapt_faults_to_change();
         for host in 0..self.hosts.len() {
             let start_ns = self.first_start_ns(host);
             if start_ns < u64::MAX {
@@ -386,7 +388,7 @@ impl Simulation {
                     .map_or(0, |change| usual_ns + change.wait_ns / 50 * 51 + change.aging_ns / 2 * 3);
             // Each short try checks its own bound.
             if self.now_ns > self.faults_end_ns + bound_ns && !self.ends_with_tries {
-                let (promise, what) = if !self.quick_names().all(|name| name.has_led_since_healing) {
+                let (promise, what) = if !self.short_ttl_elections().all(|name| name.has_led_since_healing) {
                     (Invariant::Liveness, "no leader")
                 } else if self.is_changing() {
                     (Invariant::ChangeEnds, "the change has not ended")
@@ -403,11 +405,11 @@ impl Simulation {
     }
 
     fn is_over(&self) -> bool {
-        (self.scenario.ends_when_broken && !self.violations.is_empty())
+        (self.scenario.stops_at_first_violation && !self.violations.is_empty())
             || self.coverage.count(Reached::LongerTtlForgotten) > 0
             || self.violations.iter().any(|broken| broken.invariant == Invariant::Progress)
             || (self.healed_ns.is_some()
-                && self.quick_names().all(|name| name.has_led_since_healing)
+                && self.short_ttl_elections().all(|name| name.has_led_since_healing)
                 && !self.is_changing()
                 && self.has_healed())
     }
@@ -416,16 +418,16 @@ impl Simulation {
         self.change.as_ref().is_some_and(|change| !change.has_ended) && self.scenario.fault.change().is_none()
     }
 
-    fn quick_names(&self) -> impl Iterator<Item = &SimulatedElection> {
+    fn short_ttl_elections(&self) -> impl Iterator<Item = &SimulatedElection> {
         self.elections.iter().filter(|name| name.is_quick())
     }
 
     /// The servers that respond with the right list of voters, once the faults have ended.
-    fn answering(&self) -> impl Iterator<Item = &VoterServer> {
+    fn responding_servers(&self) -> impl Iterator<Item = &VoterServer> {
         let present = (0..self.servers.len()).filter(|&server| self.is_present(server));
         present
             .map(|server| &self.servers[server])
-            .filter(|server| server.down_until_ns <= self.now_ns && !server.is_odd)
+            .filter(|server| server.down_until_ns <= self.now_ns && !server.has_mismatched_list)
     }
 
     /// Whether the leader holds every voter that responds. Quorate promises this, within its limits; a lock is over before.
@@ -439,7 +441,7 @@ impl Simulation {
         (0..self.elections.len()).filter(|&name| self.elections[name].is_quick()).all(|name| {
             let mut hosts = self.hosts.iter().filter(|host| host.election == name);
             let leader = hosts.find_map(|host| host.believes(self.now_ns)?.ballot);
-            leader.is_some() && self.answering().all(|server| server.granted[name] == leader)
+            leader.is_some() && self.responding_servers().all(|server| server.granted[name] == leader)
         })
     }
 
@@ -476,8 +478,8 @@ impl Simulation {
 
     fn process_event(&mut self, happening: &SimulationEvent) {
         match *happening {
-            SimulationEvent::RequestArrives(ref asked) => self.on_request_arrives(asked),
-            SimulationEvent::ResponseArrives(ref answered) => self.on_answered(answered),
+            SimulationEvent::RequestArrives(ref in_transit) => self.on_request_arrives(in_transit),
+            SimulationEvent::ResponseArrives(ref answered) => self.on_response(answered),
             SimulationEvent::NotificationArrives { host, life, server, voter, released } => {
                 if self.addresses[host][voter] == server && self.is_awake(host, life, happening) {
                     self.send_event(host, Event::ReleaseNotification { voter, released });
@@ -487,7 +489,7 @@ impl Simulation {
                 if self.is_awake(host, life, happening) {
                     self.hosts[host].work_running = false;
                     self.send_event(host, Event::WorkStopped);
-                    if self.hosts[host].is_leaving && self.comes_and_goes(host) {
+                    if self.hosts[host].is_leaving && self.exits_after_job(host) {
                         self.crash(host, 0);
                     }
                 }
@@ -510,7 +512,7 @@ impl Simulation {
             }
             SimulationEvent::Starts { host } => self.start(host),
             SimulationEvent::ClocksStart { host } => self.hosts[host].start_clocks(self.now_ns),
-            SimulationEvent::Unfreezes { server } => self.servers[server].wall.go_on(self.now_ns),
+            SimulationEvent::Unfreezes { server } => self.servers[server].wall.resume(self.now_ns),
             SimulationEvent::Promoted { .. } | SimulationEvent::FailsBack { .. }
                 if self.healed_ns.is_some() => {}
             SimulationEvent::Promoted { server } => self.change_role(server, VoterServer::promote),
@@ -523,8 +525,8 @@ impl Simulation {
                 self.heal();
                 self.dissolve();
             }
-            SimulationEvent::Wishes => self.on_wishes(),
-            SimulationEvent::Orders => self.on_orders(),
+            SimulationEvent::Wishes => self.inject_deferrals(),
+            SimulationEvent::Orders => self.inject_queue_events(),
             SimulationEvent::Crosses => self.on_crossing(),
             SimulationEvent::PairFault => self.on_pair_fault(),
             SimulationEvent::Operates => self.operate(),

@@ -7,9 +7,9 @@ use quorate_proof::simulation::Limit;
 
 const WORLDS: u64 = 100;
 
-fn breaks_as_stated_and_holds_at_the_resource(limit: Limit) {
+fn assert_violation_is_fenced(limit: Limit) {
     let cell = cell(limit, WORLDS);
-    let broken: Vec<_> = cell.all_broken().collect();
+    let broken: Vec<_> = cell.violated_invariants().collect();
     assert!(cell.broken(limit.breaks()) > 0, "{limit:?} shows nothing: {broken:?}");
     assert_eq!(cell.broken(Invariant::Resource), 0, "{limit:?}: a lower term was accepted after a higher");
     let rows = documented::rows("limits");
@@ -21,60 +21,60 @@ fn breaks_as_stated_and_holds_at_the_resource(limit: Limit) {
 
 #[test]
 fn a_leader_whose_clocks_stop_believes_alongside_its_successor() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::ClockStops);
+    assert_violation_is_fenced(Limit::ClockStops);
 }
 
 #[test]
 fn clock_rates_beyond_the_bound_make_two_leaders() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::RatesBeyondBound);
+    assert_violation_is_fenced(Limit::RatesBeyondBound);
 }
 
 #[test]
 fn terms_begin_again_lower_where_all_forget_and_all_clocks_are_set_back() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::ForgottenWithClocksBack);
+    assert_violation_is_fenced(Limit::ForgottenWithClocksBack);
 }
 
 #[test]
 fn two_sets_of_voters_that_share_none_have_two_leaders() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::TwoSets);
+    assert_violation_is_fenced(Limit::TwoSets);
 }
 
 #[test]
 fn a_voter_that_moved_while_its_old_server_lives_votes_twice() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::MovedVoter);
+    assert_violation_is_fenced(Limit::MovedVoter);
 }
 
 #[test]
 fn voters_rolled_back_unseen_vote_for_another_leader_at_once() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::RolledBack);
+    assert_violation_is_fenced(Limit::RolledBack);
 }
 
 #[test]
 fn a_leader_with_a_ttl_three_times_as_long_is_not_waited_for_where_all_forget() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::TtlsTooFarApart);
+    assert_violation_is_fenced(Limit::TtlsTooFarApart);
 }
 
 #[test]
 fn a_clone_believes_the_mark_of_a_leader_if_the_clocks_of_the_servers_step() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::CloneAndStep);
+    assert_violation_is_fenced(Limit::CloneAndStep);
 }
 
 #[test]
 fn a_lock_waits_for_nobody_if_all_voters_are_replaced_by_running_unused_servers() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::ReplacedByUnused);
+    assert_violation_is_fenced(Limit::ReplacedByUnused);
 }
 
 #[test]
 fn a_voter_whose_old_primary_still_answers_the_leader_votes_twice() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::SplitFailover);
+    assert_violation_is_fenced(Limit::SplitFailover);
 }
 
 #[test]
 fn a_candidate_with_the_former_list_leads_again_where_its_voters_lose_the_mark() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::FormerVotersForget);
+    assert_violation_is_fenced(Limit::FormerVotersForget);
 }
 
 #[test]
 fn a_candidate_that_has_the_present_list_too_early_leads_on_empty_voters() {
-    breaks_as_stated_and_holds_at_the_resource(Limit::PresentListEarly);
+    assert_violation_is_fenced(Limit::PresentListEarly);
 }

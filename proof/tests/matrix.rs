@@ -30,7 +30,7 @@ fn redlock_breaks_where_the_documentation_says_and_quorate_keeps_every_promise()
             number(1) > 0 || redlock.broken(Invariant::Exclusion) == 0,
             "{words}: Redlock had two leaders"
         );
-        let broken: Vec<_> = quorate.all_broken().collect();
+        let broken: Vec<_> = quorate.violated_invariants().collect();
         assert!(broken.is_empty(), "{words}: {broken:?}");
         assert!(quorate.coverage.count(Reached::Elected) > 0, "{words}: nobody was ever elected");
         assert_eq!((number(3), number(4)), (0, 0), "docs/design/verification.md, {words}");

@@ -69,7 +69,7 @@ fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
 
 #[test]
 fn no_promise_breaks_whatever_the_order_of_waiters() {
-    let met = without_violations(|scenario| Scenario { has_orders: true, ..scenario });
+    let met = without_violations(|scenario| Scenario { has_random_queueing: true, ..scenario });
     assert!(met.count(Reached::Queued).min(met.count(Reached::TurnGiven)) > 10 * VARIANT_SEEDS);
 }
 

@@ -36,10 +36,10 @@ fn faults_of_the_servers_make_two_leaders_exactly_where_the_table_says_so() {
                 let scenario =
                     Scenario { trust, fault: Fault::AtAllVoters(fault), ..Scenario::mixed(voters, 0) };
                 let batch = SimulationBatch::of(scenario, 8);
-                let broken: Vec<_> = batch.all_broken().collect();
+                let broken: Vec<_> = batch.violated_invariants().collect();
                 let what = format!("{trust}, {fault:?}, {voters} voters: {broken:?}");
                 assert!(batch.coverage.count(Reached::Elected) > 2 * batch.simulations, "{what}");
-                if fault.is_borne_by(trust) {
+                if fault.is_tolerated_by(trust) {
                     assert_eq!(cell(row, trust), "one leader", "{what}");
                     assert!(broken.is_empty(), "{what}");
                 } else {
@@ -64,11 +64,11 @@ fn only_all_elects_on_new_voters_without_a_wait() {
     }
 }
 
-fn keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(trust: TrustServers) {
+fn assert_invariants_under_tolerated_faults(trust: TrustServers) {
     assert_eq!(cell("candidates crash", trust), "one leader");
     for voters in [1, 3, 5] {
         let batch = SimulationBatch::of(Scenario { trust, ..Scenario::mixed(voters, 0) }, seeds(60));
-        if batch.all_broken().next().is_some() {
+        if batch.violated_invariants().next().is_some() {
             let broken = |seed| {
                 let outcome = Simulation::new(Scenario { trust, ..Scenario::mixed(voters, seed) }).run();
                 Some(format!("seed {seed}: {}", outcome.violations.first()?))
@@ -84,10 +84,10 @@ fn keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(trust: TrustS
 
 #[test]
 fn data_keeps_every_promise_unless_a_server_goes_back_to_older_data() {
-    keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(TrustServers::Data);
+    assert_invariants_under_tolerated_faults(TrustServers::Data);
 }
 
 #[test]
 fn all_keeps_every_promise_while_servers_keep_their_data_and_time() {
-    keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(TrustServers::All);
+    assert_invariants_under_tolerated_faults(TrustServers::All);
 }

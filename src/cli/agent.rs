@@ -3,14 +3,14 @@
 use clap::{Arg, Args, value_parser};
 use quorate_agent::LeaseLimits;
 use quorate_config::keys::{ELECTION, SOCKET, SOCKET_MODE, WATCHDOG};
-use quorate_config::{Config, Loaded, Watchdog};
+use quorate_config::{Config, LoadedConfig, Watchdog};
 
 use super::flags::ConfigFlags;
 use super::{Exit, Supervision, output};
 
 /// Hold distributed locks and leaderships for other programs, which ask over HTTP
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = shown)]
+#[command(after_help = EXAMPLES, mut_args = set_flag_visibility)]
 pub(super) struct AgentArguments {
     /// Print the effective configuration as YAML, passwords masked, and exit
     #[arg(long)]
@@ -47,7 +47,7 @@ passed, the agent exits with 0. A second signal ends it at once, and the leases 
 
 /// Shows the socket flags in the help. Hides the flags for an election and for work, because the agent has
 /// neither.
-fn shown(argument: Arg) -> Arg {
+fn set_flag_visibility(argument: Arg) -> Arg {
     match argument.get_id().as_str() {
         SOCKET | SOCKET_MODE => argument.hide(false),
         ELECTION | "electionFile" | WATCHDOG | "statusFile" => argument.hide(true),
@@ -56,28 +56,28 @@ fn shown(argument: Arg) -> Arg {
 }
 
 pub(super) fn execute(
-    mut loaded: Loaded,
+    mut loaded: LoadedConfig,
     arguments: &AgentArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     let &AgentArguments { print_config, max_leases, max_waiting, config: _ } = arguments;
-    loaded.warnings.extend(ignored(&loaded.config));
+    loaded.warnings.extend(ignored_key_warnings(&loaded.config));
     if print_config {
-        output::print(&super::warned(loaded).to_yaml()?)?;
+        output::print(&super::print_warnings(loaded).to_yaml()?)?;
         return Ok(Exit::Success);
     }
-    let (_, stops) = supervision.begin(&quorate_agent::stop_signals(), &[])?;
-    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
+    let (_, stops) = supervision.init_process(&quorate_agent::stop_signals(), &[])?;
+    let (config, _log_guard) = quorate_agent::init_logging(loaded)?;
     let limits = LeaseLimits { leases: max_leases, waiting: max_waiting };
     quorate_agent::serve_leases(&config, stops, limits)
 }
 
 /// Warnings about keys that the agent ignores. Such keys are not errors, because the file may be shared with
 /// `run`.
-fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
+fn ignored_key_warnings(config: &Config) -> impl Iterator<Item = String> + use<> {
     let keys = [
         ("statusFile", config.status_file.is_some()),
-        ("gates", config.gates.is_any()),
+        ("gates", config.publishers.is_any_enabled()),
         (WATCHDOG, config.watchdog.is_some_and(|kind| kind != Watchdog::None)),
     ];
     let given = keys.into_iter().filter(|(_, is_given)| *is_given);

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::change_voters::{Change, ChangeError, ChangeEvent, ChangeMode, Operator};
-use quorate_config::{Config, Loaded};
+use quorate_config::{Config, LoadedConfig};
 
-use super::flags::{ConfigFlags, of_asking, positive};
-use super::{Exit, block_on, output, warned};
+use super::flags::{ConfigFlags, hide_candidate_flags, parse_positive_duration};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Move all elections and locks of a key prefix from formerVoters to voters, while candidates run
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 pub(super) struct ChangeVotersArguments {
     /// Check and say what would happen; write nothing
     #[arg(long)]
@@ -26,10 +26,10 @@ pub(super) struct ChangeVotersArguments {
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     gone: Vec<String>,
     /// The longest TTL of any election or lock of the key prefix; replaces the 10m that a voter assumes after losing its data
-    #[arg(long, value_name = "DURATION", value_parser = positive)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_positive_duration)]
     max_ttl: Option<Duration>,
     /// The total time to wait for voters and lease holders; waits for a TTL to pass do not count
-    #[arg(long, value_name = "DURATION", value_parser = positive, default_value = "10m")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_positive_duration, default_value = "10m")]
     timeout: Duration,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
@@ -82,9 +82,9 @@ impl Operator for Terminal {
     }
 }
 
-pub(super) fn execute(loaded: Loaded, arguments: &ChangeVotersArguments) -> anyhow::Result<Exit> {
-    Ok(block_on(change(&warned(loaded), arguments))?
-        .unwrap_or_else(|error| output::fail(&error, exit(&error))))
+pub(super) fn execute(loaded: LoadedConfig, arguments: &ChangeVotersArguments) -> anyhow::Result<Exit> {
+    Ok(block_on(change(&print_warnings(loaded), arguments))?
+        .unwrap_or_else(|error| output::fail(&error, exit_code(&error))))
 }
 
 async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Exit, ChangeError> {
@@ -108,10 +108,10 @@ async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Ex
     Ok(Exit::Success)
 }
 
-fn exit(error: &ChangeError) -> Exit {
+fn exit_code(error: &ChangeError) -> Exit {
     match error {
         ChangeError::NoFormerVoters => Exit::Configuration,
-        ChangeError::GaveUp { has_quorum: false, .. } => Exit::NoQuorum,
+        ChangeError::TimedOut { has_quorum: false, .. } => Exit::NoQuorum,
         _ => Exit::Failed,
     }
 }

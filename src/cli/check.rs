@@ -4,16 +4,16 @@ mod table;
 
 use clap::Args;
 use quorate_admin::check::{CheckReport, check};
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 
-use super::flags::{ConfigFlags, election_name, of_asking};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
 use super::output::TableFormat;
-use super::style::Paint;
+use super::style::ColourMode;
 use super::{Exit, block_on, output};
 
 /// Test whether these voters can hold an election, before anything depends on them
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 #[command(arg = election_name())]
 pub(super) struct CheckArguments {
     /// A table for people, or JSON for programs
@@ -44,17 +44,17 @@ every poll, a check removes stale lease keys of Quorate.
 Exits with 0 if there is no failure, with 1 if there is one (with --strict: or a warning), and with 69 if fewer than a \
 quorum of voters respond.";
 
-pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Result<Exit> {
+pub(super) fn execute(loaded: &LoadedConfig, arguments: &CheckArguments) -> anyhow::Result<Exit> {
     let CheckArguments { output, strict, config: _ } = arguments;
     let verdict = block_on(check(loaded))?;
     output::print(&match output {
-        TableFormat::Table => table::table(&verdict, Paint::for_stdout()),
+        TableFormat::Table => table::table(&verdict, ColourMode::for_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&verdict)? + "\n",
     })?;
-    Ok(exit(&verdict, *strict))
+    Ok(exit_code(&verdict, *strict))
 }
 
-fn exit(verdict: &CheckReport, is_strict: bool) -> Exit {
+fn exit_code(verdict: &CheckReport, is_strict: bool) -> Exit {
     if !verdict.report.has_quorum() {
         Exit::NoQuorum
     } else if verdict.failures > 0 || (is_strict && verdict.warnings > 0) {

@@ -10,26 +10,26 @@ use quorate_config::{Environment, election_names, keys};
 
 pub(super) fn of(line: &[OsString], environment: &Environment) -> CommandKind {
     let is_given = |flag| !flag_values(line, flag).is_empty();
-    let gives_up = gives_up(line);
+    let has_acquire_timeout = has_acquire_timeout(line);
     // `inject` and the chart give this flag to the command that the pod exists for.
     if is_given("--state-dir") {
-        return if gives_up { CommandKind::PodJob } else { CommandKind::Service };
+        return if has_acquire_timeout { CommandKind::PodJob } else { CommandKind::Service };
     }
     // Services use `--on-exit exit`, too, so it marks a job only in the environment of another election.
     let exits = flag_values(line, "--on-exit") == ["exit"] && !is_given("--promote");
     let inherited = environment.text(&keys::environment_name(keys::ELECTION));
-    let names_another = match (inherited, flag_values(line, "--election").as_slice()) {
+    let names_other_election = match (inherited, flag_values(line, "--election").as_slice()) {
         (Some(inherited), [named]) => {
             named != inherited
                 && election_names(std::iter::once(named.as_str())).is_ok_and(|names| names.len() == 1)
         }
         _ => false,
     };
-    if gives_up || exits && names_another { CommandKind::Job } else { CommandKind::Service }
+    if has_acquire_timeout || exits && names_other_election { CommandKind::Job } else { CommandKind::Service }
 }
 
 /// Whether the line limits its wait to be elected.
-pub(super) fn gives_up(line: &[OsString]) -> bool {
+pub(super) fn has_acquire_timeout(line: &[OsString]) -> bool {
     ["--once", "--acquire-timeout"].iter().any(|flag| !flag_values(line, flag).is_empty())
 }
 

@@ -40,7 +40,7 @@ pub(super) fn execute(arguments: &CompletionArguments, command: clap::Command) -
 /// Lets shells complete the values of a configuration key. The parser itself accepts any text, because the
 /// configuration's error message for a wrong value is better.
 fn with_values(argument: clap::Arg) -> clap::Arg {
-    let words = keys::find(argument.get_id().as_str()).and_then(keys::Key::words);
+    let words = keys::find(argument.get_id().as_str()).and_then(keys::Key::possible_values);
     match words {
         Some(words) => argument.value_parser(PossibleValuesParser::new(words)),
         None => argument,
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn shells_offer_what_the_configuration_takes() {
-        for (key, words) in keys::KEYS.iter().filter_map(|key| Some((key, key.words()?))) {
+        for (key, words) in keys::KEYS.iter().filter_map(|key| Some((key, key.possible_values()?))) {
             let flags = Flags { values: vec![(key, "another".to_owned())], ..Flags::default() };
             let refused = load(&flags, &Environment::new::<&str, &str>([], None)).err();
             let message = refused.map(|refused| refused.to_string()).unwrap_or_default();

@@ -9,7 +9,7 @@ use clap::{CommandFactory, Parser};
 use super::Arguments;
 
 /// What may stand before a `quorate` command in a line of shell.
-const BEFORE: [&str; 9] = [
+const COMMAND_PREFIXES: [&str; 9] = [
     "kubectl get deployment billing -o yaml | ",
     "kustomize build . | ",
     "source <(",
@@ -20,8 +20,7 @@ const BEFORE: [&str; 9] = [
     "/usr/local/bin/",
     "0 2 * * * /usr/local/bin/",
 ];
-/// Other programs that examples use.
-const OTHERS: [&str; 4] = ["export ", "curl ", "# ", "jq "];
+const OTHER_PROGRAMS: [&str; 4] = ["export ", "curl ", "# ", "jq "];
 
 /// The narrowest terminal: an example that clap wraps cannot be pasted.
 const WIDTH: usize = 80;
@@ -40,15 +39,15 @@ fn lines(text: &str) -> Vec<String> {
 }
 
 /// The `quorate` command of a line: what is before a pipe, a redirection, a comment or a bracket.
-fn ours(line: &str) -> Option<&str> {
-    let line = BEFORE.iter().find_map(|before| line.strip_prefix(before)).unwrap_or(line);
+fn quorate_command(line: &str) -> Option<&str> {
+    let line = COMMAND_PREFIXES.iter().find_map(|before| line.strip_prefix(before)).unwrap_or(line);
     // Two blanks begin a column with an explanation.
     let ends = [" |", " > ", " >/", " 2>", " # ", "  ", ")", " &", ";"];
     let end = ends.iter().filter_map(|end| line.find(end)).min().unwrap_or(line.len());
     line.starts_with("quorate ").then(|| &line[..end])
 }
 
-fn check(place: &str, line: &str) {
+fn assert_parses(place: &str, line: &str) {
     assert!(!line.contains(['"', '\'', '$']), "{place}: quotes are not understood here: {line}");
     if let Err(error) = Arguments::try_parse_from(line.split_whitespace()) {
         panic!("{place}: {line}\n{error}");
@@ -68,17 +67,17 @@ fn every_command_shows_examples_and_each_is_understood() {
             examples.split("\n\n").take_while(|paragraph| paragraph.starts_with("  ")).collect();
         let too_wide = examples.iter().flat_map(|text| text.lines()).find(|line| line.len() > WIDTH);
         assert_eq!(too_wide, None, "{name}");
-        let mut understood = 0;
+        let mut parsed = 0;
         for line in lines(&examples.join("\n")) {
-            if let Some(line) = ours(&line) {
-                check(name, line);
-                understood += 1;
+            if let Some(line) = quorate_command(&line) {
+                assert_parses(name, line);
+                parsed += 1;
             } else {
-                let is_known = OTHERS.iter().any(|other| line.starts_with(other));
+                let is_known = OTHER_PROGRAMS.iter().any(|other| line.starts_with(other));
                 assert!(line.is_empty() || is_known, "{name}: {line}");
             }
         }
-        assert!(understood > 0, "{name}");
+        assert!(parsed > 0, "{name}");
     }
 }
 
@@ -104,10 +103,10 @@ fn every_command_of_the_documentation_is_understood() {
     ] {
         let blocks = text.split("```").skip(1).step_by(2).filter_map(|block| block.strip_prefix("sh\n"));
         let commands: Vec<String> = blocks.flat_map(lines).collect();
-        let ours: Vec<&str> = commands.iter().filter_map(|line| ours(line)).collect();
+        let ours: Vec<&str> = commands.iter().filter_map(|line| quorate_command(line)).collect();
         assert!(ours.len() >= at_least, "{page}: {ours:?}");
         for line in ours {
-            check(page, line);
+            assert_parses(page, line);
         }
     }
 }

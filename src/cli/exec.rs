@@ -18,15 +18,15 @@ use quorate_redis::MAX_SLOTS;
 use quorate_supervisor::gate::runner::{Acquire, OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
 
-use super::flags::{ConfigFlags, positive, time};
+use super::flags::{ConfigFlags, parse_duration, parse_positive_duration};
 use super::health_flags::HealthFlags;
 use super::since::{self, SINCE_0_2, SINCE_0_3};
 use super::variables::{self, Variables};
-use super::{Exit, Supervision, campaigning, output};
+use super::{Exit, Supervision, output, with_candidate_config};
 
 /// Run a command only on the leader, and stop it before another candidate leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::in_help, groups = since::groups())]
+#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::groups())]
 #[command(group = ArgGroup::new("gives_up").args(["once", "acquire_timeout"]).multiple(true))]
 pub(super) struct ExecArguments {
     /// Run a job on one of the hosts that start it within 30s; the others exit with 0
@@ -39,13 +39,13 @@ pub(super) struct ExecArguments {
     /// What to do when the command exits by itself. release: hand over and campaign again; restart: after exit code 0, rerun
     /// it under the same lease; exit: exit with its code; hold: keep leading without it [default: release]
     #[arg(long, env = "QUORATE_ON_EXIT", value_enum)]
-    on_exit: Option<WhenExited>,
+    on_exit: Option<OnExitFlag>,
     /// What to do if the command exits with an error, or fails a probe or hook. continue: follow --on-exit; exit: hand over
     /// and exit with its exit code, so that a container restarts. With several elections, a failure in one does not end the others.
     /// With --once, exit also skips the hold, so that a retry can begin
-    #[arg(long, value_enum, default_value_t = WhenFailed::Continue)]
+    #[arg(long, value_enum, default_value_t = OnFailureFlag::Continue)]
     #[arg(env = "QUORATE_ON_FAILURE", group = SINCE_0_2)]
-    on_failure: WhenFailed,
+    on_failure: OnFailureFlag,
     /// A directory that outlives this process, for the count of its crashes and for which revisions are proven
     #[arg(long, group = SINCE_0_2, value_name = "DIRECTORY")]
     state_dir: Option<PathBuf>,
@@ -53,9 +53,9 @@ pub(super) struct ExecArguments {
     /// time exits with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit: exit, also after a
     /// handover, so that a job never begins twice]
     #[arg(long, env = "QUORATE_ON_LOST", value_enum)]
-    on_lost: Option<WhenLost>,
+    on_lost: Option<OnLostFlag>,
     /// Give up with 75 if another candidate leads after this time [default: never]
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     acquire_timeout: Option<Duration>,
     /// Exit with this code instead of 75 if another candidate leads after --acquire-timeout, like flock -E. Missing
     /// voters, a pause and a job that was stopped keep their codes
@@ -67,17 +67,17 @@ pub(super) struct ExecArguments {
                 lockAtLeastFor: a short job that several hosts start runs once, even if their clocks differ [default: 0s]",
         allow_hyphen_values = true,
         value_name = "DURATION",
-        value_parser = time
+        value_parser = parse_duration
     )]
     hold_at_least: Option<Duration>,
     /// Stop the command after this time, and kill it timing.stopGrace later, so that work that hangs does not keep the
     /// lease. It then counts as having exited with 124 [default: never]
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_positive_duration)]
     #[arg(env = "QUORATE_HOLD_AT_MOST")]
     hold_at_most: Option<Duration>,
     /// After the command has ended by itself, keep the lease for up to this time while processes that it has started
     /// finish. Then stop them, with a warning [default: 30s for a job; 1s for a service, and as process 1 of a container]
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     #[arg(env = "QUORATE_CHILDREN_TIMEOUT", group = SINCE_0_3)]
     children_timeout: Option<Duration>,
     #[arg(
@@ -112,7 +112,7 @@ pub(super) struct ExecArguments {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum WhenExited {
+enum OnExitFlag {
     Release,
     Restart,
     Exit,
@@ -120,13 +120,13 @@ enum WhenExited {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum WhenFailed {
+enum OnFailureFlag {
     Continue,
     Exit,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum WhenLost {
+enum OnLostFlag {
     Restandby,
     Exit,
 }
@@ -198,13 +198,13 @@ pub(super) fn execute(
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     arguments.config.0.is_job = kind == CommandKind::Job;
-    campaigning(&arguments.config, supervision, |mut loaded| {
+    with_candidate_config(&arguments.config, supervision, |mut loaded| {
         if arguments.once {
             arguments.configure_once(&mut loaded.config);
         }
         let settings = arguments.settings(kind);
         if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
-            output::print_error(&variables.rename(&error.message));
+            output::print_error(&variables.replace_flags_with_variables(&error.message));
             return Ok(error.exit);
         }
         exec::run(loaded, &settings, supervision)
@@ -236,7 +236,7 @@ impl ExecArguments {
     }
 
     fn settings(&self, kind: CommandKind) -> ExecSettings {
-        let default_on_exit = if self.once { WhenExited::Exit } else { WhenExited::Release };
+        let default_on_exit = if self.once { OnExitFlag::Exit } else { OnExitFlag::Release };
         let default_hold = if self.once { once::default_hold(self.hold_at_most) } else { Duration::ZERO };
         let default_namespace = if self.once { Namespace::Never } else { Namespace::Auto };
         ExecSettings {
@@ -246,22 +246,22 @@ impl ExecArguments {
             is_once: self.once,
             stop_signal: self.stop_signal,
             on_exit: match self.on_exit.unwrap_or(default_on_exit) {
-                WhenExited::Release => OnExit::Release,
-                WhenExited::Restart => OnExit::Restart,
-                WhenExited::Exit => OnExit::Exit,
-                WhenExited::Hold => OnExit::Hold,
+                OnExitFlag::Release => OnExit::Release,
+                OnExitFlag::Restart => OnExit::Restart,
+                OnExitFlag::Exit => OnExit::Exit,
+                OnExitFlag::Hold => OnExit::Hold,
             },
-            exits_on_failure: self.on_failure == WhenFailed::Exit,
+            exits_on_failure: self.on_failure == OnFailureFlag::Exit,
             on_lost: self.on_lost.map(|on_lost| match on_lost {
-                WhenLost::Restandby => OnLost::Restandby,
-                WhenLost::Exit => OnLost::Exit,
+                OnLostFlag::Restandby => OnLost::Restandby,
+                OnLostFlag::Exit => OnLost::Exit,
             }),
             state_dir: self.state_dir.clone(),
             acquire: match self.acquire_timeout {
                 Some(timeout) => Acquire::Within(timeout),
                 None if !self.once => Acquire::Forever,
                 None if self.limit == 1 => Acquire::Once {
-                    retries_failures: self.on_failure == WhenFailed::Exit,
+                    retries_failures: self.on_failure == OnFailureFlag::Exit,
                     has_default_hold: self.hold_at_least.is_none(),
                 },
                 // With `--limit`, try once without the history check: the history does not show whether a

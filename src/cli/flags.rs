@@ -9,7 +9,7 @@ use quorate_config::keys::{
     CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
     VOTERS, environment_name, find,
 };
-use quorate_config::{ElectionName, Flags, LIST, duration};
+use quorate_config::{Flags, LIST_SEPARATOR, NameRequirement, duration};
 use quorate_host::files;
 
 use super::variables::with_variable;
@@ -24,15 +24,15 @@ pub(super) struct ConfigFlags(pub(super) Flags);
 impl ConfigFlags {
     /// Whether a command that shows all elections by default needs a name. An empty name on the command line is
     /// a mistake, and not a request for all elections.
-    pub(super) fn name_or_all(&self, all: bool) -> ElectionName {
+    pub(super) fn name_requirement(&self, all: bool) -> NameRequirement {
         let is_named = self.0.values.iter().any(|(key, _)| key.path == ELECTION);
-        if is_named && !all { ElectionName::Required } else { ElectionName::Optional }
+        if is_named && !all { NameRequirement::Required } else { NameRequirement::Optional }
     }
 
     /// The configuration file, named by flag or environment, if it is a pipe and so can be read only once.
     pub(super) fn pipe(&self) -> Option<PathBuf> {
-        let of_environment = || std::env::var_os(CONFIG_ENVIRONMENT).map(PathBuf::from);
-        self.0.file.clone().or_else(of_environment).filter(|file| files::is_pipe(file))
+        let from_environment = || std::env::var_os(CONFIG_ENVIRONMENT).map(PathBuf::from);
+        self.0.file.clone().or_else(from_environment).filter(|file| files::is_pipe(file))
     }
 }
 
@@ -62,7 +62,7 @@ impl FromArgMatches for ConfigFlags {
             let by_position =
                 || if key.path == ELECTION { matches.try_get_many(NAME).ok().flatten() } else { None };
             let texts: Vec<_> = matches.get_many::<String>(key.path).or_else(by_position)?.cloned().collect();
-            Some((key, texts.join(LIST)))
+            Some((key, texts.join(LIST_SEPARATOR)))
         };
         Ok(Self(Flags {
             file: matches.get_one("config").cloned(),
@@ -81,13 +81,13 @@ impl FromArgMatches for ConfigFlags {
 
 fn argument(key: &Key) -> Option<Arg> {
     let argument = Arg::new(key.path).long(key.flag?.trim_start_matches('-')).value_name(key.value);
-    let words = key.words().unwrap_or_default();
-    let default = if key.default.starts_with("none") { String::new() } else { plain(key.default) };
+    let words = key.possible_values().unwrap_or_default();
+    let default = if key.default.starts_with("none") { String::new() } else { markdown_to_text(key.default) };
     let in_brackets = |what: &str, text: String| match text.as_str() {
         "" => text,
         _ => format!(" [{what}: {text}]"),
     };
-    let help = plain(key.meaning)
+    let help = markdown_to_text(key.meaning)
         + &in_brackets("default", default)
         + &in_brackets("possible values", words.join(", "));
     let argument = match key.path {
@@ -106,13 +106,13 @@ pub(super) fn election_name() -> Arg {
 }
 
 /// Hides the flags that only candidates need from the help of a command that only polls voters. The flags are still accepted.
-pub(super) fn of_asking(argument: Arg) -> Arg {
+pub(super) fn hide_candidate_flags(argument: Arg) -> Arg {
     let is_for_candidates = find(argument.get_id().as_str()).is_some_and(|key| key.is_for_candidates);
     if is_for_candidates { argument.hide(true) } else { argument }
 }
 
 /// Markdown as plain text for help: a link becomes its words, and a link in parentheses is left out.
-fn plain(markdown: &str) -> String {
+fn markdown_to_text(markdown: &str) -> String {
     let mut parts = markdown.split('[');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -127,15 +127,15 @@ fn plain(markdown: &str) -> String {
 }
 
 /// Parses the value of a flag that is a duration.
-pub(super) fn time(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     duration::parse(text)
         .ok_or_else(|| "must be a duration with its unit, such as 500ms, 10s or 1m30s".to_owned())
 }
 
 /// Parses a duration that must be above zero.
-pub(super) fn positive(text: &str) -> Result<Duration, String> {
-    time(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
-    time(text)
+pub(super) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
+    parse_duration(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
+    parse_duration(text)
 }
 #[cfg(test)]
 mod tests {
@@ -143,7 +143,10 @@ mod tests {
 
     #[test]
     fn links_are_left_out_of_help() {
-        assert_eq!(plain("The [status `file`](a.md#b), for `x` ([why](c.md))"), "The status file, for x");
-        assert_eq!(plain("`[::]:9797`"), "[::]:9797");
+        assert_eq!(
+            markdown_to_text("The [status `file`](a.md#b), for `x` ([why](c.md))"),
+            "The status file, for x"
+        );
+        assert_eq!(markdown_to_text("`[::]:9797`"), "[::]:9797");
     }
 }

@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::health::{Check, HealthPort, HealthRequest, HealthTarget, Probe};
+use quorate_supervisor::gate::health::{HealthCheck, HealthPort, HealthRequest, HealthTarget, Probe};
 
-use super::flags::{positive, time};
+use super::flags::{parse_duration, parse_positive_duration};
 use super::since::SINCE_0_3;
 
 /// Unhealthy work makes its leader hand over.
@@ -30,11 +30,11 @@ pub(super) struct HealthFlags {
     #[arg(env = "QUORATE_HEALTH_PROBE", group = SINCE_0_3)]
     request: Option<HealthRequest>,
     /// Time between health checks
-    #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
+    #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = parse_positive_duration)]
     #[arg(env = "QUORATE_HEALTH_INTERVAL")]
     interval: Duration,
     /// The timeout of each health check
-    #[arg(long = "health-timeout", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "2s", value_parser = positive)]
+    #[arg(long = "health-timeout", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "2s", value_parser = parse_positive_duration)]
     #[arg(env = "QUORATE_HEALTH_TIMEOUT")]
     timeout: Duration,
     /// Consecutive failed checks before handing over
@@ -43,23 +43,23 @@ pub(super) struct HealthFlags {
     failures: u32,
     /// Time after the start in which failed checks do not count, unless one has succeeded. `run` waits for the first
     /// success without a limit
-    #[arg(long = "health-start-period", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "10s", value_parser = time)]
+    #[arg(long = "health-start-period", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "10s", value_parser = parse_duration)]
     #[arg(env = "QUORATE_HEALTH_START_PERIOD")]
     start_period: Duration,
     /// Time without campaigning after a handover because of failed checks; doubles each time in a row, up to sixteen
     /// times this
-    #[arg(long = "health-backoff", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = positive)]
+    #[arg(long = "health-backoff", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = parse_positive_duration)]
     #[arg(env = "QUORATE_HEALTH_BACKOFF")]
     pub(super) backoff: Duration,
 }
 
 impl HealthFlags {
-    pub(super) fn check(&self) -> Option<Check> {
+    pub(super) fn check(&self) -> Option<HealthCheck> {
         let http = self.http.clone().map(Probe::Http);
         let tcp = self.tcp.clone().map(Probe::Tcp);
         let request = self.request.clone().map(Probe::Request);
         let probe = http.or(tcp).or(request).or_else(|| self.cmd.clone().map(Probe::Command))?;
-        Some(Check {
+        Some(HealthCheck {
             probe,
             interval: self.interval,
             timeout: self.timeout,

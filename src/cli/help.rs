@@ -68,9 +68,9 @@ fn common_flags(command: &str) -> Option<&'static [&'static str]> {
 
 /// Builds the clap command with the custom help layout. Accepts the same command lines as [`Arguments`].
 pub(super) fn command() -> Command {
-    let root = with_short_form(Arguments::command(), "quorate help COMMAND").mut_subcommands(|command| {
-        let whole = format!("quorate help {}", command.get_name());
-        with_short_form(with_common_flags_first(command), &whole)
+    let root = with_short_help(Arguments::command(), "quorate help COMMAND").mut_subcommands(|command| {
+        let full_help = format!("quorate help {}", command.get_name());
+        with_short_help(with_common_flags_first(command), &full_help)
     });
     let template =
         format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{{after-help}}", groups(&root));
@@ -115,11 +115,11 @@ fn with_common_flags_first(command: Command) -> Command {
     })
 }
 
-/// `-h` has only the first example, and names the command that shows the `whole` help.
-fn with_short_form(command: Command, whole: &str) -> Command {
+/// `-h` has only the first example, and names the command that shows the `full_help` help.
+fn with_short_help(command: Command, full_help: &str) -> Command {
     let long = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let first = long.split("\n\n").next().unwrap_or_default();
-    command.after_help(format!("{first}\n\nAll flags and more examples: {whole}")).after_long_help(long)
+    command.after_help(format!("{first}\n\nAll flags and more examples: {full_help}")).after_long_help(long)
 }
 
 #[cfg(test)]

@@ -8,20 +8,20 @@ use std::time::Duration;
 use clap::Args;
 use jiff::Timestamp;
 use quorate_admin::history::{Entry, History, entries};
-use quorate_config::{Config, Loaded, duration};
+use quorate_config::{Config, LoadedConfig, duration};
 use quorate_proto::Term;
 use quorate_runtime::{JobEnd, Tenure};
 use quorate_steering::churn::Cause;
-use quorate_steering::gap_text;
+use quorate_steering::format_gap;
 
-use super::flags::{ConfigFlags, election_name, of_asking};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
 use super::output::OutputFormat;
-use super::style::{Mark, Paint};
-use super::{Exit, block_on, output, warned};
+use super::style::{ColourMode, TextStyle};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Show who led, from when to when, and why it ended
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 #[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct HistoryArguments {
     /// All elections of the key prefix. This is the default if no election is named
@@ -54,8 +54,8 @@ Exits with 0, and with 69 if fewer than a quorum of voters respond, or they stor
 const HEADINGS: [&str; 9] =
     ["ELECTION", "TERM", "LEADER", "FROM", "TO", "LED FOR", "ENDED", "NOBODY LED BEFORE", "CHURN"];
 
-pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
-    block_on(print_history(&warned(loaded), arguments))?
+pub(super) fn execute(loaded: LoadedConfig, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
+    block_on(print_history(&print_warnings(loaded), arguments))?
 }
 
 async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
@@ -74,7 +74,9 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
             }
             "the voters have no leadership on record\n".to_owned()
         }
-        OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::for_stdout()),
+        OutputFormat::Text => {
+            table(&history.tenures, &history.leading_terms().await, ColourMode::for_stdout())
+        }
     })?;
     let legend = legend::of(&history.tenures);
     if arguments.output == OutputFormat::Text && !legend.is_empty() {
@@ -84,8 +86,8 @@ async fn print_history(config: &Config, arguments: &HistoryArguments) -> anyhow:
     Ok(Exit::Success)
 }
 
-fn table(history: &[Tenure], leading: &[Term], paint: Paint) -> String {
-    paint.table(HEADINGS, entries(history).iter().map(|entry| (Mark::None, row(entry, leading))))
+fn table(history: &[Tenure], leading: &[Term], paint: ColourMode) -> String {
+    paint.table(HEADINGS, entries(history).iter().map(|entry| (TextStyle::None, row(entry, leading))))
 }
 
 fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
@@ -104,9 +106,9 @@ fn row(entry: &Entry<'_>, leading: &[Term]) -> [String; 9] {
                 .or_else(|| ended_before.as_ref().map(|end| format!("{end} or earlier")))
                 .or_else(leads),
         ),
-        or_dash(to.as_deref().and_then(|to| lasted(from, to))),
-        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", result(tenure)))),
-        or_dash(nobody_led_ms.map(gap_text)),
+        or_dash(to.as_deref().and_then(|to| format_elapsed(from, to))),
+        or_dash(ended.as_ref().map(|ended| format!("{ended}{by}{}", exit_details(tenure)))),
+        or_dash(nobody_led_ms.map(format_gap)),
         churn(entry),
     ]
 }
@@ -128,7 +130,7 @@ fn churn(entry: &Entry<'_>) -> String {
 
 /// The command's exit code and how it was cut off, in parentheses; empty if there is nothing to add to the
 /// reason.
-fn result(tenure: &Tenure) -> String {
+fn exit_details(tenure: &Tenure) -> String {
     let is_completed = tenure.ended.as_deref() == Some(JobEnd::Completed.word());
     let code = if is_completed { None } else { tenure.exit_code.map(|code| format!("exit code {code}")) };
     let cut_off = tenure.cut_off.as_ref().map(|how| format!("cut off: {how}"));
@@ -138,7 +140,7 @@ fn result(tenure: &Tenure) -> String {
 
 /// Formats the time between two timestamps, rounded to seconds, or in milliseconds below one second; `None`
 /// if the end is before the beginning.
-fn lasted(from: &str, to: &str) -> Option<String> {
+fn format_elapsed(from: &str, to: &str) -> Option<String> {
     let from: Timestamp = from.parse().ok()?;
     let to: Timestamp = to.parse().ok()?;
     let ms = u64::try_from(to.as_millisecond() - from.as_millisecond()).ok()?;
@@ -161,12 +163,15 @@ mod tests {
                 "to":"2026-01-02T04:04:06.500Z","ended":"pause","by":"ann@ops","nobodyLedMs":3.1}"#,
         )
         .unwrap();
-        let text = table(std::slice::from_ref(&tenure), &[], Paint::Plain);
+        let text = table(std::slice::from_ref(&tenure), &[], ColourMode::Plain);
         assert!(
             text.contains("2026-01-02T04:04:06.500Z  1h2s     pause by ann@ops  3.1 ms             -\n"),
             "{text}"
         );
-        assert_eq!(lasted("2026-01-02T03:04:05.900Z", "2026-01-02T03:04:06.100Z").as_deref(), Some("200ms"));
+        assert_eq!(
+            format_elapsed("2026-01-02T03:04:05.900Z", "2026-01-02T03:04:06.100Z").as_deref(),
+            Some("200ms")
+        );
         let row = |tenure: &Tenure, leading: &[Term]| row(&entries(std::slice::from_ref(tenure))[0], leading);
         let mut open = tenure;
         (open.to, open.ended) = (None, None);

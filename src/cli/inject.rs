@@ -22,7 +22,7 @@ use quorate_registry::Registries;
 use super::registry_flags::RegistryFlags;
 use super::{Exit, output};
 use reuse::Source;
-use values::{Words, name, secret, words};
+use values::{ShellWords, name, secret, words};
 use wrapping::WrappingFlags;
 
 /// The maximum input size: several times the manifests of the largest charts with their custom resources.
@@ -100,7 +100,7 @@ pub(super) struct InjectArguments {
     /// The command for a container that names none: words as for a shell, or JSON lists [default: that of its image,
     /// from the registry]
     #[arg(long, value_name = "LINE", value_parser = words)]
-    command: Option<Words>,
+    command: Option<ShellWords>,
     /// Do not look up an image's command in its registry
     #[arg(long)]
     no_registry: bool,
@@ -120,7 +120,7 @@ pub(super) struct InjectArguments {
     no_health: bool,
     /// More options of `quorate exec`, of `quorate run` for a sidecar, or of `quorate agent`: '--stop-signal INT --ttl 5s'
     #[arg(long, value_name = "LINE", allow_hyphen_values = true, value_parser = words)]
-    options: Vec<Words>,
+    options: Vec<ShellWords>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -190,9 +190,12 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
         }
         None => quorate_inject::remove(&input, &arguments.only, arguments.replicas)?,
     };
-    if changed.unnamed > 0 {
-        let objects = if changed.unnamed == 1 { "object" } else { "objects" };
-        output::print_error(&format!("--only leaves {} other {objects} with pods alone", changed.unnamed));
+    if changed.unselected_count > 0 {
+        let objects = if changed.unselected_count == 1 { "object" } else { "objects" };
+        output::print_error(&format!(
+            "--only leaves {} other {objects} with pods alone",
+            changed.unselected_count
+        ));
     }
     for report in &changed.reports {
         output::print_error(&report.to_string());
@@ -217,18 +220,15 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
 }
 
 fn read(file: &Path) -> anyhow::Result<String> {
-    let is_standard = file == Path::new("-");
-    if is_standard && io::stdin().is_terminal() {
+    let is_stdin = file == Path::new("-");
+    if is_stdin && io::stdin().is_terminal() {
         bail!("no manifests: name a file, or pipe them in");
     }
-    let name = if is_standard { "standard input".into() } else { file.display().to_string() };
+    let name = if is_stdin { "standard input".into() } else { file.display().to_string() };
     let mut bytes = Vec::new();
     let mut read = |from: &mut dyn Read| from.take(INPUT_LIMIT_BYTES + 1).read_to_end(&mut bytes);
-    let length = if is_standard {
-        read(&mut io::stdin())
-    } else {
-        File::open(file).and_then(|mut file| read(&mut file))
-    };
+    let length =
+        if is_stdin { read(&mut io::stdin()) } else { File::open(file).and_then(|mut file| read(&mut file)) };
     if length.with_context(|| format!("cannot read {name}"))? as u64 > INPUT_LIMIT_BYTES {
         bail!("{name} has more than {} MiB: split it", INPUT_LIMIT_BYTES >> 20);
     }
@@ -246,13 +246,14 @@ impl InjectArguments {
         let health = [("--health-http", &self.health_http), ("--health-cmd", &self.health_cmd)];
         let health =
             health.into_iter().filter_map(|(flag, value)| Some(format!("{flag}={}", value.as_ref()?)));
-        let former =
-            values::named(&self.former_voter).into_iter().map(|voter| format!("--former-voter={voter}"));
-        let options = self.options.iter().flat_map(|Words(words)| words.clone());
+        let former = values::with_default_voter_name(&self.former_voter)
+            .into_iter()
+            .map(|voter| format!("--former-voter={voter}"));
+        let options = self.options.iter().flat_map(|ShellWords(words)| words.clone());
         let mut settings = Settings {
             voters: match &self.release {
                 Some(name) => Voters::Release { name: name.clone(), fullname: self.fullname.clone() },
-                None => Voters::Own(values::named(&self.voter)),
+                None => Voters::Own(values::with_default_voter_name(&self.voter)),
             },
             secrets: BTreeMap::from_iter(self.secret.clone()),
             trust_servers: self.trust_servers.clone(),
@@ -277,7 +278,7 @@ impl InjectArguments {
             is_election_shared: self.shared_election,
             replicas: self.replicas,
             containers: self.container.clone(),
-            command: self.command.clone().map(|Words(words)| words).unwrap_or_default(),
+            command: self.command.clone().map(|ShellWords(words)| words).unwrap_or_default(),
             images: BTreeMap::new(),
             port: self.port,
             converts_probes: !self.no_health,
@@ -298,11 +299,11 @@ impl InjectArguments {
             settings.options.push("--allow-single-voter".into());
         }
         self.refuse_conflicts(&settings)?;
-        self.wrapping.refuse_newer(&settings)?;
+        self.wrapping.refuse_newer_options(&settings)?;
         settings.options.extend(former);
         let flags = self.candidate_flags(&settings)?;
         settings.variables = checks::variables(&flags);
-        checks::try_configuration(flags, &settings)?;
+        checks::validate_configuration(flags, &settings)?;
         Ok(settings)
     }
 }

@@ -12,7 +12,7 @@ use quorate_injector::{CertificateSettings, Injector, PullSecrets, REGISTRY_TIME
 use quorate_registry::CachedRegistries;
 
 use super::inject::InjectArguments;
-use super::{Exit, block_on, output, reason};
+use super::{Exit, block_on, clap_error_message, output};
 
 /// The minimum of `--certificate-lifetime`. A certificate's times are whole seconds, and a rotation has four
 /// steps.
@@ -52,7 +52,7 @@ pub(super) struct InjectorArguments {
     #[arg(long, env = "QUORATE_TRUST_SERVERS", value_name = "WHAT", value_parser = ["none", "data", "all"])]
     trust_servers: Option<String>,
     /// How long it keeps serving after SIGTERM
-    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = delay)]
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_delay)]
     shutdown_delay: Duration,
     /// The minimum level that is logged
     #[arg(long, value_name = "LEVEL", default_value = "info", value_parser = one_of(LogLevel::ALL, LogLevel::word))]
@@ -84,7 +84,7 @@ fn lifetime(text: &str) -> Result<Duration, &'static str> {
         .ok_or("give a duration from 8s to 87600h")
 }
 
-fn delay(text: &str) -> Result<Duration, &'static str> {
+fn parse_delay(text: &str) -> Result<Duration, &'static str> {
     duration::parse(text).ok_or("give a duration such as 5s")
 }
 
@@ -106,9 +106,8 @@ pub(super) fn execute(arguments: InjectorArguments) -> anyhow::Result<Exit> {
             return Ok(Exit::Usage);
         }
     };
-    let (_, stops) = Supervision::Alone.begin(&quorate_agent::stop_signals(), &[])?;
-    let _written_at_the_end =
-        telemetry::begin(Log { format: arguments.log_format, level: arguments.log_level })?;
+    let (_, stops) = Supervision::Unguarded.init_process(&quorate_agent::stop_signals(), &[])?;
+    let _log_guard = telemetry::init(Log { format: arguments.log_format, level: arguments.log_level })?;
     let (listener, address) = quorate_agent::bind(arguments.listen)
         .map_err(BindError::into_source)
         .with_context(|| format!("--listen {} cannot be bound: give a free port", arguments.listen))?;
@@ -149,7 +148,7 @@ fn parse_inject_flags(flags: &[String]) -> Result<InjectArguments, String> {
     let parsed =
         command.try_get_matches_from(flags).and_then(|matches| InjectArguments::from_arg_matches(&matches));
     // Join the lines, because the message ends up in a one-line Kubernetes Event.
-    parsed.map_err(|error| reason(error).replace("\n ", ""))
+    parsed.map_err(|error| clap_error_message(error).replace("\n ", ""))
 }
 
 #[cfg(test)]
@@ -160,15 +159,19 @@ mod tests {
 
     #[test]
     fn each_flag_of_inject_is_an_annotation_unless_it_concerns_the_release_or_the_input() {
-        let of_release = ["former-voter", "fullname", "release", "trust-servers", "voter"];
-        let of_input = ["only", "remove", "replicas", "reuse-values"];
-        let of_registries =
+        let release_flags = ["former-voter", "fullname", "release", "trust-servers", "voter"];
+        let input_flags = ["only", "remove", "replicas", "reuse-values"];
+        let registry_flags =
             ["allowed-registry", "insecure-registry", "no-registry", "registry-ca", "registry-mirror"];
         let command = InjectArguments::augment_args(Command::new("inject"));
         let flags: BTreeSet<&str> = command.get_arguments().filter_map(clap::Arg::get_long).collect();
         assert_eq!(
             flags,
-            quorate_injector::flag_names().chain(of_release).chain(of_input).chain(of_registries).collect()
+            quorate_injector::flag_names()
+                .chain(release_flags)
+                .chain(input_flags)
+                .chain(registry_flags)
+                .collect()
         );
     }
 }

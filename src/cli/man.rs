@@ -33,14 +33,14 @@ const SECTION: &str = "1";
 
 pub(super) fn execute(arguments: &ManArguments, mut root: clap::Command) -> anyhow::Result<Exit> {
     root.build();
-    let Some(directory) = &arguments.what else { return show(&root) };
+    let Some(directory) = &arguments.what else { return print_page(&root) };
     if let Some(command) = directory.to_str().and_then(|name| root.find_subcommand(name)) {
-        return show(command);
+        return print_page(command);
     }
     let place = directory.display();
-    let refused =
+    let write_error =
         || format!("cannot write the pages to {place}; give a directory that exists or can be made");
-    fs::create_dir_all(directory).with_context(refused)?;
+    fs::create_dir_all(directory).with_context(write_error)?;
     let pages = std::iter::once(&root).chain(root.get_subcommands());
     for command in pages {
         let file = directory.join(format!("{}.{SECTION}", title(command)));
@@ -49,7 +49,7 @@ pub(super) fn execute(arguments: &ManArguments, mut root: clap::Command) -> anyh
     Ok(Exit::Success)
 }
 
-fn show(command: &clap::Command) -> anyhow::Result<Exit> {
+fn print_page(command: &clap::Command) -> anyhow::Result<Exit> {
     output::print(&String::from_utf8(page(command)?)?)?;
     Ok(Exit::Success)
 }
@@ -80,17 +80,17 @@ fn page(command: &clap::Command) -> io::Result<Vec<u8>> {
         man.render_subcommands_section(&mut page)?;
     }
     let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    behind_the_options(&after).to_writer(&mut page)?;
+    render_after_help(&after).to_writer(&mut page)?;
     Ok(page)
 }
 
-fn behind_the_options(after: &str) -> Roff {
+fn render_after_help(after: &str) -> Roff {
     let mut examples = Roff::new();
     let mut notes = Roff::new();
     let mut exit = Roff::new();
     for paragraph in after.split("\n\n") {
         if paragraph.starts_with("  ") || paragraph.starts_with("Examples:\n") {
-            as_it_stands(&mut examples, paragraph.trim_start_matches("Examples:\n"));
+            append_verbatim(&mut examples, paragraph.trim_start_matches("Examples:\n"));
         } else if paragraph.starts_with("Exits with") || paragraph.starts_with("Exit codes:") {
             exit.control("PP", []).text([roman(paragraph)]);
         } else if !paragraph.is_empty() {
@@ -105,7 +105,7 @@ fn behind_the_options(after: &str) -> Roff {
     all
 }
 
-fn as_it_stands(roff: &mut Roff, paragraph: &str) {
+fn append_verbatim(roff: &mut Roff, paragraph: &str) {
     roff.control("PP", []).control("nf", []);
     for line in paragraph.lines() {
         roff.text([roman(line)]);

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io;
 
 use clap::ValueEnum;
-pub(super) use quorate_host::output::{Reader, print, print_error, print_to_reader, reader};
+pub(super) use quorate_host::output::{StdoutReader, print, print_error, print_to_reader, reader};
 use serde::Serialize;
 
 use super::Exit;

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::pause::{self, PauseError, PauseEvent, PauseOptions, PauseReport};
-use quorate_admin::wording::{leader_with_term, names, some_of};
-use quorate_config::{Config, Loaded, duration};
+use quorate_admin::wording::{abbreviate_names, join_names, leader_with_term};
+use quorate_config::{Config, LoadedConfig, duration};
 use quorate_runtime::{Leader, printable};
 
-use super::flags::{ConfigFlags, election_name, of_asking};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
 use super::output::OutputFormat;
-use super::{Exit, block_on, output, warned};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Pause an election for a given time: the work stops everywhere, and resumes automatically
 #[derive(Debug, Args)]
 #[command(after_help = PAUSE_EXAMPLES)]
 pub(super) struct PauseArguments {
     /// How long nobody leads, from 1s to 720h
-    #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", value_parser = lasting)]
+    #[arg(long = "for", allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_pause_duration)]
     lasts: Duration,
     /// The reason for the pause, shown in the status and the log; at most 200 characters
     #[arg(long, value_name = "TEXT", value_parser = reason)]
@@ -36,7 +36,7 @@ pub(super) struct ResumeArguments {
 }
 
 #[derive(Debug, Args)]
-#[command(mut_args = of_asking)]
+#[command(mut_args = hide_candidate_flags)]
 #[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct CommonArguments {
     /// All elections of the key prefix, in every namespace
@@ -86,23 +86,23 @@ With --all, elections that were also paused one by one stay paused, and are name
 Exits with 0, also if there was no pause, with 1 if the election stays paused because the whole key prefix is paused, and with 69 if \
 fewer than a quorum of voters respond or they store another list of voters.";
 
-pub(super) const NO_TRIAL: &str =
+pub(super) const NO_TRIAL_WARNING: &str =
     "a release during the pause gets no trial: a broken one can replace the good pods";
 
 /// The allowed length of a pause. For a shorter break use `resign`; for a longer one, stop the candidates.
-const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
+const DURATION_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
 const MAX_REASON_LENGTH: usize = 200;
 
-fn lasting(text: &str) -> Result<Duration, String> {
-    let (shortest, longest) = RANGE;
-    let asked = duration::parse(text).filter(|asked| (shortest..=longest).contains(asked));
-    asked.ok_or_else(|| "give a duration from 1s to 720h, with its unit, as 30m or 2h".to_owned())
+fn parse_pause_duration(text: &str) -> Result<Duration, String> {
+    let (shortest, longest) = DURATION_RANGE;
+    let requested = duration::parse(text).filter(|requested| (shortest..=longest).contains(requested));
+    requested.ok_or_else(|| "give a duration from 1s to 720h, with its unit, as 30m or 2h".to_owned())
 }
 
 fn reason(text: &str) -> Result<String, String> {
     let reason = printable(&text.split_whitespace().collect::<Vec<_>>().join(" "));
-    let is_fit = !reason.is_empty() && reason.chars().count() <= MAX_REASON_LENGTH;
-    is_fit.then_some(reason).ok_or_else(|| format!("give 1 to {MAX_REASON_LENGTH} characters"))
+    let is_valid = !reason.is_empty() && reason.chars().count() <= MAX_REASON_LENGTH;
+    is_valid.then_some(reason).ok_or_else(|| format!("give 1 to {MAX_REASON_LENGTH} characters"))
 }
 
 impl CommonArguments {
@@ -116,15 +116,15 @@ impl CommonArguments {
     }
 }
 
-pub(super) fn execute(loaded: Loaded, arguments: &PauseArguments) -> anyhow::Result<Exit> {
+pub(super) fn execute(loaded: LoadedConfig, arguments: &PauseArguments) -> anyhow::Result<Exit> {
     let PauseArguments { lasts, reason, common } = arguments;
-    let config = warned(loaded);
+    let config = print_warnings(loaded);
     let pausing = pause::pause(&config, common.options(), *lasts, reason.clone(), |event| {
         print_event(event, common, &config)
     });
     let report = match block_on(pausing)? {
         Ok(report) => report,
-        Err(error) => return Ok(output::fail(&error, exit(&error))),
+        Err(error) => return Ok(output::fail(&error, exit_code(&error))),
     };
     match (common.output, report.took_ms) {
         (OutputFormat::Json, _) => output::print_json(&report)?,
@@ -132,18 +132,21 @@ pub(super) fn execute(loaded: Loaded, arguments: &PauseArguments) -> anyhow::Res
         (OutputFormat::Text, None) => {}
     }
     if report.suspends_trials {
-        output::print_error(NO_TRIAL);
+        output::print_error(NO_TRIAL_WARNING);
     }
     Ok(Exit::Success)
 }
 
-pub(super) fn resume(loaded: Loaded, ResumeArguments { common }: &ResumeArguments) -> anyhow::Result<Exit> {
-    let config = warned(loaded);
+pub(super) fn resume(
+    loaded: LoadedConfig,
+    ResumeArguments { common }: &ResumeArguments,
+) -> anyhow::Result<Exit> {
+    let config = print_warnings(loaded);
     let report = match block_on(pause::resume(&config, common.options(), |event| {
         print_event(event, common, &config)
     }))? {
         Ok(report) => report,
-        Err(error) => return Ok(output::fail(&error, exit(&error))),
+        Err(error) => return Ok(output::fail(&error, exit_code(&error))),
     };
     match common.output {
         OutputFormat::Json => output::print_json(&report)?,
@@ -174,7 +177,7 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::Paused { .. } if arguments.output == OutputFormat::Json => {}
         PauseEvent::Paused { pause, leaders } => {
             let would = if arguments.dry_run { "would be " } else { "" };
-            let stopping = who_stops(leaders, arguments.dry_run);
+            let stopping = stopping_leaders_text(leaders, arguments.dry_run);
             output::print(&format!(
                 "{}: {would}{}{stopping}\n",
                 arguments.subject(config),
@@ -187,10 +190,10 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
             let undo = if arguments.dry_run { "" } else { "; `quorate resume --all` ends the pause" };
             output::print_error(&format!(
                 "--all {stops} the work in the namespace{plural} {}{undo}",
-                names(namespaces)
+                join_names(namespaces)
             ));
         }
-        PauseEvent::Found { pause, is_kept } => {
+        PauseEvent::AlreadyPaused { pause, is_kept } => {
             let effect =
                 if is_kept { "that pause lasts longer, and stays" } else { "the new pause takes its place" };
             output::print_error(&format!(
@@ -204,9 +207,9 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::NobodyLeads => output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         ),
-        PauseEvent::UnknownName { likely } => {
-            let remedy =
-                likely.map_or_else(|| "check the name".to_owned(), |name| format!("did you mean {name}?"));
+        PauseEvent::UnknownName { suggestion } => {
+            let remedy = suggestion
+                .map_or_else(|| "check the name".to_owned(), |name| format!("did you mean {name}?"));
             output::print_error(&format!(
                 "warning: {} has neither candidates nor history, so this pause stops no work; {remedy}",
                 config.election
@@ -215,34 +218,34 @@ fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Conf
         PauseEvent::EmptyVoters => output::print_error(
             "these voters store nothing for this key prefix; do the candidates have the same voters and keyPrefix?",
         ),
-        PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
+        PauseEvent::VoterWriteFailed(failure) => output::print_error(&failure.to_string()),
         PauseEvent::Waiting => {
             output::print_error(
                 "waiting for all candidates to see the pause and for the work to stop, or for a crashed leader's lease to expire",
             );
         }
         PauseEvent::StillPaused(elections) => {
-            let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());
+            let names = abbreviate_names(&elections.iter().map(String::as_str).collect::<Vec<_>>());
             output::print_error(&format!("still paused on their own: {names}; resume each without --all"));
         }
     }
     Ok(())
 }
 
-fn exit(error: &PauseError) -> Exit {
+fn exit_code(error: &PauseError) -> Exit {
     match error {
-        PauseError::NoQuorum(_) | PauseError::Unseen => Exit::NoQuorum,
-        PauseError::Unproven
-        | PauseError::Unlisted
-        | PauseError::TimeUp { .. }
+        PauseError::NoQuorum(_) | PauseError::LeaderUnknown => Exit::NoQuorum,
+        PauseError::VacancyUnproven
+        | PauseError::ListingForbidden
+        | PauseError::Expired { .. }
         | PauseError::Resumed { .. }
-        | PauseError::StillLed { .. } => Exit::NotElected,
-        PauseError::TooMany | PauseError::AllPaused(_) | PauseError::Progress(_) => Exit::Failed,
+        | PauseError::LeaderNotStopped { .. } => Exit::NotElected,
+        PauseError::TooManyPauses | PauseError::AllPaused(_) | PauseError::Progress(_) => Exit::Failed,
     }
 }
 
 /// Names the leaders that must stop, for the end of the line that announces a pause.
-fn who_stops(leaders: &[Leader], is_dry_run: bool) -> String {
+fn stopping_leaders_text(leaders: &[Leader], is_dry_run: bool) -> String {
     let has = match (is_dry_run, leaders.len()) {
         (_, 0) => return String::new(),
         (true, _) => "would have",
@@ -258,9 +261,9 @@ mod tests {
 
     #[test]
     fn a_pause_has_an_end_and_a_reason_is_a_line() {
-        assert_eq!(lasting("2h"), Ok(Duration::from_hours(2)));
+        assert_eq!(parse_pause_duration("2h"), Ok(Duration::from_hours(2)));
         for wrong in ["", "900ms", "721h", "2", "-1h", "for ever"] {
-            assert!(lasting(wrong).is_err(), "{wrong}");
+            assert!(parse_pause_duration(wrong).is_err(), "{wrong}");
         }
         assert_eq!(reason("two\nlines\t1").as_deref(), Ok("two lines 1"));
         assert_eq!(reason(" a \u{1b}[31m b "), Ok(r"a \u{1b}[31m b".to_owned()));

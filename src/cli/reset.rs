@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::reset::{Leftover, Reset, ResetError, ResetEvent, ResetRefusal};
-use quorate_config::{Config, Loaded};
+use quorate_config::{Config, LoadedConfig};
 
 use self::countdown::Countdown;
-use super::flags::{ConfigFlags, of_asking, positive};
-use super::{Exit, block_on, output, warned};
+use super::flags::{ConfigFlags, hide_candidate_flags, parse_positive_duration};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Remove what the voters store for all elections of a key prefix, when nobody leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 pub(super) struct ResetArguments {
     /// Do not ask for confirmation; needed without a terminal
     #[arg(short, long)]
@@ -26,7 +26,7 @@ pub(super) struct ResetArguments {
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     gone: Vec<String>,
     /// The longest TTL of any election or lock of the key prefix; replaces the 10m that a voter assumes after losing its data
-    #[arg(long, value_name = "DURATION", value_parser = positive)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_positive_duration)]
     max_ttl: Option<Duration>,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
@@ -59,30 +59,34 @@ all before because they start from the current time.
 Exits with 0 if nothing is left, with 1 if it refused or could not finish, and with 69 if fewer than a quorum of the \
 configured voters respond.";
 
-pub(super) fn execute(loaded: Loaded, arguments: &ResetArguments) -> anyhow::Result<Exit> {
-    let config = warned(loaded);
-    let is_asked = !arguments.yes;
-    if is_asked && !std::io::stdin().is_terminal() {
+pub(super) fn execute(loaded: LoadedConfig, arguments: &ResetArguments) -> anyhow::Result<Exit> {
+    let config = print_warnings(loaded);
+    let needs_confirmation = !arguments.yes;
+    if needs_confirmation && !std::io::stdin().is_terminal() {
         output::print_error("reset needs confirmation, and there is no terminal; give --yes");
         return Ok(Exit::Usage);
     }
-    Ok(block_on(reset(&config, arguments, is_asked))?
-        .unwrap_or_else(|error| output::fail(&error, exit(&error))))
+    Ok(block_on(reset(&config, arguments, needs_confirmation))?
+        .unwrap_or_else(|error| output::fail(&error, exit_code(&error))))
 }
 
-async fn reset(config: &Config, arguments: &ResetArguments, is_asked: bool) -> Result<Exit, ResetError> {
+async fn reset(
+    config: &Config,
+    arguments: &ResetArguments,
+    needs_confirmation: bool,
+) -> Result<Exit, ResetError> {
     let reset = Reset::prepare(config, &arguments.gone, arguments.max_ttl).await?;
     if reset.plan().removable.is_empty() {
-        output::print(&text::nothing_there(&config.key_prefix))?;
+        output::print(&text::nothing_to_remove(&config.key_prefix))?;
         return Ok(print_leftovers(reset.unread().as_slice()));
     }
     output::print(&text::plan(config, &reset))?;
-    if is_asked && !output::is_confirmed("All candidates must be stopped. Remove this data now?")? {
+    if needs_confirmation && !output::is_confirmed("All candidates must be stopped. Remove this data now?")? {
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
     }
     let mut countdown = Countdown::new();
-    let removing = reset.carry_out(|event| {
+    let removing = reset.execute(|event| {
         match event {
             ResetEvent::Watching(left) => countdown.show(left),
             ResetEvent::WatchEnded => countdown.end(),
@@ -100,7 +104,7 @@ fn print_leftovers(leftovers: &[Leftover]) -> Exit {
     if leftovers.is_empty() { Exit::Success } else { Exit::Failed }
 }
 
-fn exit(error: &ResetError) -> Exit {
+fn exit_code(error: &ResetError) -> Exit {
     match error {
         ResetError::Refused(ResetRefusal::NoQuorum { .. } | ResetRefusal::NoFormerQuorum { .. }) => {
             Exit::NoQuorum

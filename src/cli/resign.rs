@@ -12,7 +12,7 @@ use clap::Args;
 use quorate_admin::resign::{
     Host, ResignError, ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
 };
-use quorate_admin::wording::some_of;
+use quorate_admin::wording::abbreviate_names;
 use quorate_config::duration;
 
 use super::output::{OutputFormat, quoted};
@@ -89,15 +89,16 @@ time either. Of several waits, the longest applies. A candidate accepts this fro
 Exits with 0 when the candidate does not lead any more, and with 1 if it refuses, does not respond, or belongs to another election. \
 With --all it exits with 0 when nothing leads on this host any more. With --for 0 it exits with 0 when the wait has ended.";
 
-const WAITING: &str = "no answer yet: waiting until the work has stopped and the lease is released";
+const WAITING_MESSAGE: &str = "no answer yet: waiting until the work has stopped and the lease is released";
 
 /// The range of `--for` that agents accept.
-const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
+const COOLDOWN_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 
 fn stand_back(text: &str) -> Result<Duration, String> {
-    let (shortest, longest) = STAND_BACK_RANGE;
-    let asked = duration::parse(text).filter(|asked| asked.is_zero() || (shortest..=longest).contains(asked));
-    asked.ok_or_else(|| {
+    let (shortest, longest) = COOLDOWN_RANGE;
+    let requested = duration::parse(text)
+        .filter(|requested| requested.is_zero() || (shortest..=longest).contains(requested));
+    requested.ok_or_else(|| {
         "give a duration from 1s to 1h, with its unit, as 30s or 1m30s; or 0 to end the wait".to_owned()
     })
 }
@@ -138,7 +139,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     let host = (!is_chosen && !stand_back.is_zero()).then(|| target.host());
     let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
         Ok(report) => report,
-        Err(error @ (ResignError::OtherAgent { .. } | ResignError::UnknownElection { .. }))
+        Err(error @ (ResignError::AgentMismatch { .. } | ResignError::UnknownElection { .. }))
             if stand_back.is_zero() =>
         {
             let hint = "If the client of an agent has left its election, end the wait with --all or --address, without a name";
@@ -152,7 +153,7 @@ pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
     }
     warn_of_leaderless(std::slice::from_ref(&report), arguments);
     if let Some(host) = host {
-        host::name_other_leaders(&host, report.agent())?;
+        host::print_other_leaders(&host, report.agent())?;
     }
     Ok(Exit::Success)
 }
@@ -163,7 +164,7 @@ fn warn_of_leaderless(reports: &[ResignReport], arguments: &ResignArguments) {
         output::print_error(&format!(
             "warning: no candidate has taken over {}, so the work may stay stopped until --for is over.\n\
              To end the wait of a host whose maintenance is over, ask that host like this: {}",
-            some_of(&Vec::from_iter(names)),
+            abbreviate_names(&Vec::from_iter(names)),
             undo_command(arguments)
         ));
     }
@@ -185,7 +186,7 @@ fn undo_command(arguments: &ResignArguments) -> String {
 
 fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
     match event {
-        ResignEvent::Waiting => output::print_error(WAITING),
+        ResignEvent::Waiting => output::print_error(WAITING_MESSAGE),
         ResignEvent::Stopping(explanation) => output::print_error(explanation),
         ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
         ResignEvent::Resigned { election: Some(election), explanation } => {
@@ -225,7 +226,8 @@ fn set_text(report: &SetResignReport) -> String {
     let without = report.elections.iter().filter(|one| one.leader.is_none());
     let without: Vec<_> = without.map(|one| one.election.as_str()).collect();
     if !without.is_empty() {
-        let _ = writeln!(text, "nobody leads {} yet; is there another candidate?", some_of(&without));
+        let _ =
+            writeln!(text, "nobody leads {} yet; is there another candidate?", abbreviate_names(&without));
     }
     text
 }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use quorate_agent::sidecar::{self, SidecarSettings};
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
@@ -12,7 +12,7 @@ use super::{Exit, Supervision, output};
 
 /// Campaign for leadership, and report over HTTP who leads
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = variables::in_help, groups = since::groups())]
+#[command(after_help = EXAMPLES, mut_args = variables::move_env_to_help, groups = since::groups())]
 pub(super) struct RunArguments {
     /// Print the effective configuration as YAML, passwords masked, and exit
     #[arg(long)]
@@ -56,7 +56,7 @@ SIGTERM, SIGINT and SIGHUP stop leading, release the lease, and exit with 0; a s
 Under nohup, SIGHUP does nothing.";
 
 pub(super) fn execute(
-    loaded: Loaded,
+    loaded: LoadedConfig,
     arguments: &RunArguments,
     variables: &Variables,
     supervision: Supervision,
@@ -74,7 +74,7 @@ pub(super) fn execute(
         health_backoff: arguments.health.backoff,
     };
     if let Err(error) = sidecar::validate(&settings, &loaded.config) {
-        output::print_error(&variables.rename(&error.message));
+        output::print_error(&variables.replace_flags_with_variables(&error.message));
         return Ok(error.exit);
     }
     sidecar::run(loaded, &settings, supervision)

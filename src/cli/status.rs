@@ -16,20 +16,20 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use quorate_admin::status::{ElectionPoller, Status, StatusReport};
-use quorate_config::{Config, ElectionName, Loaded};
+use quorate_config::{Config, LoadedConfig, NameRequirement};
 use quorate_host::clock;
 use quorate_runtime::printable;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
-use super::flags::{ConfigFlags, election_name, of_asking};
-use super::output::{Reader, TableFormat};
-use super::style::Paint;
-use super::{Exit, block_on, output, warned};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
+use super::output::{StdoutReader, TableFormat};
+use super::style::ColourMode;
+use super::{Exit, block_on, output, print_warnings};
 
 /// Ask the voters who leads; needs no running candidate
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 #[command(arg = election_name().conflicts_with("all"))]
 pub(super) struct StatusArguments {
     /// List all elections of the key prefix, and the locks that are held. This is the default if no election is named
@@ -46,8 +46,8 @@ pub(super) struct StatusArguments {
 }
 
 impl StatusArguments {
-    pub(super) fn election_name(&self) -> ElectionName {
-        if self.watch { ElectionName::Required } else { self.config.name_or_all(self.all) }
+    pub(super) fn election_name(&self) -> NameRequirement {
+        if self.watch { NameRequirement::Required } else { self.config.name_requirement(self.all) }
     }
 }
 
@@ -83,36 +83,36 @@ Exits with 0 whether there is a leader or not, and with 69 if fewer than a quoru
 /// Time between two polls of `--watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Moves the cursor to the top left corner, and clears the screen.
-const REDRAW: &str = "\x1b[H\x1b[2J";
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
-pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Result<Exit> {
+pub(super) fn execute(loaded: LoadedConfig, arguments: &StatusArguments) -> anyhow::Result<Exit> {
     let StatusArguments { all, output, watch, config: _ } = arguments;
-    let config = warned(loaded);
+    let config = print_warnings(loaded);
     let has_no_name = config.named_election().is_none() && config.election_set.is_none();
     if *all || has_no_name {
         return block_on(all::print(&config, *output))?;
     }
-    if *watch { block_on(keep_printing(&config, *output))? } else { block_on(print_once(&config, *output))? }
+    if *watch { block_on(watch_status(&config, *output))? } else { block_on(print_once(&config, *output))? }
 }
 
 async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let report = Status::read(&ElectionPoller::new(config)).await;
     output::print(&match output {
-        TableFormat::Table => as_table(&report, clock::now().wall_us, Paint::for_stdout()),
+        TableFormat::Table => as_table(&report, clock::now().wall_us, ColourMode::for_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&report)? + "\n",
     })?;
-    if let Some(likely) = report.likely_name(config).await {
+    if let Some(likely) = report.suggested_name(config).await {
         output::print_error(&format!(
             "{} has neither candidates nor history; did you mean {}?",
             config.election,
             printable(&likely)
         ));
     }
-    Ok(exit(&report))
+    Ok(exit_code(&report))
 }
 
 /// Implements `--watch`. Runs until a signal arrives or the reader of standard output goes away.
-async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
+async fn watch_status(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let elections = ElectionPoller::new(config);
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
@@ -128,7 +128,7 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
         };
         let wall_us = clock::now().wall_us;
         let text = if is_redrawn {
-            Some(REDRAW.to_owned() + &as_table(&report, wall_us, Paint::for_stdout()))
+            Some(CLEAR_SCREEN.to_owned() + &as_table(&report, wall_us, ColourMode::for_stdout()))
         } else if last.as_ref().is_none_or(|last| report.differs_from(last)) {
             Some(match output {
                 TableFormat::Table => as_line(&report, wall_us),
@@ -139,15 +139,15 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
         };
         last = Some(report);
         let reader = text.map_or_else(|| Ok(output::reader()), |text| output::print_to_reader(&text))?;
-        if reader == Reader::Gone {
+        if reader == StdoutReader::Gone {
             break;
         }
     }
-    Ok(last.as_ref().map_or(Exit::Success, exit))
+    Ok(last.as_ref().map_or(Exit::Success, exit_code))
 }
 
 /// Formats the status as a table. `wall_us` is this host's Unix time.
-fn as_table(status: &Status, wall_us: u64, paint: Paint) -> String {
+fn as_table(status: &Status, wall_us: u64, paint: ColourMode) -> String {
     let elections = match &status.elections {
         StatusReport::One(report) => table::table(report, wall_us, paint),
         StatusReport::Several(set) => set::table(set, paint),
@@ -165,6 +165,6 @@ fn as_line(status: &Status, wall_us: u64) -> String {
     format!("{}{groups}\n", elections.trim_end())
 }
 
-fn exit(report: &Status) -> Exit {
+fn exit_code(report: &Status) -> Exit {
     if report.elections.has_quorum() { Exit::Success } else { Exit::NoQuorum }
 }

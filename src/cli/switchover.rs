@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use clap::Args;
 use quorate_admin::switchover::{SwitchoverEvent, SwitchoverFailure, SwitchoverOptions, switch_over};
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 use quorate_steering::SwitchoverError;
 
-use super::flags::{ConfigFlags, election_name, of_asking, positive};
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags, parse_positive_duration};
 use super::output::OutputFormat;
-use super::{Exit, block_on, output, warned};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Hand leadership over to a candidate that you choose
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking)]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags)]
 #[command(arg = election_name())]
 pub(super) struct SwitchoverArguments {
     /// The identity of the candidate that leads next
@@ -23,7 +23,7 @@ pub(super) struct SwitchoverArguments {
     #[arg(long)]
     dry_run: bool,
     /// How long to wait until the work of the new leader is ready
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "10m", value_parser = positive)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "10m", value_parser = parse_positive_duration)]
     ready_timeout: Duration,
     /// Messages for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
@@ -51,12 +51,12 @@ take it back.
 Exits with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters respond or they store another list of voters, and \
 75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout.";
 
-pub(super) fn execute(loaded: Loaded, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {
+pub(super) fn execute(loaded: LoadedConfig, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {
     let SwitchoverArguments { to, dry_run, ready_timeout, output: format, config: _ } = arguments;
     let options = SwitchoverOptions { to, is_dry_run: *dry_run, ready_timeout: *ready_timeout };
-    let report = match block_on(switch_over(&warned(loaded), options, print_event))? {
+    let report = match block_on(switch_over(&print_warnings(loaded), options, print_event))? {
         Ok(report) => report,
-        Err(failure) => return Ok(output::fail(&failure, exit(&failure))),
+        Err(failure) => return Ok(output::fail(&failure, exit_code(&failure))),
     };
     match format {
         OutputFormat::Text => output::print(&format!("election {}: {}\n", report.election, report.message))?,
@@ -77,9 +77,9 @@ fn print_event(event: SwitchoverEvent<'_>) {
     }
 }
 
-fn exit(failure: &SwitchoverFailure) -> Exit {
+fn exit_code(failure: &SwitchoverFailure) -> Exit {
     match failure {
-        SwitchoverFailure::NoQuorum(_) | SwitchoverFailure::Refused(SwitchoverError::TakenBack(_)) => {
+        SwitchoverFailure::NoQuorum(_) | SwitchoverFailure::Refused(SwitchoverError::Withdrawn(_)) => {
             Exit::NoQuorum
         }
         SwitchoverFailure::Refused(_) => Exit::Failed,

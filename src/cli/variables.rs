@@ -12,8 +12,8 @@ use quorate_agent::exec::CommandKind;
 use quorate_config::Environment;
 use quorate_config::service_flags::{SERVICE_FLAGS, variable};
 
-use super::command_kind::{flag_values, gives_up};
-use super::{Arguments, reason};
+use super::command_kind::{flag_values, has_acquire_timeout};
+use super::{Arguments, clap_error_message};
 
 /// A command has one health check, so any of these flags overrides the variables of all four.
 const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd", "--health-probe"];
@@ -22,7 +22,7 @@ const HEALTH_CHECKS: [&str; 4] = ["--health-http", "--health-tcp", "--health-cmd
 pub(super) struct Variables(Vec<(&'static str, OsString)>);
 
 /// Why a command line is not run.
-pub(super) enum Refusal {
+pub(super) enum ParseError {
     /// The command line itself is wrong, or asks for help.
     Usage,
     /// A variable is wrong, as this message says.
@@ -35,7 +35,7 @@ impl Variables {
         let is_given = |flag: &str| !flag_values(line, flag).is_empty();
         let applies = |flag: &str| match line.get(1).and_then(|command| command.to_str()) {
             // A line that waits without a limit relies on this variable not to start twice.
-            Some("exec") if flag == "--on-lost" => !gives_up(line),
+            Some("exec") if flag == "--on-lost" => !has_acquire_timeout(line),
             // A job ignores the variables: it may start in a service's container, whose `QUORATE_LIMIT` or
             // `QUORATE_ON_EXIT` would run the job more than once.
             Some("exec") => kind == CommandKind::Service,
@@ -49,7 +49,7 @@ impl Variables {
     }
 
     /// Parses `line` together with the variables.
-    pub(super) fn parse(&self, line: &[OsString]) -> Result<Arguments, Refusal> {
+    pub(super) fn parse(&self, line: &[OsString]) -> Result<Arguments, ParseError> {
         let added = self.0.iter().map(|(flag, value)| {
             let mut word = OsString::from(format!("{flag}="));
             word.push(OsStr::from_bytes(value.as_bytes().trim_ascii()));
@@ -59,26 +59,30 @@ impl Variables {
         let whole = command.iter().cloned().chain(added).chain(flags.iter().cloned());
         let (is_incomplete, cause) = match Arguments::try_parse_from(whole) {
             Ok(arguments) => return Ok(arguments),
-            Err(error) => (error.kind() == ErrorKind::MissingRequiredArgument, reason(error)),
+            Err(error) => (error.kind() == ErrorKind::MissingRequiredArgument, clap_error_message(error)),
         };
         if let Err(alone) = Arguments::try_parse_from(line)
-            && (!alone.use_stderr() || reason(alone) == cause)
+            && (!alone.use_stderr() || clap_error_message(alone) == cause)
         {
-            return Err(Refusal::Usage);
+            return Err(ParseError::Usage);
         }
         // If a variable requires another flag, name that flag by its variable too.
-        let cause = if is_incomplete { rename(&cause, SERVICE_FLAGS) } else { self.rename(&cause) };
+        let cause = if is_incomplete {
+            replace_flags_with_variables(&cause, SERVICE_FLAGS)
+        } else {
+            self.replace_flags_with_variables(&cause)
+        };
         let set: Vec<String> = self.0.iter().map(|(flag, _)| variable(flag)).collect();
-        Err(Refusal::Variable(format!("{cause}\nthe environment sets {}", set.join(", "))))
+        Err(ParseError::Variable(format!("{cause}\nthe environment sets {}", set.join(", "))))
     }
 
     /// Replaces each flag in `message` that was given as a variable with the name of that variable.
-    pub(super) fn rename(&self, message: &str) -> String {
-        rename(message, &self.0.iter().map(|(flag, _)| *flag).collect::<Vec<_>>())
+    pub(super) fn replace_flags_with_variables(&self, message: &str) -> String {
+        replace_flags_with_variables(message, &self.0.iter().map(|(flag, _)| *flag).collect::<Vec<_>>())
     }
 }
 
-fn rename(message: &str, flags: &[&str]) -> String {
+fn replace_flags_with_variables(message: &str, flags: &[&str]) -> String {
     let ends_word = |letter: char| letter != '-' && !letter.is_ascii_lowercase();
     let pieces = message.split_inclusive(ends_word).map(|piece| {
         let word = piece.trim_end_matches(ends_word);
@@ -88,7 +92,7 @@ fn rename(message: &str, flags: &[&str]) -> String {
 }
 
 /// Moves a flag's `env` into its help, so that [`Variables`] reads the variable, and clap does not.
-pub(super) fn in_help(argument: Arg) -> Arg {
+pub(super) fn move_env_to_help(argument: Arg) -> Arg {
     match argument.get_env().map(|name| name.display().to_string()) {
         Some(name) => with_variable(argument.env(None), &name),
         None => argument,

@@ -5,18 +5,18 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::Args;
 use quorate_admin::status::{ElectionPoller, LeaderReport, Report, SetReport, StatusReport};
-use quorate_config::{Config, Loaded};
+use quorate_config::{Config, LoadedConfig};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 
-use super::flags::time;
-use super::flags::{ConfigFlags, election_name, of_asking};
-use super::{Exit, block_on, output, warned};
+use super::flags::parse_duration;
+use super::flags::{ConfigFlags, election_name, hide_candidate_flags};
+use super::{Exit, block_on, output, print_warnings};
 
 /// Wait until somebody leads, as the voters see it; the result is true for an instant only
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_args = of_asking, mut_arg("identity", |argument| argument.hide(false)))]
+#[command(after_help = EXAMPLES, mut_args = hide_candidate_flags, mut_arg("identity", |argument| argument.hide(false)))]
 #[command(arg = election_name().conflicts_with("voters_back"))]
 pub(super) struct WaitArguments {
     /// Wait for this leader [default: anybody]
@@ -29,7 +29,7 @@ pub(super) struct WaitArguments {
     #[arg(long, conflicts_with_all = ["leader", "myself"])]
     pub(super) voters_back: bool,
     /// Give up with 75 after this time; 0: after one poll [default: never]
-    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = parse_duration)]
     timeout: Option<Duration>,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
@@ -55,87 +55,86 @@ what it writes.
 
 Exits with 0 once the leader is seen or the voters are back, 75 if not in time, and 69 if no quorum of voters responded either.";
 
-pub(super) fn execute(loaded: Loaded, arguments: &WaitArguments) -> anyhow::Result<Exit> {
-    let config = warned(loaded);
+pub(super) fn execute(loaded: LoadedConfig, arguments: &WaitArguments) -> anyhow::Result<Exit> {
+    let config = print_warnings(loaded);
     if config.election_set.is_some() && (arguments.myself || arguments.leader.is_some()) {
         output::print_error(
             "--leader and --self are for one election, and several are given: name one by --election",
         );
         return Ok(Exit::Configuration);
     }
-    let wanted = if arguments.myself { Some(config.identity.clone()) } else { arguments.leader.clone() };
-    block_on(wait(&config, wanted.as_deref(), arguments))?
+    let expected = if arguments.myself { Some(config.identity.clone()) } else { arguments.leader.clone() };
+    block_on(wait(&config, expected.as_deref(), arguments))?
 }
 
-async fn wait(config: &Config, wanted: Option<&str>, arguments: &WaitArguments) -> anyhow::Result<Exit> {
+async fn wait(config: &Config, expected: Option<&str>, arguments: &WaitArguments) -> anyhow::Result<Exit> {
     let WaitArguments { timeout, voters_back, .. } = *arguments;
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
     let elections = ElectionPoller::new(config);
     let mut has_quorum = false;
-    let mut present = "no voter has answered yet".to_owned();
-    let looked = Notify::new();
-    let looking = async {
+    let mut last_situation = "no voter has answered yet".to_owned();
+    let polled = Notify::new();
+    let polling = async {
         let mut ticks = tokio::time::interval(config.timing.core.observe_interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut reported = Vec::new();
         loop {
             ticks.tick().await;
-            let seen = if voters_back {
-                look_at_voters(&elections).await
+            let result = if voters_back {
+                poll_voters(&elections).await
             } else {
-                look_for_leader(&elections, wanted).await
+                poll_leader(&elections, expected).await
             };
-            has_quorum = seen.has_quorum;
-            for error in seen.errors.iter().filter(|error| !reported.contains(*error)) {
+            has_quorum = result.has_quorum;
+            for error in result.errors.iter().filter(|error| !reported.contains(*error)) {
                 output::print_error(error);
             }
-            reported = seen.errors;
-            let before = std::mem::replace(&mut present, seen.situation);
-            if let Some(leader) = seen.success {
+            reported = result.errors;
+            let before = std::mem::replace(&mut last_situation, result.situation);
+            if let Some(leader) = result.success {
                 return leader;
             }
-            let should_report = before != present && timeout != Some(Duration::ZERO);
-            if should_report && let Some(name) = wanted {
-                output::print_error(&format!("waiting for {name} to lead: {present}"));
+            let should_report = before != last_situation && timeout != Some(Duration::ZERO);
+            if should_report && let Some(name) = expected {
+                output::print_error(&format!("waiting for {name} to lead: {last_situation}"));
             }
             if should_report && voters_back {
                 output::print_error(&format!(
-                    "waiting; {present}. Only a running candidate or lock lets a voter rejoin"
+                    "waiting; {last_situation}. Only a running candidate or lock lets a voter rejoin"
                 ));
             }
-            looked.notify_one();
+            polled.notify_one();
         }
     };
-    let given_up = async {
+    let timed_out = async {
         match timeout {
             Some(limit) => {
                 tokio::time::sleep(limit).await;
                 // Wait for one poll even with a timeout of zero, so that there is a result to report.
-                looked.notified().await;
+                polled.notified().await;
             }
             None => std::future::pending().await,
         }
     };
     tokio::select! {
-        leader = looking => {
+        leader = polling => {
             output::print(&leader)?;
             return Ok(Exit::Success);
         }
-        () = given_up => {}
+        () = timed_out => {}
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
     }
-    output::print_error(&match wanted {
-        Some(name) => format!("{name} does not lead: {present}"),
-        None if has_quorum || voters_back => present,
-        None => format!("nobody leads: {present}"),
+    output::print_error(&match expected {
+        Some(name) => format!("{name} does not lead: {last_situation}"),
+        None if has_quorum || voters_back => last_situation,
+        None => format!("nobody leads: {last_situation}"),
     });
     Ok(if has_quorum { Exit::NotElected } else { Exit::NoQuorum })
 }
 
-/// The result of one poll of the voters.
-struct Seen {
+struct PollResult {
     has_quorum: bool,
     situation: String,
     /// Why there is no quorum: a line for each voter with an error.
@@ -144,26 +143,26 @@ struct Seen {
     success: Option<String>,
 }
 
-async fn look_for_leader(elections: &ElectionPoller<'_>, wanted: Option<&str>) -> Seen {
-    let seen = elections.poll().await;
-    let (situation, success) = match &seen {
-        StatusReport::One(report) => (situation(report), arrived(report, wanted)),
+async fn poll_leader(elections: &ElectionPoller<'_>, expected: Option<&str>) -> PollResult {
+    let result = elections.poll().await;
+    let (situation, success) = match &result {
+        StatusReport::One(report) => (situation(report), success_line(report, expected)),
         StatusReport::Several(set) => {
             let all = format!("{} elections have a leader\n", set.elections.len());
             (situation_of_set(set), set.without_leader.is_empty().then_some(all))
         }
     };
-    let errors = match &seen {
+    let errors = match &result {
         StatusReport::One(report) => errors(report),
         StatusReport::Several(set) => set.elections.first().map(errors).unwrap_or_default(),
     };
-    Seen { has_quorum: seen.has_quorum(), situation, errors, success }
+    PollResult { has_quorum: result.has_quorum(), situation, errors, success }
 }
 
-async fn look_at_voters(elections: &ElectionPoller<'_>) -> Seen {
+async fn poll_voters(elections: &ElectionPoller<'_>) -> PollResult {
     let report = elections.poll_voters().await;
-    let awaited = report.awaited_voters();
-    Seen {
+    let awaited = report.unrecovered_voters();
+    PollResult {
         has_quorum: report.has_quorum(),
         situation: format!("not back: {}; `quorate status` says why", awaited.join(", ")),
         errors: errors(&report),
@@ -208,9 +207,9 @@ fn situation_of_set(set: &SetReport) -> String {
 }
 
 /// The line to print if the awaited candidate leads.
-fn arrived(report: &Report, wanted: Option<&str>) -> Option<String> {
+fn success_line(report: &Report, expected: Option<&str>) -> Option<String> {
     let LeaderReport { leader, .. } = report.leader.as_ref()?;
     let identity = leader.identity.as_deref();
-    let is_it = wanted.is_none() || identity == wanted;
-    is_it.then(|| format!("{} {}\n", identity.unwrap_or("unknown"), leader.term))
+    let is_expected = expected.is_none() || identity == expected;
+    is_expected.then(|| format!("{} {}\n", identity.unwrap_or("unknown"), leader.term))
 }

@@ -84,7 +84,7 @@ fn command(servers: &Voters, number: usize, words: &[&str]) -> Result<String, St
 }
 
 /// How many elections have a list of candidates.
-fn lists(server: &LocalServer) -> usize {
+fn candidate_list_count(server: &LocalServer) -> usize {
     let keys = server.command(&["KEYS", "*:notes:candidates"]).unwrap();
     keys.lines().filter(|key| !key.is_empty()).count()
 }
@@ -105,7 +105,7 @@ fn deleted_lists(server: &LocalServer) -> usize {
 #[test]
 #[ignore = "takes long"]
 fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pauses() {
-    let servers = Voters::experienced(3, TTL);
+    let servers = Voters::warmed_up(3, TTL);
     let [first, second, preferred] =
         ["first", "second", "preferred"].map(|name| Program::new(name, &servers));
     first.campaign_for_all();
@@ -145,7 +145,7 @@ fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pau
 #[test]
 #[ignore = "takes long"]
 fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_hangs() {
-    let servers = Voters::experienced(3, TTL);
+    let servers = Voters::warmed_up(3, TTL);
     command(&servers, 0, &["pause", "--all", "--for=1h"]).unwrap();
     let server = &servers.servers[0];
     log_all_commands(server);
@@ -156,7 +156,7 @@ fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_h
     program.runtime.spawn(async move { held.recv() });
     program.campaign_for_all();
     drop(release);
-    eventually("all are announced", || lists(server) == ELECTIONS);
+    eventually("all are announced", || candidate_list_count(server) == ELECTIONS);
     let log = server.command(&["SLOWLOG", "GET", "100000"]).unwrap();
     let reads = log.lines().filter(|line| line.ends_with(":notes:wishes")).count();
     assert!((1..ELECTIONS / 2).contains(&reads), "{reads} reads of the operator requests");
@@ -170,7 +170,7 @@ fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_h
 #[test]
 #[ignore = "takes long"]
 fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end() {
-    let servers = Voters::experienced(3, TTL);
+    let servers = Voters::warmed_up(3, TTL);
     let program = Program::new("first", &servers);
     let start = |runtime: &Runtime, number| {
         let _inside = runtime.enter();
@@ -182,7 +182,7 @@ fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end(
     let other_runtime = runtime();
     let _orphan = start(&other_runtime, ELECTIONS);
     let elections: Vec<_> = (0..ELECTIONS).map(|number| start(&program.runtime, number)).collect();
-    eventually("all are announced", || lists(&servers.servers[0]) == ELECTIONS + 1);
+    eventually("all are announced", || candidate_list_count(&servers.servers[0]) == ELECTIONS + 1);
     servers.servers[0].command(&["DEL", refused]).unwrap();
     drop(other_runtime);
 
@@ -196,5 +196,7 @@ fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end(
     eventually("a voter has deleted the notes of all", || {
         servers.servers.iter().any(|server| deleted_lists(server) == ELECTIONS)
     });
-    eventually("only the note of the ended runtime is left", || lists(&servers.servers[0]) <= 1);
+    eventually("only the note of the ended runtime is left", || {
+        candidate_list_count(&servers.servers[0]) <= 1
+    });
 }

@@ -20,18 +20,18 @@ mod world;
 use std::sync::Arc;
 use std::time::Duration;
 
-use change::Change;
-use faults::{Count, Rng};
+use change::VoterChange;
+use faults::{FaultCounts, Rng};
 use observer::Observer;
-use quorate_testkit::candidate::{boot, eventually, since};
-use quorate_testkit::lockers::Holds;
-use quorate_testkit::onlookers::{Asked, Yes, never_two_leaders};
+use quorate_testkit::candidate::{boot_time, eventually, since};
+use quorate_testkit::lockers::LockHistory;
+use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample, assert_single_leader};
 use resource::Resource;
 use stalls::Stalls;
-use world::{CANDIDATES, World};
+use world::{CANDIDATES, ChaosFixture};
 
-const SHORT: u64 = 11;
-const STORM: Duration = Duration::from_secs(9);
+const DEFAULT_SECONDS: u64 = 11;
+const STORM_DURATION: Duration = Duration::from_secs(9);
 /// After so many storms everything is forgotten on purpose.
 const RESET_AFTER: usize = 3;
 /// Every so many storms hit a change of the voters, unless the test is short.
@@ -39,27 +39,27 @@ const CHANGE_EVERY: usize = 2;
 /// Even a short run on a slow machine has so many storms.
 const MIN_STORMS: usize = 2;
 
-fn asked(variable: &str) -> Option<u64> {
+fn env_number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{variable}: {text:?}")))
 }
 
 fn seed() -> u64 {
-    asked("CHAOS_SEED").unwrap_or(1)
+    env_number("CHAOS_SEED").unwrap_or(1)
 }
 
 struct Run {
-    world: World,
+    fixture: ChaosFixture,
     rng: Rng,
     stalls: Stalls,
     /// One for all rounds: terms grow through resets, too.
     resource: Arc<Resource>,
-    holds: Holds,
+    holds: LockHistory,
     totals: Totals,
 }
 
 #[derive(Default)]
 struct Totals {
-    faults: Count,
+    faults: FaultCounts,
     responses: usize,
     events: usize,
     validities: usize,
@@ -71,11 +71,11 @@ struct Totals {
 impl Run {
     fn new(seed: u64) -> Self {
         let run = Self {
-            world: World::new(),
+            fixture: ChaosFixture::new(),
             rng: Rng::of_seed(seed),
             stalls: Stalls::measure(),
             resource: Arc::default(),
-            holds: Holds::default(),
+            holds: LockHistory::default(),
             totals: Totals::default(),
         };
         run.recover();
@@ -84,9 +84,9 @@ impl Run {
 
     /// Waits until all is healthy. Returns how long there was no leader.
     fn recover(&self) -> Duration {
-        let took = liveness::leader(&self.world, &self.stalls).took;
-        self.world.wait_until_all_remember();
-        for agent in self.world.agents() {
+        let took = liveness::leader(&self.fixture, &self.stalls).took;
+        self.fixture.wait_for_stable_members();
+        for agent in self.fixture.agents() {
             eventually("every candidate is ready", || agent.code("/readyz") == 200);
         }
         took
@@ -94,48 +94,48 @@ impl Run {
 
     /// Observes a storm, a quiet period and an outage. The last two give each check a case with any seed.
     fn round(&mut self, storm: impl FnOnce(&mut Self)) {
-        let observer = Observer::at(&self.world.addresses(), &self.resource);
-        self.world.has_changed_voters = false;
+        let observer = Observer::at(&self.fixture.addresses(), &self.resource);
+        self.fixture.has_changed_voters = false;
         storm(self);
-        let quiet = readiness::Quiet::wait(&self.world);
+        let quiet = readiness::QuietPeriod::wait(&self.fixture);
         self.outage();
         observer.wait_for_leader();
         let (seen, losses) = observer.finish();
-        self.totals.validities += validity::check(&seen, &self.world.terms_given_up());
-        readiness::check(&losses, &quiet, &self.world, &self.stalls);
-        let events = seen.iter().filter(|yes| yes.asked == Asked::Watch).count();
+        self.totals.validities += validity::check(&seen, &self.fixture.terms_released_early());
+        readiness::check(&losses, &quiet, &self.fixture, &self.stalls);
+        let events = seen.iter().filter(|sample| sample.endpoint == LeaderEndpoint::Watch).count();
         assert!(0 < events && events < seen.len(), "nobody was seen to lead");
         self.totals.events += events;
         self.totals.responses += seen.len() - events;
-        self.totals.quiet += self.stalls.undisturbed(&quiet.period);
+        self.totals.quiet += self.stalls.time_without_stalls(&quiet.period);
     }
 
     fn storm(&mut self, changes_voters: bool, resets: bool) {
-        let Self { world, rng, holds, totals, .. } = self;
-        let change = changes_voters.then(|| Change::begin(world, holds, rng, &mut totals.faults));
-        faults::storm(world, rng, STORM, &mut totals.faults);
+        let Self { fixture, rng, holds, totals, .. } = self;
+        let change = changes_voters.then(|| VoterChange::begin(fixture, holds, rng, &mut totals.faults));
+        faults::storm(fixture, rng, STORM_DURATION, &mut totals.faults);
         self.totals.slowest_recovery = self.totals.slowest_recovery.max(self.recover());
         if let Some(change) = change {
-            change.finish(&mut self.world, &self.holds);
+            change.finish(&mut self.fixture, &self.holds);
             self.recover();
         }
         if resets {
-            *self.totals.faults.entry(reset(&mut self.world)).or_default() += 1;
+            *self.totals.faults.entry(reset(&mut self.fixture)).or_default() += 1;
             self.recover();
         }
     }
 
     /// The faults last until another candidate leads.
     fn outage(&mut self) {
-        let leader = liveness::leader(&self.world, &self.stalls).candidate;
-        let faults = faults::outage(&mut self.rng, leader, self.world.present);
+        let leader = liveness::leader(&self.fixture, &self.stalls).candidate;
+        let faults = faults::outage(&mut self.rng, leader, self.fixture.present);
         for fault in &faults {
-            fault.begin(&mut self.world, &mut self.totals.faults);
+            fault.begin(&mut self.fixture, &mut self.totals.faults);
         }
-        let took = liveness::successor(&self.world, &self.stalls, leader).took;
+        let took = liveness::successor(&self.fixture, &self.stalls, leader).took;
         self.totals.slowest_failover = self.totals.slowest_failover.max(took);
         for fault in faults {
-            fault.end(&mut self.world);
+            fault.end(&mut self.fixture);
         }
         self.recover();
     }
@@ -143,28 +143,28 @@ impl Run {
 
 /// As the manual has it: all candidates are stopped, the voters' data is removed, the candidates are started again. Returns what
 /// happened, for people. A clock that a storm has set ahead makes terms that a reset must not take back.
-fn reset(world: &mut World) -> &'static str {
-    (0..CANDIDATES).for_each(|candidate| world.end(candidate, true));
+fn reset(fixture: &mut ChaosFixture) -> &'static str {
+    (0..CANDIDATES).for_each(|candidate| fixture.stop_candidate(candidate, true));
     // One that died behind a cut has left connections, which a server would close after its tcp-keepalive of minutes.
-    world.voters.iter().for_each(|voter| voter.address.reset());
-    world.begin_reset(0);
-    let reset = world.end_reset().unwrap();
+    fixture.voters.iter().for_each(|voter| voter.address.reset());
+    fixture.begin_reset(0);
+    let reset = fixture.end_reset().unwrap();
     let is_behind = String::from_utf8_lossy(&reset.stderr).contains("is beyond the voters' clocks");
     assert_ne!(
         reset.status.success(),
         is_behind,
         "nothing else keeps it from removing everything: {reset:?}"
     );
-    (0..CANDIDATES).for_each(|candidate| world.start(candidate));
+    (0..CANDIDATES).for_each(|candidate| fixture.start(candidate));
     if is_behind { "resets refused, because terms are ahead of the clocks" } else { "resets of everything" }
 }
 
-fn go_on_for(whole: Duration, seed: u64) {
+fn run_chaos_for(whole: Duration, seed: u64) {
     let mut run = Run::new(seed);
-    let begun = boot();
+    let begun = boot_time();
     let mut storms = 0;
     while storms < MIN_STORMS || since(begun) < whole {
-        let changes_voters = whole.as_secs() > SHORT && storms % CHANGE_EVERY == 0;
+        let changes_voters = whole.as_secs() > DEFAULT_SECONDS && storms % CHANGE_EVERY == 0;
         storms += 1;
         run.round(|run| run.storm(changes_voters, storms % RESET_AFTER == 0));
     }
@@ -191,28 +191,28 @@ fn go_on_for(whole: Duration, seed: u64) {
 #[test]
 #[ignore = "needs network namespaces"]
 fn one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network() {
-    let seconds = asked("CHAOS_SECONDS").unwrap_or(SHORT);
+    let seconds = env_number("CHAOS_SECONDS").unwrap_or(DEFAULT_SECONDS);
     let replay = format!("replay with: make chaos CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed());
     let test = "chaos::one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network";
     let has_passed = network::in_namespace(test, &[], || {
         println!("{replay}");
-        go_on_for(Duration::from_secs(seconds), seed());
+        run_chaos_for(Duration::from_secs(seconds), seed());
     });
     assert!(has_passed, "{replay}");
 }
 
 /// What the observer would make of these: who, in which term, asked and answered when, in milliseconds.
 fn is_accepted(seen: &[(&str, u64, u64, u64)]) -> bool {
-    let yes = |&(identity, term, sent, received): &(&str, u64, u64, u64)| Yes {
+    let sample = |&(identity, term, sent, received): &(&str, u64, u64, u64)| LeaderSample {
         identity: identity.to_owned(),
-        asked: Asked::Leaderz,
+        endpoint: LeaderEndpoint::Leaderz,
         term: Some(term),
         sent: Duration::from_millis(sent),
         received: Duration::from_millis(received),
         validity: Duration::ZERO,
     };
-    let seen: Vec<_> = seen.iter().map(yes).collect();
-    std::panic::catch_unwind(|| never_two_leaders(&seen)).is_ok()
+    let seen: Vec<_> = seen.iter().map(sample).collect();
+    std::panic::catch_unwind(|| assert_single_leader(&seen)).is_ok()
 }
 
 #[test]

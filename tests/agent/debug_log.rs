@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use quorate_local_redis::LocalServer;
 
-use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, since};
-use quorate_testkit::manual::Shown;
-use quorate_testkit::process::{self, Process, said};
+use quorate_testkit::candidate::{Launch, Voters, boot_time, count, eventually, log_lines, since};
+use quorate_testkit::manual::DocumentedOutput;
+use quorate_testkit::process::{self, Process, stdout_of};
 use quorate_testkit::{TEST_TIMEOUT, TTL, poll_interval};
 use serde_json::Value;
 use tempfile::NamedTempFile;
@@ -17,7 +17,7 @@ const PASSWORD: &str = "hunter2-of-the-voters";
 
 /// Voters whose URLs contain [`PASSWORD`].
 fn voters_with_password(ttl: Duration) -> (Voters, Vec<(&'static str, String)>) {
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     for server in &voters.servers {
         let password = format!(">{PASSWORD}");
         server.command(&["ACL", "SETUSER", "quorate", "on", &password, "~*", "&*", "+@all"]).unwrap();
@@ -28,7 +28,7 @@ fn voters_with_password(ttl: Duration) -> (Voters, Vec<(&'static str, String)>) 
 }
 
 /// Starts a candidate as the page says, and waits until it has logged each line that the page shows.
-fn assert_log_explains(shown: &Shown, urls: Vec<(&str, String)>) {
+fn assert_log_explains(shown: &DocumentedOutput, urls: Vec<(&str, String)>) {
     let file = NamedTempFile::new().unwrap();
     let arguments =
         ["run", "--election=orders", "--listen=127.0.0.1:0", "--log-level=debug", "--log-format=plain"];
@@ -36,7 +36,7 @@ fn assert_log_explains(shown: &Shown, urls: Vec<(&str, String)>) {
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s").stderr(file.reopen().unwrap());
     let _candidate = Process(command.spawn().unwrap());
 
-    let begun = boot();
+    let begun = boot_time();
     loop {
         std::thread::sleep(poll_interval(since(begun)));
         let log = fs::read_to_string(file.path()).unwrap();
@@ -53,7 +53,7 @@ fn assert_log_explains(shown: &Shown, urls: Vec<(&str, String)>) {
 fn the_debug_log_explains_that_a_majority_of_voters_is_down() {
     let (mut voters, urls) = voters_with_password(TTL);
     voters.servers[1..].iter_mut().for_each(LocalServer::kill);
-    assert_log_explains(&Shown::on("operate/troubleshooting.md", "majority-down"), urls);
+    assert_log_explains(&DocumentedOutput::on("operate/troubleshooting.md", "majority-down"), urls);
 }
 
 #[test]
@@ -63,15 +63,15 @@ fn the_debug_log_explains_that_the_lease_of_a_crashed_leader_has_not_expired() {
     let leader = Launch::new("web-1", urls.clone(), TTL).start();
     eventually("it holds all voters", || leader.holds(3));
     leader.crash();
-    assert_log_explains(&Shown::on("operate/troubleshooting.md", "crashed"), urls);
+    assert_log_explains(&DocumentedOutput::on("operate/troubleshooting.md", "crashed"), urls);
 }
 
 #[test]
 fn the_debug_log_explains_that_the_election_is_paused() {
     let (_voters, urls) = voters_with_password(TTL);
     let mut pause = process::quorate(&["pause", "--election=orders", "--for=1h"], urls.clone());
-    said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
-    assert_log_explains(&Shown::on("operate/troubleshooting.md", "paused"), urls);
+    stdout_of(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
+    assert_log_explains(&DocumentedOutput::on("operate/troubleshooting.md", "paused"), urls);
 }
 
 #[test]
@@ -81,7 +81,9 @@ fn what_repeats_is_left_out_of_the_debug_log_and_other_levels_have_no_span() {
     let launch = Launch::new("web-1", urls, TTL).without("--log-level").without("info");
     let leader = launch.flag("--log-level", "trace").start();
     let is_traced_renewal = |line: &Value| line["level"] == "TRACE" && line["operation"] == "confirm";
-    eventually("a renewal is traced", || lines(&leader.log(), "request ended").iter().any(is_traced_renewal));
+    eventually("a renewal is traced", || {
+        log_lines(&leader.log(), "request ended").iter().any(is_traced_renewal)
+    });
     let log = leader.log();
     assert!(!log.contains(PASSWORD), "{log}");
     assert!(count(&log, "attempt began") > 0 && count(&log, "the quorum verified") > 0, "{log}");
@@ -103,13 +105,13 @@ fn what_repeats_is_left_out_of_the_debug_log_and_other_levels_have_no_span() {
 #[test]
 fn a_reason_to_wait_is_logged_once_for_as_long_as_it_lasts() {
     const TTL: Duration = Duration::from_secs(5);
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     voters.servers[1..].iter_mut().for_each(LocalServer::kill);
     let launch = Launch::new("web-1", voters.urls(), TTL).without("--log-level").without("info");
     let candidate = launch.flag("--log-level", "trace").start();
     eventually("it has polled again and again", || count(&candidate.log(), "request failed") >= 8);
     let log = candidate.log();
-    let waits = lines(&log, "not attempting");
+    let waits = log_lines(&log, "not attempting");
     assert!(!waits.is_empty(), "{log}");
     assert!(waits.windows(2).all(|pair| pair[0]["message"] != pair[1]["message"]), "{log}");
 }

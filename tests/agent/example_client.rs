@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Voters, body, boot, eventually, since, throughout};
+use quorate_testkit::candidate::{Voters, body, boot_time, eventually, since, throughout};
 use quorate_testkit::process::{Process, outcome, unshare_options};
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ use self::clients::Language::{Java, Node, Python};
 use self::clients::Program::{Example, Hanging};
 use self::clients::{Clients, Language, source};
 
-fn ended(mut client: Process) -> ExitStatus {
+fn wait_for_exit(mut client: Process) -> ExitStatus {
     eventually("the client ends", || client.try_wait().unwrap().is_some());
     client.wait().unwrap()
 }
@@ -31,11 +31,11 @@ fn ends_cleanly(language: Language, mut client: Process) -> bool {
         assert_eq!(client.try_wait().unwrap(), None);
         client.signal(Signal::SIGTERM);
     }
-    ended(client).code() == Some(if language == Java { 128 + Signal::SIGTERM as i32 } else { 0 })
+    wait_for_exit(client).code() == Some(if language == Java { 128 + Signal::SIGTERM as i32 } else { 0 })
 }
 
 fn assert_ended_by_watchdog(language: Language, client: Process) {
-    let status = ended(client);
+    let status = wait_for_exit(client);
     match language {
         Python => assert_eq!(status.code(), Some(1)),
         Node => assert_eq!(status.signal(), Some(Signal::SIGKILL as i32)),
@@ -45,12 +45,12 @@ fn assert_ended_by_watchdog(language: Language, client: Process) {
 
 fn hang(clients: &Clients) {
     fs::write(clients.path("hang"), "").unwrap();
-    eventually("the work hangs", || clients.acts().contains("hanging"));
+    eventually("the work hangs", || clients.work_log().contains("hanging"));
 }
 
 fn never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(language: Language) {
     let clients = Clients::new(language);
-    let voters = Voters::experienced(3, clients.ttl);
+    let voters = Voters::warmed_up(3, clients.ttl);
     let one = clients.agent("one", &voters).start();
     let two = clients.agent("two", &voters).start();
 
@@ -71,14 +71,14 @@ fn never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(languag
     assert_ended_by_watchdog(language, second);
 
     let _fourth = clients.start(Example, &one);
-    assert_eq!(two.end().0, Some(0));
+    assert_eq!(two.terminate().0, Some(0));
     assert!(ends_cleanly(language, third));
     eventually("the fourth follows an agent that ended", || clients.terms() == 4);
 }
 
 fn keeps_its_lease_until_slow_work_has_stopped(language: Language) {
     let clients = Clients::new(language);
-    let voters = Voters::experienced(3, clients.ttl);
+    let voters = Voters::warmed_up(3, clients.ttl);
     let one = clients.agent("one", &voters).start();
     let two = clients.agent("two", &voters).start();
     let first = clients.start(Hanging, &one);
@@ -90,13 +90,13 @@ fn keeps_its_lease_until_slow_work_has_stopped(language: Language) {
     one.signal(Signal::SIGTERM);
     throughout(clients.ttl, || assert_eq!(clients.terms(), 1));
     fs::remove_file(clients.path("hang")).unwrap();
-    assert!(ended(first).success());
+    assert!(wait_for_exit(first).success());
     eventually("the second follows", || clients.terms() == 2);
 }
 
 fn campaigns_at_a_restarted_agent_and_releases_at_sigterm(language: Language) {
     let clients = Clients::new(language);
-    let voters = Voters::experienced(3, clients.ttl);
+    let voters = Voters::warmed_up(3, clients.ttl);
     // No other test listens on this address, so the port stays free during the restart.
     let agent = clients.agent("one", &voters).listen(&format!("127.0.77.{}:0", language as u8)).start();
     let address = agent.address.to_string();
@@ -140,7 +140,7 @@ fn retries_once_a_second_with_a_new_id_unless_its_request_is_invalid(language: L
     let clients = Clients::new(language);
     let agent = TcpListener::bind("127.0.77.100:0").unwrap();
     agent.set_nonblocking(true).unwrap();
-    let begun = boot();
+    let begun = boot_time();
     let client = Process(clients.command(Example, agent.local_addr().unwrap()).spawn().unwrap());
     let mut ids = HashSet::new();
     for status in [409, 409, 409, 429, 503, 400] {
@@ -152,7 +152,7 @@ fn retries_once_a_second_with_a_new_id_unless_its_request_is_invalid(language: L
         assert!(respond(&agent, 204).0.starts_with(&format!("delete /leases/{id} ")));
     }
     assert!(since(begun) > Duration::from_millis(4500));
-    assert_eq!(ended(client).code(), Some(1));
+    assert_eq!(wait_for_exit(client).code(), Some(1));
     assert!(clients.errors().contains("the agent responded with 400"));
     assert_eq!(clients.terms(), 0);
 }
@@ -192,7 +192,7 @@ fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is
 #[ignore = "needs Node.js"]
 fn node_ends_in_time_with_a_blocked_event_loop() {
     let clients = Clients::new(Node);
-    let voters = Voters::experienced(3, clients.ttl);
+    let voters = Voters::warmed_up(3, clients.ttl);
     let agent = clients.agent("one", &voters).start();
     let first = clients.start(Hanging, &agent);
     eventually("the first works", || clients.terms() == 1);

@@ -13,7 +13,7 @@ use resource::{File, Postgres, Redis, Resource, Service, example};
 const TTL: Duration = Duration::from_secs(10);
 
 /// A candidate whose work counts upwards in the resource.
-fn counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {
+fn start_counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {
     let worker = example("worker.sh");
     let send_request = example(resource.example());
     let urls = voters.urls().into_iter().take(3);
@@ -25,43 +25,43 @@ fn counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {
 }
 
 /// Waits for a value. Each look is a process.
-fn until_it_reads(resource: &dyn Resource, what: &str, is_it: impl Fn(u64) -> bool) {
+fn wait_for_value(resource: &dyn Resource, what: &str, is_match: impl Fn(u64) -> bool) {
     eventually(what, || {
         std::thread::sleep(Duration::from_millis(50));
-        is_it(resource.read())
+        is_match(resource.read())
     });
 }
 
 /// The term that a candidate leads, once the counter moves.
-fn counts(agent: &Agent, resource: &dyn Resource) -> u64 {
+fn wait_until_counting(agent: &Agent, resource: &dyn Resource) -> u64 {
     eventually("it leads", || agent.leads());
     let before = resource.read();
-    until_it_reads(resource, "it counts", |value| value >= before + 2);
+    wait_for_value(resource, "it counts", |value| value >= before + 2);
     agent.term().unwrap()
 }
 
 /// A write that was sent while its sender led arrives under the next leader.
-fn a_late_write_of_a_deposed_leader_is_refused(resource: &dyn Resource) {
-    let voters = Voters::experienced(3, TTL);
-    let first = counter(&voters, "first", resource);
-    let term = counts(&first, resource);
-    let second = counter(&voters, "second", resource);
-    eventually("the second sees the first", || second.sees("first"));
+fn assert_stale_write_is_refused(resource: &dyn Resource) {
+    let voters = Voters::warmed_up(3, TTL);
+    let first = start_counter(&voters, "first", resource);
+    let term = wait_until_counting(&first, resource);
+    let second = start_counter(&voters, "second", resource);
+    eventually("the second sees the first", || second.sees_leader("first"));
     let late = resource.send_late(term, 1_000_000);
-    first.end();
-    let next = counts(&second, resource);
+    first.terminate();
+    let next = wait_until_counting(&second, resource);
     assert!(next > term);
-    let (is_taken, said) = late.arrive();
-    assert!(!is_taken && said.contains("refused") && said.contains(&term.to_string()), "{said}");
+    let (is_accepted, said) = late.deliver();
+    assert!(!is_accepted && said.contains("refused") && said.contains(&term.to_string()), "{said}");
     let value = resource.read();
     assert!(value < 1_000_000, "{value}");
     // The next leader is not disturbed by it.
-    until_it_reads(resource, "it counts on", |read| read > value);
-    second.end();
+    wait_for_value(resource, "it counts on", |read| read > value);
+    second.terminate();
 }
 
 /// Why to claim first: a leader that only reads can be overtaken by a late write of the one before.
-fn anyone_who_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource) {
+fn assert_claim_fences_older_terms(resource: &dyn Resource) {
     assert_eq!(resource.send_request(10, &["write", "7"]).1, "7");
     let read = resource.read();
     // Term 11 leads now, has read, and has not written yet.
@@ -74,8 +74,8 @@ fn anyone_who_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource)
     // Term 12 claims.
     assert_eq!(resource.send_request(12, &["claim"]), (true, "8".to_owned()));
     for term in [10, 11] {
-        let (is_taken, said) = resource.send_request(term, &["write", "9"]);
-        assert!(!is_taken && said.contains("refused"), "{term}: {said}");
+        let (is_accepted, said) = resource.send_request(term, &["write", "9"]);
+        assert!(!is_accepted && said.contains("refused"), "{term}: {said}");
         assert!(!resource.send_request(term, &["claim"]).0);
     }
     assert_eq!(resource.read(), 8, "what term 12 has read is so");
@@ -86,35 +86,35 @@ fn anyone_who_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource)
 #[ignore = "needs PostgreSQL"]
 fn postgresql_refuses_what_comes_late() {
     let resource = Postgres::start();
-    a_late_write_of_a_deposed_leader_is_refused(&resource);
+    assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 fn redis_refuses_what_comes_late() {
     let resource = Redis::start();
-    a_late_write_of_a_deposed_leader_is_refused(&resource);
+    assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn an_http_service_refuses_what_comes_late() {
     let resource = Service::start();
-    a_late_write_of_a_deposed_leader_is_refused(&resource);
+    assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 fn a_file_behind_a_shell_script_refuses_what_comes_late() {
     let resource = File::new();
-    a_late_write_of_a_deposed_leader_is_refused(&resource);
+    assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn anyone_who_claims_first_reads_what_stays_so() {
-    anyone_who_claims_before_reading_cannot_be_overtaken(&Postgres::start());
-    anyone_who_claims_before_reading_cannot_be_overtaken(&Redis::start());
-    anyone_who_claims_before_reading_cannot_be_overtaken(&Service::start());
-    anyone_who_claims_before_reading_cannot_be_overtaken(&File::new());
+    assert_claim_fences_older_terms(&Postgres::start());
+    assert_claim_fences_older_terms(&Redis::start());
+    assert_claim_fences_older_terms(&Service::start());
+    assert_claim_fences_older_terms(&File::new());
 }
 
 /// A service that forgets the largest term forgets to refuse.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate::{Assignment, Election, ElectionBuilder, Elections, Leadership};
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, body, boot, eventually, lines, since, throughout, voter_timeout,
+    Agent, Launch, Voters, body, boot_time, eventually, log_lines, since, throughout, voter_timeout,
 };
 use quorate_testkit::process;
 use serde_json::Value;
@@ -18,9 +18,9 @@ use tokio_util::sync::CancellationToken;
 
 /// Long enough for a busy machine to renew in, short enough to wait for the balance.
 const TTL: Duration = Duration::from_secs(3);
-/// Candidates read the notes every [`POLL`] unless they are notified.
+/// Candidates read the notes every [`POLL_INTERVAL`] unless they are notified.
 const LONG_TTL: Duration = Duration::from_mins(1);
-const POLL: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 const NAMES: [&str; 4] = ["shard-0", "shard-1", "shard-2", "shard-3"];
 /// The election that the tests are about.
 const NAME: &str = NAMES[1];
@@ -87,7 +87,7 @@ table! {
 }
 
 /// Three voters, and how the candidates at them are started.
-struct Team {
+struct FormFixture {
     form: Form,
     voters: Voters,
     ttl: Duration,
@@ -101,17 +101,17 @@ enum Candidate {
 /// A program that uses the library.
 struct InProcess {
     /// The leaderships that it has not been told to stop.
-    led: Led,
+    led: Leaderships,
     end: CancellationToken,
     task: JoinHandle<()>,
     runtime: Runtime,
 }
 
-type Led = Arc<Mutex<BTreeMap<String, Leadership>>>;
+type Leaderships = Arc<Mutex<BTreeMap<String, Leadership>>>;
 
-impl Team {
+impl FormFixture {
     fn new(form: Form, ttl: Duration) -> Self {
-        Self { form, voters: Voters::experienced(3, ttl), ttl }
+        Self { form, voters: Voters::warmed_up(3, ttl), ttl }
     }
 
     fn names(&self) -> &[&str] {
@@ -134,7 +134,7 @@ impl Team {
         };
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-        let led = Led::default();
+        let led = Leaderships::default();
         let end = CancellationToken::new();
         let voters = quorate::Voters::new(self.voters.urls()).unwrap();
         let inside = runtime.enter();
@@ -162,7 +162,7 @@ impl Team {
     }
 
     /// A candidate that is healthy while the file exists.
-    fn start_checked(&self, identity: &str, file: &std::path::Path) -> Candidate {
+    fn start_with_health_check(&self, identity: &str, file: &std::path::Path) -> Candidate {
         let check = format!("test -e {}", file.display());
         let options = [
             ["--health-cmd", &check],
@@ -177,7 +177,7 @@ impl Team {
     /// One that leads all, and one that the voters know as a candidate.
     fn pair(&self) -> [Candidate; 2] {
         let first = self.start("first");
-        self.await_all(&first);
+        self.wait_until_leads_all(&first);
         let second = self.start("second");
         eventually("it could lead", || self.command(&["switchover", "--dry-run", "--to=second"]).is_ok());
         [first, second]
@@ -187,7 +187,7 @@ impl Team {
         self.names().iter().copied().filter(|name| candidate.leads(name)).collect()
     }
 
-    fn await_all(&self, candidate: &Candidate) {
+    fn wait_until_leads_all(&self, candidate: &Candidate) {
         eventually("it leads all", || self.led_by(candidate).len() == self.names().len());
     }
 
@@ -215,7 +215,7 @@ impl Team {
     }
 }
 
-async fn lead_one(mut election: Election, led: Led, end: CancellationToken) {
+async fn lead_one(mut election: Election, led: Leaderships, end: CancellationToken) {
     while let Some(won) = end.run_until_cancelled(election.campaign()).await {
         let leadership = won.unwrap();
         led.lock().unwrap().insert(NAME.to_owned(), leadership.clone());
@@ -227,7 +227,7 @@ async fn lead_one(mut election: Election, led: Led, end: CancellationToken) {
 }
 
 /// Stops only when it is told to by an assignment.
-async fn lead_set(mut elections: Elections, led: Led, end: CancellationToken) {
+async fn lead_set(mut elections: Elections, led: Leaderships, end: CancellationToken) {
     while let Some(assignment) = end.run_until_cancelled(elections.next()).await {
         match assignment.unwrap() {
             Assignment::Lead(leadership) => {
@@ -257,9 +257,9 @@ impl Candidate {
         }
     }
 
-    fn end(self) {
+    fn terminate(self) {
         match self {
-            Self::Process(agent) => drop(agent.end()),
+            Self::Process(agent) => drop(agent.terminate()),
             Self::Library(InProcess { end, task, runtime, .. }) => {
                 end.cancel();
                 runtime.block_on(task).unwrap();
@@ -269,20 +269,20 @@ impl Candidate {
 }
 
 fn a_pause_is_obeyed_at_once(form: Form) {
-    let team = Team::new(form, LONG_TTL);
-    let both = team.pair();
-    let led = || both.iter().flat_map(|candidate| team.led_by(candidate)).count();
+    let fixture = FormFixture::new(form, LONG_TTL);
+    let both = fixture.pair();
+    let led = || both.iter().flat_map(|candidate| fixture.led_by(candidate)).count();
     // First one name, then all.
-    for (more, left) in [(None, team.names().len() - 1), (Some("--all"), 0)] {
-        let begun = boot();
-        team.command(&[&["pause", "--for=1h"], more.as_slice()].concat()).unwrap();
-        assert!(since(begun) < POLL, "somebody has waited for a poll");
+    for (more, left) in [(None, fixture.names().len() - 1), (Some("--all"), 0)] {
+        let begun = boot_time();
+        fixture.command(&[&["pause", "--for=1h"], more.as_slice()].concat()).unwrap();
+        assert!(since(begun) < POLL_INTERVAL, "somebody has waited for a poll");
         assert_eq!(led(), left);
-        team.command(&[&["resume"], more.as_slice()].concat()).unwrap();
-        eventually("all are led again", || led() == team.names().len());
+        fixture.command(&[&["resume"], more.as_slice()].concat()).unwrap();
+        eventually("all are led again", || led() == fixture.names().len());
     }
     eventually("nobody has led in between", || {
-        let history = team.history();
+        let history = fixture.history();
         println!("{history:?}");
         let ends: Vec<_> = history.iter().map(|line| line.split_once(' ').unwrap().1).collect();
         ends == ["pause", "pause", "-"]
@@ -290,15 +290,18 @@ fn a_pause_is_obeyed_at_once(form: Form) {
 }
 
 fn a_switchover_chooses_the_next_leader(form: Form) {
-    let team = Team::new(form, LONG_TTL);
-    let [first, second] = team.pair();
-    let third = team.start("third");
-    eventually("it could lead", || team.command(&["switchover", "--dry-run", "--to=third"]).is_ok());
-    let status = team.command(&["status"]).unwrap();
+    let fixture = FormFixture::new(form, LONG_TTL);
+    let [first, second] = fixture.pair();
+    let third = fixture.start("third");
+    eventually("it could lead", || fixture.command(&["switchover", "--dry-run", "--to=third"]).is_ok());
+    let status = fixture.command(&["status"]).unwrap();
     assert!(status.contains("first, second, third"), "{status}");
-    team.command(&["switchover", "--to=third"]).unwrap();
+    fixture.command(&["switchover", "--to=third"]).unwrap();
     eventually("its program knows", || third.leads(NAME));
-    assert_eq!((team.led_by(&third), team.led_by(&first).len()), (vec![NAME], team.names().len() - 1));
+    assert_eq!(
+        (fixture.led_by(&third), fixture.led_by(&first).len()),
+        (vec![NAME], fixture.names().len() - 1)
+    );
     if let Candidate::Process(agent) = &first {
         eventually("it knows who leads", || {
             body(&agent.send_request(&format!("/status?election={NAME}")).1)["leader"]["identity"] == "third"
@@ -306,111 +309,111 @@ fn a_switchover_chooses_the_next_leader(form: Form) {
         let url = format!("http://{}/switchover?to=second&election={NAME}", agent.address);
         ureq::post(url).send_empty().unwrap();
     } else {
-        team.command(&["switchover", "--to=second"]).unwrap();
+        fixture.command(&["switchover", "--to=second"]).unwrap();
     }
     eventually("its program knows", || second.leads(NAME));
     eventually("it is in the history", || {
-        team.history() == ["first switchover", "third switchover", "second -"]
+        fixture.history() == ["first switchover", "third switchover", "second -"]
     });
-    let refused = team.command(&["switchover", "--to=nobody"]).unwrap_err();
+    let refused = fixture.command(&["switchover", "--to=nobody"]).unwrap_err();
     assert!(refused.contains("the candidates are first, second, third"), "{refused}");
 }
 
 fn a_higher_priority_takes_over_and_a_lower_one_follows(form: Form) {
-    let team = Team::new(form, TTL);
-    let low = team.start("low");
-    team.await_all(&low);
-    let high = team.start_with("high", 100);
-    team.await_all(&high);
+    let fixture = FormFixture::new(form, TTL);
+    let low = fixture.start("low");
+    fixture.wait_until_leads_all(&low);
+    let high = fixture.start_with("high", 100);
+    fixture.wait_until_leads_all(&high);
     // The lower priority gets no share.
-    throughout(TTL * 2, || assert!(team.led_by(&low).is_empty()));
-    high.end();
-    team.await_all(&low);
-    assert_eq!(team.history()[0], "low failback");
+    throughout(TTL * 2, || assert!(fixture.led_by(&low).is_empty()));
+    high.terminate();
+    fixture.wait_until_leads_all(&low);
+    assert_eq!(fixture.history()[0], "low failback");
 }
 
 fn the_history_says_who_led_and_why_it_ended(form: Form) {
-    let team = Team::new(form, LONG_TTL);
-    let [first, second] = team.pair();
-    first.end();
-    team.await_all(&second);
+    let fixture = FormFixture::new(form, LONG_TTL);
+    let [first, second] = fixture.pair();
+    first.terminate();
+    fixture.wait_until_leads_all(&second);
     // A program that resigns does not say that it is about to end.
     let why = if form.program == Program::Library && !form.is_set { "resigned" } else { "shutdown" };
-    eventually("both are there", || team.history() == [format!("first {why}"), "second -".to_owned()]);
+    eventually("both are there", || fixture.history() == [format!("first {why}"), "second -".to_owned()]);
     eventually("all elections are there", || {
-        team.command(&["history", "--all"]).unwrap().lines().count() == 1 + 2 * team.names().len()
+        fixture.command(&["history", "--all"]).unwrap().lines().count() == 1 + 2 * fixture.names().len()
     });
-    second.end();
+    second.terminate();
     // The voters may not have noticed yet that its connections are closed.
     eventually("it is reset", || {
-        team.command(&["reset", "--yes"]).inspect_err(|said| println!("{said}")).is_ok()
+        fixture.command(&["reset", "--yes"]).inspect_err(|said| println!("{said}")).is_ok()
     });
-    assert_eq!(team.history(), [""; 0]);
+    assert_eq!(fixture.history(), [""; 0]);
 }
 
 fn unhealthy_work_is_handed_over(form: Form) {
-    let team = Team::new(form, TTL);
+    let fixture = FormFixture::new(form, TTL);
     let file = tempfile::NamedTempFile::new().unwrap();
-    let ill = team.start_checked("ill", file.path());
-    team.await_all(&ill);
+    let unhealthy = fixture.start_with_health_check("ill", file.path());
+    fixture.wait_until_leads_all(&unhealthy);
     drop(file);
-    eventually("it has handed over", || team.history().first().is_some_and(|line| line == "ill failed"));
-    let sound = team.start("sound");
-    team.await_all(&sound);
+    eventually("it has handed over", || fixture.history().first().is_some_and(|line| line == "ill failed"));
+    let healthy = fixture.start("sound");
+    fixture.wait_until_leads_all(&healthy);
 }
 
 fn nobody_campaigns_for_a_worker_that_was_never_healthy(form: Form) {
-    let team = Team::new(form, TTL);
+    let fixture = FormFixture::new(form, TTL);
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("healthy");
-    let candidate = team.start_checked("slow", &file);
+    let candidate = fixture.start_with_health_check("slow", &file);
     let Candidate::Process(agent) = &candidate else { return };
-    throughout(TTL, || assert!(team.led_by(&candidate).is_empty()));
+    throughout(TTL, || assert!(fixture.led_by(&candidate).is_empty()));
     let (code, response) = agent.send_request("/readyz");
     assert!(code == 503 && response.contains("the worker is not healthy"), "{response}");
-    assert_eq!(team.history(), [""; 0]);
+    assert_eq!(fixture.history(), [""; 0]);
     eventually("status says why", || {
-        let status = team.command_about(if form.is_set { "shard-{0..3}" } else { NAME }, &["status"]);
+        let status = fixture.command_about(if form.is_set { "shard-{0..3}" } else { NAME }, &["status"]);
         status.unwrap_or_else(|said| said).contains("worker is")
     });
     // Again after an illness.
     for _ in 0..2 {
         std::fs::write(&file, "").unwrap();
-        team.await_all(&candidate);
+        fixture.wait_until_leads_all(&candidate);
         assert_eq!(agent.code("/readyz"), 200);
         std::fs::remove_file(&file).unwrap();
-        eventually("it has handed over", || team.led_by(&candidate).is_empty());
+        eventually("it has handed over", || fixture.led_by(&candidate).is_empty());
     }
 }
 
-fn await_equal_shares(team: &Team, both: &[Candidate; 2]) {
-    eventually("each leads two", || both.iter().all(|candidate| team.led_by(candidate).len() == 2));
+fn await_equal_shares(fixture: &FormFixture, both: &[Candidate; 2]) {
+    eventually("each leads two", || both.iter().all(|candidate| fixture.led_by(candidate).len() == 2));
 }
 
 fn a_long_pause_leaves_the_shares_as_they_were(form: Form) {
-    let team = Team::new(form, TTL);
-    let both = team.pair();
-    await_equal_shares(&team, &both);
-    team.command(&["pause", "--all", "--for=1h"]).unwrap();
+    let fixture = FormFixture::new(form, TTL);
+    let both = fixture.pair();
+    await_equal_shares(&fixture, &both);
+    fixture.command(&["pause", "--all", "--for=1h"]).unwrap();
     // Longer than a member waits before it takes what another one neglects.
-    throughout(TTL * 2, || assert!(both.iter().all(|candidate| team.led_by(candidate).is_empty())));
-    team.command(&["resume", "--all"]).unwrap();
+    throughout(TTL * 2, || assert!(both.iter().all(|candidate| fixture.led_by(candidate).is_empty())));
+    fixture.command(&["resume", "--all"]).unwrap();
     eventually("all are led", || {
-        both.iter().map(|candidate| team.led_by(candidate).len()).sum::<usize>() == 4
+        both.iter().map(|candidate| fixture.led_by(candidate).len()).sum::<usize>() == 4
     });
-    assert_eq!(team.led_by(&both[0]).len(), 2);
+    assert_eq!(fixture.led_by(&both[0]).len(), 2);
 }
 
 fn a_switchover_outlasts_the_balance(form: Form) {
-    let team = Team::new(form, TTL);
-    let both = team.pair();
-    await_equal_shares(&team, &both);
+    let fixture = FormFixture::new(form, TTL);
+    let both = fixture.pair();
+    await_equal_shares(&fixture, &both);
     // The last name is the first to be handed over by a member that has too many.
     let name = NAMES[3];
     let to = usize::from(both[0].leads(NAMES[3]));
     // A busy machine may miss a poll, and is refused then.
     eventually("it is done", || {
-        team.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).is_ok()
+        fixture.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).is_ok()
     });
     eventually("its program knows", || both[to].leads(name));
     throughout(TTL * 3, || assert!(both[to].leads(name)));
@@ -419,50 +422,51 @@ fn a_switchover_outlasts_the_balance(form: Form) {
 #[test]
 #[ignore = "takes long"]
 fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
-    let team = Team::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
-    let sound = team.launch("sound", &[]).start();
-    eventually("it runs all", || lines(&sound.log(), "command started").len() >= NAMES.len());
-    let broken = Launch::exec("broken", team.voters.urls(), team.ttl, &[], &["false"])
+    let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
+    let healthy = fixture.launch("sound", &[]).start();
+    eventually("it runs all", || log_lines(&healthy.log(), "command started").len() >= NAMES.len());
+    let broken = Launch::exec("broken", fixture.voters.urls(), fixture.ttl, &[], &["false"])
         .election("shard-{0..3}")
         .start();
     let pauses = || {
-        let logged = lines(
+        let logged = log_lines(
             &broken.log(),
             "all work of this process has failed: leaving its share to the others for a while",
         );
         logged.iter().map(|line| line["pause_ms"].as_u64().unwrap()).collect::<Vec<_>>()
     };
     eventually("it has tried", || pauses() == [12_000]);
-    let sound = Candidate::Process(sound);
-    team.await_all(&sound);
-    throughout(team.ttl * 3, || assert_eq!(team.led_by(&sound), NAMES));
+    let healthy = Candidate::Process(healthy);
+    fixture.wait_until_leads_all(&healthy);
+    throughout(fixture.ttl * 3, || assert_eq!(fixture.led_by(&healthy), NAMES));
     eventually("it has tried again", || pauses() == [12_000, 24_000]);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
-    let team = Team::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
+    let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
     let database = tempfile::NamedTempFile::new().unwrap();
     let work = format!("while test -e {}; do sleep 0.1; done; exit 1", database.path().display());
     let both = ["first", "second"].map(|identity| {
-        let launch = Launch::exec(identity, team.voters.urls(), team.ttl, &[], &["sh", "-c", &work]);
+        let launch = Launch::exec(identity, fixture.voters.urls(), fixture.ttl, &[], &["sh", "-c", &work]);
         Candidate::Process(launch.election("shard-{0..3}").start())
     });
-    await_equal_shares(&team, &both);
+    await_equal_shares(&fixture, &both);
     std::fs::remove_file(database.path()).unwrap();
     std::thread::sleep(TTL);
     std::fs::write(database.path(), "").unwrap();
-    let begun = boot();
-    await_equal_shares(&team, &both);
-    assert!(since(begun) < team.ttl * 4, "one has done without its share for six ttls");
+    let begun = boot_time();
+    await_equal_shares(&fixture, &both);
+    assert!(since(begun) < fixture.ttl * 4, "one has done without its share for six ttls");
 }
 
 #[test]
 #[ignore = "takes long"]
 fn run_refuses_a_health_check_for_each_name_and_says_why() {
-    let launch = Launch::new("one", quorate_testkit::candidate::NOWHERE, TTL).election("shard-{0..3}");
-    let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").refused(64);
+    let launch =
+        Launch::new("one", quorate_testkit::candidate::UNREACHABLE_VOTERS, TTL).election("shard-{0..3}");
+    let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").assert_refused(64);
     assert!(refused.contains("checks one worker for all its elections"), "{refused}");
 }
 

@@ -17,7 +17,7 @@ fn peak_memory_kb(agent: &Agent) -> u64 {
     peak.trim().trim_end_matches(" kB").parse().unwrap()
 }
 
-fn is_unharmed(agent: &Agent, term: Option<u64>) {
+fn assert_unharmed(agent: &Agent, term: Option<u64>) {
     assert_eq!(agent.term(), term, "it does not lead as before:\n{}", agent.log());
     assert!(!agent.log().contains("panicked"), "{}", agent.log());
     let peak = peak_memory_kb(agent);

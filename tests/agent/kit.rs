@@ -1,7 +1,7 @@
 //! What other tests rely on in the test kit. Each case is a race, so it is repeated.
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Launch, NOWHERE, Voters, boot, count, since};
+use quorate_testkit::candidate::{Launch, UNREACHABLE_VOTERS, Voters, boot_time, count, since};
 use quorate_testkit::{TEST_TIMEOUT, TTL};
 
 const ROUNDS: usize = 20;
@@ -9,22 +9,22 @@ const ROUNDS: usize = 20;
 #[test]
 #[ignore = "slow"]
 fn the_log_has_the_line_of_a_state_that_was_seen() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     for _ in 0..ROUNDS {
         let agent = Launch::new("one", voters.urls(), TTL).start();
-        let begun = boot();
+        let begun = boot_time();
         // The pauses of `eventually` would give the line time to arrive.
         while !agent.leads() {
             assert!(since(begun) < 2 * TEST_TIMEOUT, "it never leads");
         }
         assert_eq!(count(&agent.log(), "elected"), 1);
-        agent.end();
+        agent.terminate();
     }
 }
 
 #[test]
 fn no_thread_runs_once_a_process_was_stopped() {
-    let agent = Launch::new("one", NOWHERE, TTL).start();
+    let agent = Launch::new("one", UNREACHABLE_VOTERS, TTL).start();
     for _ in 0..ROUNDS {
         agent.signal(Signal::SIGSTOP);
         for task in std::fs::read_dir(format!("/proc/{}/task", agent.pid())).unwrap() {

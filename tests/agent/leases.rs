@@ -35,7 +35,7 @@ struct Host {
 }
 
 /// A client that waits for a lease.
-struct Rival(JoinHandle<Response>, Client);
+struct Waiter(JoinHandle<Response>, Client);
 
 fn campaign() -> Value {
     json!({ "name": "orders" })
@@ -89,12 +89,12 @@ impl Host {
     }
 
     /// Returns when the agent has the request.
-    fn rival(&self, wanted: &Value) -> Rival {
+    fn waiter(&self, lease_request: &Value) -> Waiter {
         let before = self.waiting();
-        let pending = self.client.request(wanted);
-        let rival = Rival(thread::spawn(move || pending.response().unwrap()), self.client.clone());
-        eventually("the request waits", || self.waiting() > before || rival.0.is_finished());
-        rival
+        let pending = self.client.request(lease_request);
+        let waiter = Waiter(thread::spawn(move || pending.response().unwrap()), self.client.clone());
+        eventually("the request waits", || self.waiting() > before || waiter.0.is_finished());
+        waiter
     }
 }
 
@@ -106,14 +106,14 @@ impl Deref for Host {
     }
 }
 
-impl Rival {
+impl Waiter {
     fn response(self) -> Response {
         self.0.join().unwrap()
     }
 
     /// Checks that it gets the name with a larger term, and not before the work of that term has `ended`.
     #[track_caller]
-    fn follows(self, term: u64, ended: Moment) -> Option<Lease> {
+    fn assert_acquires_after(self, term: u64, ended: Moment) -> Option<Lease> {
         let client = self.1.clone();
         let granted = self.response();
         assert!(granted.body["term"].as_u64() > Some(term), "{}", granted.text);

@@ -51,7 +51,7 @@ fn run_and_resign(name: &str, in_key: &str, servers: &Servers) {
 
     agent.resign(&[]);
     assert!(!agent.leads());
-    assert_eq!(Agent::end(agent).0, Some(0));
+    assert_eq!(Agent::terminate(agent).0, Some(0));
 }
 
 /// The command finds the name as it was given.
@@ -109,7 +109,7 @@ fn every_name_is_text_to_every_command_and_to_the_library() {
 
 #[test]
 fn with_a_single_election_braces_in_the_command_stay_as_they_are() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let work = ["--listen=127.0.0.1:0", "--on-exit=exit", "--", "echo", "{election}"];
     let output = quorate("exec", "orders", &servers, &work);
     assert_eq!(String::from_utf8(output.stdout).unwrap(), "{election}\n");

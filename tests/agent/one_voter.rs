@@ -9,17 +9,17 @@ use std::time::Duration;
 use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::observer_wait;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, eventually, field, is_held, leader_and_standby, lines,
+    Agent, Launch, Voters, boot_time, eventually, is_held, leader_and_standby, log_lines, memory_field,
 };
-use quorate_testkit::failover::{World, version};
+use quorate_testkit::failover::{FailoverFixture, version};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::{Onlookers, Yes, never_two_leaders};
+use quorate_testkit::onlookers::{LeaderSample, LeaderSampler, assert_single_leader};
 use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a quarantine.
 const TTL: Duration = Duration::from_secs(2);
 
-fn alone(launch: Launch) -> Launch {
+fn allow_single_voter(launch: Launch) -> Launch {
     launch.environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
 }
 
@@ -35,44 +35,45 @@ fn next_term(agents: &[&Agent], former: u64) -> u64 {
 }
 
 /// Nobody says yes in a later term before the former leader may have stopped to believe.
-fn nobody_led_before(seen: &[Yes], forgotten: Duration, former: u64) {
-    let later: Vec<_> = seen.iter().filter(|yes| yes.term.is_some_and(|term| term > former)).collect();
+fn assert_successor_waited(seen: &[LeaderSample], data_lost_at: Duration, former: u64) {
+    let later: Vec<_> = seen.iter().filter(|sample| sample.term.is_some_and(|term| term > former)).collect();
     assert!(!later.is_empty(), "nobody was seen to lead again");
-    for yes in later {
-        let waited = yes.received.saturating_sub(forgotten);
-        assert!(waited >= observer_wait(TTL), "{yes:?} only {waited:?} after the voter had forgotten");
+    for sample in later {
+        let waited = sample.received.saturating_sub(data_lost_at);
+        assert!(waited >= observer_wait(TTL), "{sample:?} only {waited:?} after the voter had forgotten");
     }
 }
 
 /// Two candidates at one voter, which forgets during an outage that is too long for a recovery.
-fn after(forget: impl FnOnce(&mut LocalServer)) {
-    let mut voters = Voters::experienced(1, TTL);
+fn assert_data_loss_delays_election(lose_data: impl FnOnce(&mut LocalServer)) {
+    let mut voters = Voters::warmed_up(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
-    let [leader, standby] = leader_and_standby(|name| alone(Launch::new(name, [("a", line.url())], TTL)));
+    let [leader, standby] =
+        leader_and_standby(|name| allow_single_voter(Launch::new(name, [("a", line.url())], TTL)));
     let term = leader.term().unwrap();
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
     line.cut();
-    let forgotten = boot();
-    forget(&mut voters.servers[0]);
+    let data_lost_at = boot_time();
+    lose_data(&mut voters.servers[0]);
     std::thread::sleep(TTL / 2);
     line.heal();
     next_term(&[&leader, &standby], term);
-    nobody_led_before(&onlookers.finish(), forgotten, term);
-    let log = leader.end().1;
-    assert_eq!(lines(&log, "lost").iter().filter(|line| line["term"] == term).count(), 1, "{log}");
+    assert_successor_waited(&sampler.finish(), data_lost_at, term);
+    let log = leader.terminate().1;
+    assert_eq!(log_lines(&log, "lost").iter().filter(|line| line["term"] == term).count(), 1, "{log}");
 }
 
 /// The leader keeps its term through each kind of data loss, and then hands over to this standby.
-pub fn leader_survives_restarts_next_to(standby: impl FnOnce(Launch) -> Launch) {
+pub fn assert_leader_survives_data_loss(standby: impl FnOnce(Launch) -> Launch) {
     // A recovery has a twentieth of this time, also on a busy machine.
     let ttl = Duration::from_secs(40);
-    let mut voters = Voters::experienced(1, ttl);
+    let mut voters = Voters::warmed_up(1, ttl);
     let launch =
         |name| Launch::new(name, voters.urls(), ttl).environment("QUORATE_TIMING_OBSERVE_INTERVAL", "500ms");
     let leader = launch("leader").start();
     eventually("it leads", || leader.leads());
-    let standby = standby(alone(launch("standby"))).start();
-    eventually("the standby sees it", || standby.sees("leader"));
+    let standby = standby(allow_single_voter(launch("standby"))).start();
+    eventually("the standby sees it", || standby.sees_leader("leader"));
     let term = leader.term();
     let losses: [fn(&mut LocalServer); 4] = [
         |server| server.restart(RestartData::Saved).unwrap(),
@@ -86,11 +87,11 @@ pub fn leader_survives_restarts_next_to(standby: impl FnOnce(Launch) -> Launch) 
             leader.metric("quorate_recoveries_total") > f64::from(earlier)
         });
         assert!(leader.metric("quorate_voter_amnesia_total") > f64::from(earlier));
-        leader.still_leads(term);
-        eventually("the standby sees it", || standby.sees("leader"));
+        leader.assert_still_leads(term);
+        eventually("the standby sees it", || standby.sees_leader("leader"));
     }
-    assert!(lines(&standby.log(), "elected").is_empty());
-    let log = leader.end().1;
+    assert!(log_lines(&standby.log(), "elected").is_empty());
+    let log = leader.terminate().1;
     assert!(log.contains("or a backup"), "{log}");
     eventually("the standby leads", || standby.term() > term);
 }
@@ -104,83 +105,87 @@ fn back_up(server: &LocalServer) {
 
 #[test]
 fn leader_survives_restarts_flushes_and_backups() {
-    leader_survives_restarts_next_to(|standby| standby);
+    assert_leader_survives_data_loss(|standby| standby);
 }
 
 #[test]
 fn a_voter_restarted_empty_has_no_leader_until_the_former_one_cannot_believe_any_more() {
-    after(|voter| voter.restart(RestartData::Empty).unwrap());
+    assert_data_loss_delays_election(|voter| voter.restart(RestartData::Empty).unwrap());
 }
 
 /// What it wrote down may be older than what it said.
 #[test]
 #[ignore = "slow"]
 fn a_voter_restarted_with_its_data_has_no_leader_for_as_long() {
-    after(|voter| voter.restart(RestartData::Saved).unwrap());
+    assert_data_loss_delays_election(|voter| voter.restart(RestartData::Saved).unwrap());
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_voter_that_was_flushed_has_no_leader_for_as_long() {
-    after(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
+    assert_data_loss_delays_election(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
 }
 
 /// The leader knows nothing of it: only the wait keeps the other one from leading alongside it.
 #[test]
 #[ignore = "slow"]
 fn a_leader_that_is_cut_off_while_the_voter_is_flushed_is_alone_until_it_has_stopped() {
-    let voters = Voters::experienced(1, TTL);
+    let voters = Voters::warmed_up(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
-    let leader = alone(Launch::new("leader", [("a", line.url())], TTL)).start();
+    let leader = allow_single_voter(Launch::new("leader", [("a", line.url())], TTL)).start();
     eventually("it leads", || leader.leads());
-    let standby = alone(launch(&voters, "standby")).start();
-    eventually("the standby sees it", || standby.sees("leader"));
+    let standby = allow_single_voter(launch(&voters, "standby")).start();
+    eventually("the standby sees it", || standby.sees_leader("leader"));
     let term = leader.term().unwrap();
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
     let renewals = version(&voters.servers[0]);
     eventually("a renewal", || version(&voters.servers[0]) > renewals);
     line.cut();
-    let forgotten = boot();
+    let data_lost_at = boot_time();
     voters.servers[0].command(&["FLUSHALL"]).unwrap();
     eventually("the standby leads", || standby.leads());
     line.heal();
-    let seen = onlookers.finish();
-    nobody_led_before(&seen, forgotten, term);
-    believed_on(&seen, forgotten);
+    let seen = sampler.finish();
+    assert_successor_waited(&seen, data_lost_at, term);
+    assert_old_leader_continued(&seen, data_lost_at);
 }
 
 /// Otherwise the test before has shown nothing.
-fn believed_on(seen: &[Yes], forgotten: Duration) {
-    let is_believer = |yes: &Yes| yes.identity == "leader" && yes.sent > forgotten + TTL / 4;
+fn assert_old_leader_continued(seen: &[LeaderSample], data_lost_at: Duration) {
+    let is_believer =
+        |sample: &LeaderSample| sample.identity == "leader" && sample.sent > data_lost_at + TTL / 4;
     assert!(seen.iter().any(is_believer), "the leader stepped down early");
 }
 
 /// A replica that has only just started would pass for a restart of its primary.
-fn with_old_replica() -> World {
-    let world = World::new(1, 1, TTL);
+fn with_old_replica() -> FailoverFixture {
+    let fixture = FailoverFixture::new(1, 1, TTL);
     std::thread::sleep(TTL);
-    world
+    fixture
 }
 
 /// The replica knows nothing of the leadership at all, and neither do the candidates that find it.
 #[test]
 #[ignore = "slow"]
 fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_smaller_term() {
-    let world = with_old_replica();
-    world.split(0);
-    let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
+    let fixture = with_old_replica();
+    fixture.split(0);
+    let [leader, standby] = leader_and_standby(|name| allow_single_voter(fixture.launch(name)));
     let term = leader.term().unwrap();
-    assert!(field(&world.replicas[0], ":highest").parse::<u64>().unwrap() < term, "the replica missed it");
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
-    let forgotten = boot();
-    world.fail_over(0);
+    assert!(
+        memory_field(&fixture.replicas[0], ":highest").parse::<u64>().unwrap() < term,
+        "the replica missed it"
+    );
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
+    let data_lost_at = boot_time();
+    fixture.fail_over(0);
     let next = next_term(&[&leader, &standby], term);
-    nobody_led_before(&onlookers.finish(), forgotten, term);
+    assert_successor_waited(&sampler.finish(), data_lost_at, term);
 
     // Now with nobody left who remembers.
     leader.crash();
     standby.crash();
-    let stranger = alone(world.launch("stranger")).start();
+    let stranger = allow_single_voter(fixture.launch("stranger")).start();
     eventually("it leads", || stranger.leads());
     assert!(stranger.term().unwrap() > next);
 }
@@ -188,32 +193,32 @@ fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_small
 #[test]
 #[ignore = "slow"]
 fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
-    let world = with_old_replica();
-    let primary = &world.voters.servers[0];
-    let replica = &world.replicas[0];
-    let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
+    let fixture = with_old_replica();
+    let primary = &fixture.voters.servers[0];
+    let replica = &fixture.replicas[0];
+    let [leader, standby] = leader_and_standby(|name| allow_single_voter(fixture.launch(name)));
     let agents = [&leader, &standby];
 
-    let onlookers = Onlookers::watch(&agents);
-    world.split(0);
+    let sampler = LeaderSampler::watch(&agents);
+    fixture.split(0);
     let then = version(replica);
     eventually("the replica misses two renewals", || version(primary) >= then + 2);
     // As late as possible: on a busy machine a lease may lapse by itself.
     let first = next_term(&agents, 0);
-    let forgotten = boot();
-    world.fail_over(0);
+    let data_lost_at = boot_time();
+    fixture.fail_over(0);
     let second = next_term(&agents, first);
-    nobody_led_before(&onlookers.finish(), forgotten, first);
+    assert_successor_waited(&sampler.finish(), data_lost_at, first);
 
-    let onlookers = Onlookers::watch(&agents);
-    world.split_back(0);
+    let sampler = LeaderSampler::watch(&agents);
+    fixture.promote_old_primary(0);
     let then = version(primary);
     eventually("the old primary misses two renewals", || version(replica) >= then + 2);
     let second = next_term(&agents, second - 1);
-    let forgotten = boot();
-    world.fail_back(0);
+    let data_lost_at = boot_time();
+    fixture.fail_back(0);
     next_term(&agents, second);
-    nobody_led_before(&onlookers.finish(), forgotten, second);
+    assert_successor_waited(&sampler.finish(), data_lost_at, second);
 }
 
 /// The same process again, without the leadership that it had written down: nobody spoke with the replica, and anyone who
@@ -221,33 +226,33 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
 #[test]
 #[ignore = "slow"]
 fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_somebody_believes_in() {
-    let world = with_old_replica();
-    world.split(0);
-    let line = Forwarder::to(world.voters.servers[0].port());
-    let leader = alone(Launch::new("leader", [("a", line.url())], TTL)).start();
+    let fixture = with_old_replica();
+    fixture.split(0);
+    let line = Forwarder::to(fixture.voters.servers[0].port());
+    let leader = allow_single_voter(Launch::new("leader", [("a", line.url())], TTL)).start();
     eventually("it leads", || leader.leads());
     let term = leader.term().unwrap();
     // From now on: on a busy machine its lease is over before the newcomer has started.
-    let of_leader = Onlookers::watch(&[&leader]);
-    let renewals = version(&world.voters.servers[0]);
-    eventually("a renewal", || version(&world.voters.servers[0]) > renewals);
+    let of_leader = LeaderSampler::watch(&[&leader]);
+    let renewals = version(&fixture.voters.servers[0]);
+    eventually("a renewal", || version(&fixture.voters.servers[0]) > renewals);
     line.cut();
-    let forgotten = boot();
-    world.split_back(0);
-    assert!(!is_held(&world.voters.servers[0]), "as before anybody led");
-    let newcomer = alone(world.launch("newcomer")).start();
-    let of_newcomer = Onlookers::watch(&[&newcomer]);
+    let data_lost_at = boot_time();
+    fixture.promote_old_primary(0);
+    assert!(!is_held(&fixture.voters.servers[0]), "as before anybody led");
+    let newcomer = allow_single_voter(fixture.launch("newcomer")).start();
+    let of_newcomer = LeaderSampler::watch(&[&newcomer]);
     eventually("the newcomer leads", || newcomer.leads());
     let seen = [of_newcomer.finish(), of_leader.finish()].concat();
-    never_two_leaders(&seen);
+    assert_single_leader(&seen);
     assert!(newcomer.term().unwrap() > term);
-    nobody_led_before(&seen, forgotten, term);
-    believed_on(&seen, forgotten);
+    assert_successor_waited(&seen, data_lost_at, term);
+    assert_old_leader_continued(&seen, data_lost_at);
 }
 
 #[test]
 fn status_says_what_one_voter_does_not_promise() {
-    let voters = Voters::experienced(1, TTL);
+    let voters = Voters::warmed_up(1, TTL);
     let status = |format: &str| {
         let line = ["status", "--election=orders", "--allow-single-voter=true", "-o", format];
         let output =

@@ -10,17 +10,17 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, Launch, NOWHERE, Voters, eventually};
-use quorate_testkit::process::{self, outcome, said};
+use quorate_testkit::candidate::{Agent, Launch, UNREACHABLE_VOTERS, Voters, eventually};
+use quorate_testkit::process::{self, outcome, stdout_of};
 use serde_json::{Value, json};
 
 use recorder::Recorder;
 
 const TTL: Duration = Duration::from_secs(10);
 /// The documented responses that are not provoked: two take a minute, and three need a bug.
-const UNPROVOKED: [&str; 5] =
+const UNTESTED_RESPONSES: [&str; 5] =
     ["POST /resign 202", "POST /switchover 202", "GET /metrics 500", "POST /leases 500", "GET /holder 500"];
-const BROWSER: &str = "origin: http://localhost\r\n";
+const ORIGIN_HEADER: &str = "origin: http://localhost\r\n";
 
 fn package() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -45,15 +45,15 @@ fn the_document_describes_every_route_and_response_and_no_other() {
         .map(|folder| routes(&package().join(folder)))
         .concat();
     let recorder = Recorder::default();
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     thread::scope(|scope| {
-        scope.spawn(|| one_election(&recorder, &voters));
-        scope.spawn(|| several_elections(&recorder, &voters));
-        scope.spawn(|| without_voters(&recorder));
-        scope.spawn(|| stuck(&recorder, &voters));
-        scope.spawn(|| leases::taken_and_refused(&recorder, &voters, &routes));
-        scope.spawn(|| leases::without_a_known_holder(&recorder, &voters));
-        scope.spawn(|| leases::at_the_limit_and_ending(&recorder, &voters));
+        scope.spawn(|| record_single_election(&recorder, &voters));
+        scope.spawn(|| record_set(&recorder, &voters));
+        scope.spawn(|| record_unreachable_voters(&recorder));
+        scope.spawn(|| record_stuck_leader(&recorder, &voters));
+        scope.spawn(|| leases::record_grants_and_refusals(&recorder, &voters, &routes));
+        scope.spawn(|| leases::record_unknown_holder(&recorder, &voters));
+        scope.spawn(|| leases::record_limit_and_shutdown(&recorder, &voters));
     });
     let tools = package().join(".tools/chart");
     assert!(tools.exists(), "jsonschema is missing: run scripts/tools.sh chart");
@@ -61,14 +61,15 @@ fn the_document_describes_every_route_and_response_and_no_other() {
     validate.env("PYTHONPATH", tools.join("python")).current_dir(package());
     validate.args(["tests/agent/openapi/validate.py", "docs/openapi.yaml"]);
     let mut child = validate.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-    let input = json!({"routes": routes, "exchanges": recorder.exchanges(), "unprovoked": UNPROVOKED});
+    let input =
+        json!({"routes": routes, "exchanges": recorder.exchanges(), "unprovoked": UNTESTED_RESPONSES});
     child.stdin.take().unwrap().write_all(input.to_string().as_bytes()).unwrap();
     let disagreements = outcome(child.wait_with_output().unwrap()).unwrap();
     assert!(disagreements.is_empty(), "{disagreements}");
 }
 
 /// What every process answers, whatever its state.
-fn read_all(recorder: &Recorder, agent: &Agent) {
+fn record_common_routes(recorder: &Recorder, agent: &Agent) {
     for path in ["/", "/status", "/leaderz", "/verify?term=1", "/readyz", "/livez", "/healthz", "/metrics"] {
         recorder.send_request(agent, &format!("GET {path}"));
     }
@@ -76,7 +77,7 @@ fn read_all(recorder: &Recorder, agent: &Agent) {
 }
 
 /// `exec` leads, hands over to `run` and is paused.
-fn one_election(recorder: &Recorder, voters: &Voters) {
+fn record_single_election(recorder: &Recorder, voters: &Voters) {
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sleep", "600"]);
     let one = one.environment("POD_NAMESPACE", "shop").environment("NODE_NAME", "node-1").start();
     let watch = recorder.send(&one, "GET /watch", "", "");
@@ -87,8 +88,8 @@ fn one_election(recorder: &Recorder, voters: &Voters) {
     });
     let verify = |term| recorder.send_request(&one, &format!("GET /verify?term={term}&forMs=100")).0;
     eventually("verified", || verify(one.term().unwrap()) == 200 && verify(1) == 409);
-    read_all(recorder, &one);
-    read_all(recorder, &two);
+    record_common_routes(recorder, &one);
+    record_common_routes(recorder, &two);
     for request in
         ["GET /page.css", "GET /page.js", "GET /?role=boss", "GET /readyz?role=boss", "GET /verify"]
     {
@@ -96,24 +97,24 @@ fn one_election(recorder: &Recorder, voters: &Voters) {
     }
     for request in ["POST /resign", "POST /switchover"] {
         recorder.send_request(&two, &format!("{request}?force=true"));
-        recorder.send(&two, request, BROWSER, "").finish();
+        recorder.send(&two, request, ORIGIN_HEADER, "").finish();
     }
     recorder.send_request(&two, "POST /switchover?to=nobody");
     recorder.send_request(&one, "POST /resign?forMs=60000");
     eventually("the other leads", || two.leads());
     let mut pause = process::quorate(&["pause", "--election=orders", "--for=1m"], voters.urls());
-    said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
+    stdout_of(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
     eventually("it knows", || one.status()["pause"].is_object());
-    read_all(recorder, &one);
-    one.end();
+    record_common_routes(recorder, &one);
+    one.terminate();
     watch.finish();
 }
 
-fn several_elections(recorder: &Recorder, voters: &Voters) {
+fn record_set(recorder: &Recorder, voters: &Voters) {
     let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
     let watch = recorder.send(&agent, "GET /watch", "", "");
     eventually("it leads", || agent.code("/leaderz?election=shard-0") == 200);
-    read_all(recorder, &agent);
+    record_common_routes(recorder, &agent);
     for path in ["/", "/status", "/watch", "/leaderz", "/verify", "/readyz"] {
         recorder.send_request(&agent, &format!("GET {path}?election=other"));
     }
@@ -125,20 +126,20 @@ fn several_elections(recorder: &Recorder, voters: &Voters) {
     {
         recorder.send_request(&agent, request);
     }
-    agent.end();
+    agent.terminate();
     watch.finish();
 }
 
-fn without_voters(recorder: &Recorder) {
-    let agent = Launch::new("one", NOWHERE, TTL).start();
+fn record_unreachable_voters(recorder: &Recorder) {
+    let agent = Launch::new("one", UNREACHABLE_VOTERS, TTL).start();
     eventually("an error", || agent.status()["voter"][0]["error"].is_string());
-    read_all(recorder, &agent);
+    record_common_routes(recorder, &agent);
     let _watchers: Vec<_> = (0..128).map(|_| recorder.send(&agent, "GET /watch", "", "").started()).collect();
     recorder.send_request(&agent, "GET /watch");
 }
 
 /// A leader that cannot write its status file.
-fn stuck(recorder: &Recorder, voters: &Voters) {
+fn record_stuck_leader(recorder: &Recorder, voters: &Voters) {
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("run");
     fs::create_dir(&folder).unwrap();
@@ -152,5 +153,5 @@ fn stuck(recorder: &Recorder, voters: &Voters) {
     });
     fs::rename(&folder, parent.path().join("gone")).unwrap();
     eventually("it is stuck", || agent.send_request("/livez").1.contains("stuck: "));
-    read_all(recorder, &agent);
+    record_common_routes(recorder, &agent);
 }

@@ -27,19 +27,19 @@ const TTL: Duration = Duration::from_secs(3);
 const LONG_TTL: Duration = Duration::from_secs(10);
 
 /// Where voters keep pauses and switchovers.
-const NOTES: &str = "quorate:memory:notes:wishes";
+const REQUESTS_KEY: &str = "quorate:memory:notes:wishes";
 /// Who the commands say they are.
-const ANN: &str = "ann@";
+const OPERATOR_PREFIX: &str = "ann@";
 
 /// What a command did.
 #[derive(Debug)]
-struct Done {
+struct CliOutput {
     code: Option<i32>,
     out: String,
     err: String,
 }
 
-impl Done {
+impl CliOutput {
     fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap()
     }
@@ -53,11 +53,11 @@ impl Done {
 }
 
 /// The line of a command about the election of these voters.
-fn line(command: &str, voters: &Voters, more: &[&str]) -> Command {
-    line_at(command, voters.urls(), more)
+fn cli_command(command: &str, voters: &Voters, more: &[&str]) -> Command {
+    cli_command_at(command, voters.urls(), more)
 }
 
-fn line_at(command: &str, urls: Vec<(&str, String)>, more: &[&str]) -> Command {
+fn cli_command_at(command: &str, urls: Vec<(&str, String)>, more: &[&str]) -> Command {
     let mut line = process::quorate(&[command, "--election=orders"], urls);
     line.env("USER", "ann").args(more);
     // A command asks only once. The default ttl has room for this much.
@@ -67,41 +67,47 @@ fn line_at(command: &str, urls: Vec<(&str, String)>, more: &[&str]) -> Command {
     line
 }
 
-fn quorate(command: &str, voters: &Voters, more: &[&str]) -> Done {
-    done(line(command, voters, more))
+fn quorate(command: &str, voters: &Voters, more: &[&str]) -> CliOutput {
+    run_cli(cli_command(command, voters, more))
 }
 
 /// As a user who may not use a command of Redis at the first voters: how many, and which.
-fn quorate_without(right: (usize, &str), command: &str, voters: &Voters, more: &[&str]) -> Done {
-    quorate_with(&["+@all", &format!("-{}", right.1)], right.0, command, voters, more)
+fn quorate_without_right(right: (usize, &str), command: &str, voters: &Voters, more: &[&str]) -> CliOutput {
+    quorate_with_rights(&["+@all", &format!("-{}", right.1)], right.0, command, voters, more)
 }
 
 /// As a user with these rights at the first voters.
-fn quorate_with(rights: &[&str], first: usize, command: &str, voters: &Voters, more: &[&str]) -> Done {
+fn quorate_with_rights(
+    rights: &[&str],
+    first: usize,
+    command: &str,
+    voters: &Voters,
+    more: &[&str],
+) -> CliOutput {
     let mut urls = voters.urls();
     for (server, (_, url)) in voters.servers.iter().zip(&mut urls).take(first) {
         let user = ["ACL", "SETUSER", "limited", "reset", "on", ">x", "~*", "&*"];
         assert_eq!(server.command(&[&user, rights].concat()).unwrap(), "OK");
         *url = url.replace("redis://", "redis://limited:x@");
     }
-    done(line_at(command, urls, more))
+    run_cli(cli_command_at(command, urls, more))
 }
 
-fn done(mut line: Command) -> Done {
+fn run_cli(mut line: Command) -> CliOutput {
     let output = line.output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
-    Done { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
+    CliOutput { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
 }
 
-fn knows(voters: &Voters, identity: &str) {
+fn wait_until_eligible(voters: &Voters, identity: &str) {
     eventually("the voters know that it is able", || {
         quorate("switchover", voters, &["--dry-run", "--to", identity]).code == Some(0)
     });
 }
 
 /// Whether it stores a pause or a switchover.
-fn has_wishes(server: &LocalServer) -> bool {
-    server.command(&["EXISTS", NOTES]).unwrap() == "1"
+fn has_operator_requests(server: &LocalServer) -> bool {
+    server.command(&["EXISTS", REQUESTS_KEY]).unwrap() == "1"
 }
 
 fn candidate(identity: &str, voters: &Voters, ttl: Duration) -> Agent {
@@ -109,7 +115,7 @@ fn candidate(identity: &str, voters: &Voters, ttl: Duration) -> Agent {
 }
 
 /// A leader whose work does not stop before there is a file `stop` in the directory.
-fn slow_to_stop(identity: &str, voters: &Voters, ttl: Duration) -> (Agent, TempDir) {
+fn start_slow_stopping_leader(identity: &str, voters: &Voters, ttl: Duration) -> (Agent, TempDir) {
     let directory = tempfile::tempdir().unwrap();
     let work = format!(
         "cd {} || exit 99; trap 'until [ -e stop ]; do sleep 0.02; done; exit 0' TERM; touch ready; \
@@ -122,14 +128,18 @@ fn slow_to_stop(identity: &str, voters: &Voters, ttl: Duration) -> (Agent, TempD
 }
 
 /// One that leads, and others that know of it and are ready.
-fn led_by<const N: usize>(voters: &Voters, ttl: Duration, identities: [&str; N]) -> [Agent; N] {
+fn start_leader_and_standbys<const N: usize>(
+    voters: &Voters,
+    ttl: Duration,
+    identities: [&str; N],
+) -> [Agent; N] {
     let mut leader = None;
     identities.map(|identity| {
         let agent = candidate(identity, voters, ttl);
         match leader {
             None => eventually("a leader", || agent.leads()),
             Some(leader) => {
-                eventually("the standby sees the leader", || agent.sees(leader));
+                eventually("the standby sees the leader", || agent.sees_leader(leader));
                 eventually("the standby is ready", || agent.code("/readyz?role=standby") == 200);
             }
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, eventually, field, throughout};
+use quorate_testkit::candidate::{Agent, Launch, VOTER_NAMES, eventually, memory_field, throughout};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
 
@@ -28,10 +28,11 @@ impl Deployment {
     fn new(voters: usize, (trust, hashing): (&'static str, Hashing)) -> Self {
         let servers: Vec<_> = (0..voters).map(|_| Version::Redis70.start()).collect();
         let addresses: Vec<_> = servers.iter().map(|server| Forwarder::to(server.port())).collect();
-        let urls = LETTERS.into_iter().zip(addresses.iter().map(|address| url(address, hashing))).collect();
+        let urls =
+            VOTER_NAMES.into_iter().zip(addresses.iter().map(|address| url(address, hashing))).collect();
         let mut deployment =
             Self { servers, addresses, urls, trust, hashing, candidate: None, last_term: None };
-        deployment.elects_anew("the first start", voters);
+        deployment.assert_new_candidate_leads("the first start", voters);
         deployment
     }
 
@@ -41,7 +42,7 @@ impl Deployment {
     }
 
     /// The running candidate leads, and holds so many voters.
-    fn recovers(&mut self, fault: &str, voters: usize) {
+    fn assert_recovers(&mut self, fault: &str, voters: usize) {
         let candidate = self.candidate.as_ref().unwrap();
         let mut term = None;
         eventually(&format!("a leader after {fault} ({}, {:?})", self.trust, self.hashing), || {
@@ -53,11 +54,11 @@ impl Deployment {
     }
 
     /// The same for a candidate that has seen nothing of the fault.
-    fn elects_anew(&mut self, fault: &str, voters: usize) {
-        self.candidate.take().map(Agent::end);
+    fn assert_new_candidate_leads(&mut self, fault: &str, voters: usize) {
+        self.candidate.take().map(Agent::terminate);
         let before = self.last_term;
         self.candidate = Some(self.launch(self.urls.clone()).start());
-        self.recovers(fault, voters);
+        self.assert_recovers(fault, voters);
         assert!(self.last_term > before, "{fault}");
     }
 
@@ -67,29 +68,29 @@ impl Deployment {
         self.servers[voter] = Version::Redis70.start();
     }
 
-    fn point(&self, address: usize, server: usize) {
+    fn redirect_address(&self, address: usize, server: usize) {
         self.addresses[address].redirect(self.servers[server].port());
     }
 
     fn has_name(&self, server: usize, name: &str) -> bool {
-        field(&self.servers[server], ":voter") == name
+        memory_field(&self.servers[server], ":voter") == name
     }
 
     /// The first voter restarts empty, comes back under its host name, and comes back under another URL.
-    fn survives_losses_of_a_server(&mut self) {
+    fn assert_survives_server_loss(&mut self) {
         let all = self.servers.len();
-        let has_rejoined = |this: &Self| !field(&this.servers[0], "=orders").is_empty();
+        let has_rejoined = |this: &Self| !memory_field(&this.servers[0], "=orders").is_empty();
         self.servers[0].restart(RestartData::Empty).unwrap();
         eventually("it is used again", || has_rejoined(self));
-        self.elects_anew("an empty restart", all);
+        self.assert_new_candidate_leads("an empty restart", all);
         self.replace(0);
-        self.point(0, 0);
+        self.redirect_address(0, 0);
         eventually("the new server is used", || has_rejoined(self));
-        self.recovers("a move of a host name", all);
+        self.assert_recovers("a move of a host name", all);
         self.replace(0);
         self.addresses[0] = Forwarder::to(self.servers[0].port());
         self.urls[0].1 = url(&self.addresses[0], self.hashing);
-        self.elects_anew("a new URL", all);
+        self.assert_new_candidate_leads("a new URL", all);
     }
 }
 
@@ -98,11 +99,11 @@ fn url(address: &Forwarder, hashing: Hashing) -> String {
 }
 
 /// Side by side, because they mostly wait.
-fn for_each_kind(voters: usize, story: impl Fn(Deployment) + Sync) {
+fn for_each_kind(voters: usize, scenario: impl Fn(Deployment) + Sync) {
     std::thread::scope(|scope| {
         for kind in KINDS {
-            let story = &story;
-            scope.spawn(move || story(Deployment::new(voters, kind)));
+            let scenario = &scenario;
+            scope.spawn(move || scenario(Deployment::new(voters, kind)));
         }
     });
 }
@@ -115,8 +116,8 @@ fn a_single_voter_may_be_down_restart_empty_and_move() {
         eventually("nobody leads", || !deployment.candidate.as_ref().unwrap().leads());
         deployment.servers[0].restart(RestartData::Saved).unwrap();
         deployment.addresses[0].heal();
-        deployment.recovers("an outage", 1);
-        deployment.survives_losses_of_a_server();
+        deployment.assert_recovers("an outage", 1);
+        deployment.assert_survives_server_loss();
     });
 }
 
@@ -124,14 +125,14 @@ fn a_single_voter_may_be_down_restart_empty_and_move() {
 #[ignore = "takes long"]
 fn one_of_three_voters_may_be_down_while_another_restarts_empty_and_moves() {
     for_each_kind(3, |mut deployment| {
-        deployment.survives_losses_of_a_server();
+        deployment.assert_survives_server_loss();
         deployment.servers[2].kill();
-        deployment.elects_anew("the death of a voter", 2);
+        deployment.assert_new_candidate_leads("the death of a voter", 2);
         deployment.servers[0].restart(RestartData::Empty).unwrap();
-        deployment.elects_anew("an empty restart next to a dead voter", 2);
+        deployment.assert_new_candidate_leads("an empty restart next to a dead voter", 2);
         deployment.replace(2);
-        deployment.point(2, 2);
-        deployment.recovers("the return of the dead voter", 3);
+        deployment.redirect_address(2, 2);
+        deployment.assert_recovers("the return of the dead voter", 3);
     });
 }
 
@@ -140,12 +141,12 @@ fn one_of_three_voters_may_be_down_while_another_restarts_empty_and_moves() {
 fn voters_recover_from_crossed_addresses_under_which_somebody_has_led() {
     for_each_kind(3, |mut deployment| {
         (0..2).for_each(|voter| deployment.replace(voter));
-        deployment.point(0, 1);
-        deployment.point(1, 0);
+        deployment.redirect_address(0, 1);
+        deployment.redirect_address(1, 0);
         eventually("both have the wrong name", || deployment.has_name(0, "b") && deployment.has_name(1, "a"));
-        deployment.elects_anew("a crossing", 3);
-        (0..2).for_each(|voter| deployment.point(voter, voter));
-        deployment.elects_anew("the end of a crossing", 3);
+        deployment.assert_new_candidate_leads("a crossing", 3);
+        (0..2).for_each(|voter| deployment.redirect_address(voter, voter));
+        deployment.assert_new_candidate_leads("the end of a crossing", 3);
         assert!(deployment.has_name(0, "a") && deployment.has_name(1, "b"));
     });
 }
@@ -155,11 +156,11 @@ fn voters_recover_from_crossed_addresses_under_which_somebody_has_led() {
 fn a_voter_recovers_from_an_address_that_led_to_it_by_mistake() {
     for_each_kind(3, |mut deployment| {
         deployment.replace(1);
-        deployment.point(0, 1);
+        deployment.redirect_address(0, 1);
         eventually("it has the first voter's name", || deployment.has_name(1, "a"));
-        (0..2).for_each(|voter| deployment.point(voter, voter));
+        (0..2).for_each(|voter| deployment.redirect_address(voter, voter));
         eventually("it has its own", || deployment.has_name(1, "b"));
-        deployment.elects_anew("two servers with one name", 3);
+        deployment.assert_new_candidate_leads("two servers with one name", 3);
     });
 }
 
@@ -169,11 +170,11 @@ fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
     for_each_kind(3, |mut deployment| {
         deployment.servers[0].kill();
         deployment.replace(1);
-        deployment.point(0, 1);
+        deployment.redirect_address(0, 1);
         eventually("it has the dead voter's name", || deployment.has_name(1, "a"));
-        (0..2).for_each(|voter| deployment.point(voter, voter));
+        (0..2).for_each(|voter| deployment.redirect_address(voter, voter));
         eventually("it has its own", || deployment.has_name(1, "b"));
-        deployment.recovers("a move to a dead voter's address", 2);
+        deployment.assert_recovers("a move to a dead voter's address", 2);
     });
 }
 
@@ -181,8 +182,9 @@ fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
 #[ignore = "slow"]
 fn a_candidate_with_swapped_urls_takes_no_voter_even_between_two_uses() {
     let mut deployment = Deployment::new(3, KINDS[0]);
-    deployment.candidate.take().map(Agent::end);
-    let instances = || deployment.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
+    deployment.candidate.take().map(Agent::terminate);
+    let instances =
+        || deployment.servers.iter().map(|one| memory_field(one, ":instance")).collect::<Vec<_>>();
     let before = instances();
     let mut urls = deployment.urls.clone();
     (urls[0].0, urls[1].0) = ("b", "a");

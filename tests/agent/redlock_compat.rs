@@ -10,17 +10,17 @@ use std::time::Duration;
 use lock::{Kind, Lock};
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, field, has_lease, since, throughout,
+    Agent, Launch, Voters, boot_time, count, eventually, has_lease, memory_field, since, throughout,
 };
 use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in.
 const TTL: Duration = Duration::from_secs(4);
 /// Of a lock of theirs that is left to expire.
-const THEIR_TTL: Duration = Duration::from_secs(2);
+const FOREIGN_TTL: Duration = Duration::from_secs(2);
 
 /// Makes one test of each of their locks from one body.
-macro_rules! next_to_every_lock {
+macro_rules! for_each_foreign_lock {
     ($(#[$meta:meta])* fn $name:ident($kind:ident) $body:block) => {
         $(#[$meta])*
         mod $name {
@@ -56,7 +56,7 @@ fn start(voters: &Voters, identity: &str) -> Agent {
 }
 
 /// A candidate that would lead, if it were not for the lock.
-fn start_and_see_the_lock(voters: &Voters) -> Agent {
+fn start_blocked_by_lock(voters: &Voters) -> Agent {
     let agent = start(voters, "quorate");
     eventually("the lock is seen", || {
         let status = agent.status();
@@ -66,30 +66,30 @@ fn start_and_see_the_lock(voters: &Voters) -> Agent {
     agent
 }
 
-next_to_every_lock! {
+for_each_foreign_lock! {
     fn their_lock_keeps_quorate_from_leading_until_it_is_released(kind) {
-        let voters = Voters::experienced(kind.voters(), TTL);
+        let voters = Voters::warmed_up(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
         // For longer than this test may wait: it ends because it is released.
         assert!(lock.take(Some(Duration::from_mins(10))));
-        let agent = start_and_see_the_lock(&voters);
-        let term = field(&voters.servers[0], ":highest");
-        assert_eq!(term, quorate_testkit::candidate::FORMER_TERM.to_string(), "nothing was granted");
+        let agent = start_blocked_by_lock(&voters);
+        let term = memory_field(&voters.servers[0], ":highest");
+        assert_eq!(term, quorate_testkit::candidate::SEEDED_TERM.to_string(), "nothing was granted");
         assert!(lock.release());
         eventually("it leads", || agent.leads());
-        assert!(agent.term().unwrap() > quorate_testkit::candidate::FORMER_TERM);
+        assert!(agent.term().unwrap() > quorate_testkit::candidate::SEEDED_TERM);
     }
 }
 
-next_to_every_lock! {
+for_each_foreign_lock! {
     fn their_lock_keeps_quorate_from_leading_until_its_ttl_has_passed(kind) {
-        let voters = Voters::experienced(kind.voters(), TTL);
+        let voters = Voters::warmed_up(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
-        let taken = boot();
-        assert!(lock.take(Some(THEIR_TTL)));
+        let taken = boot_time();
+        assert!(lock.take(Some(FOREIGN_TTL)));
         let agent = start(&voters, "quorate");
         eventually("it leads", || agent.leads());
-        assert!(since(taken) >= THEIR_TTL, "it led {:?} after their lock was taken", since(taken));
+        assert!(since(taken) >= FOREIGN_TTL, "it led {:?} after their lock was taken", since(taken));
         // A quorum elects; the others are taken right after.
         eventually("it holds all", || agent.holds(kind.voters()));
 
@@ -101,18 +101,18 @@ next_to_every_lock! {
     }
 }
 
-next_to_every_lock! {
+for_each_foreign_lock! {
     fn while_quorate_leads_they_get_no_lock_and_afterwards_they_do(kind) {
-        let voters = Voters::experienced(kind.voters(), TTL);
+        let voters = Voters::warmed_up(kind.voters(), TTL);
         let agent = start(&voters, "quorate");
         eventually("it leads", || agent.leads() && agent.holds(kind.voters()));
         let term = agent.term();
         let mut lock = Lock::of(kind, &voters);
         // Over several renewals, and longer than a lease lasts without.
         throughout(TTL * 11 / 10, || assert!(!lock.take(Some(TTL)), "a second holder"));
-        agent.still_leads(term);
+        agent.assert_still_leads(term);
         assert_eq!(count(&agent.log(), "lost"), 0);
-        assert_eq!(agent.end().0, Some(0));
+        assert_eq!(agent.terminate().0, Some(0));
         assert!(lock.take(Some(TTL)), "released is free");
     }
 }
@@ -121,7 +121,7 @@ next_to_every_lock! {
 #[test]
 #[ignore = "needs Python packages"]
 fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_and_comes_back() {
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     let agent = start(&voters, "quorate");
     eventually("it leads", || agent.leads() && agent.holds(3));
     let term = agent.term();
@@ -138,10 +138,10 @@ fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_a
 #[test]
 #[ignore = "needs Python packages"]
 fn a_lock_without_ttl_stays_until_it_is_released_and_everybody_is_notified() {
-    let voters = Voters::experienced(1, TTL);
+    let voters = Voters::warmed_up(1, TTL);
     let mut lock = Lock::of(Kind::RedisPy, &voters);
     assert!(lock.take(None));
-    let agent = start_and_see_the_lock(&voters);
+    let agent = start_blocked_by_lock(&voters);
     eventually("the log tells", || agent.log().contains("has no ttl"));
     eventually("the metric tells", || agent.metric("quorate_voter_foreign_key{voter=\"a\"}") > 0.0);
     let mut status = quorate(&["status", "--election=orders", "--allow-single-voter"], voters.urls());
@@ -149,7 +149,7 @@ fn a_lock_without_ttl_stays_until_it_is_released_and_everybody_is_notified() {
     let reported = String::from_utf8(status.output().unwrap().stdout).unwrap();
     assert!(reported.contains("has no TTL"), "{reported}");
 
-    let begun = boot();
+    let begun = boot_time();
     // Longer than any lease of ours lasts.
     while since(begun) < TTL * 11 / 10 {
         assert!(!agent.leads());

@@ -8,9 +8,9 @@ use std::time::Duration;
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,
+    Agent, Launch, Voters, boot_time, count, eventually, leader_and_standby, response, since, throughout,
 };
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::onlookers::LeaderSampler;
 
 /// No lease lapses, however busy the machine is, and waiting for one would be seen.
 const TTL: Duration = Duration::from_secs(10);
@@ -32,17 +32,17 @@ fn resign(arguments: &[&str]) -> (Option<i32>, String, String) {
 }
 
 /// Whether the command had no reason to complain. After two seconds without an answer it says that it waits.
-fn is_quiet(err: &str, asked: Duration) -> bool {
+fn is_quiet(err: &str, requested_at: Duration) -> bool {
     let only_waits = err.lines().all(|line| line.contains("no answer yet"));
-    err.is_empty() || only_waits && since(asked) >= Duration::from_secs(2)
+    err.is_empty() || only_waits && since(requested_at) >= Duration::from_secs(2)
 }
 
 /// A request with these headers; the code, and the whole answer.
 fn send_request(address: SocketAddr, request: &str, headers: &[&str]) -> (u16, String) {
-    ask_over(TcpStream::connect(address).unwrap(), request, headers)
+    send_request_over(TcpStream::connect(address).unwrap(), request, headers)
 }
 
-fn ask_over(mut stream: TcpStream, request: &str, headers: &[&str]) -> (u16, String) {
+fn send_request_over(mut stream: TcpStream, request: &str, headers: &[&str]) -> (u16, String) {
     stream.set_read_timeout(Some(TEST_TIMEOUT * 2)).unwrap();
     let headers: String = headers.iter().flat_map(|header| [*header, "\r\n"]).collect();
     write!(stream, "{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n").unwrap();
@@ -56,23 +56,23 @@ fn runtime() -> tokio::runtime::Runtime {
 #[test]
 #[ignore = "slow"]
 fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_as_it_was_told() {
-    const STAND_BACK: Duration = Duration::from_secs(5);
-    let voters = Voters::experienced(5, TTL);
+    const RESIGN_DURATION: Duration = Duration::from_secs(5);
+    let voters = Voters::warmed_up(5, TTL);
     let candidate = |identity| candidate(identity, &voters);
     let first = candidate("first");
     eventually("all five held", || first.holds(5));
     let others = ["second", "third"].map(candidate);
     for other in &others {
-        eventually("the standby sees the leader", || other.sees("first"));
+        eventually("the standby sees the leader", || other.sees_leader("first"));
         eventually("the standby is ready", || other.code("/readyz?role=standby") == 200);
     }
     let term = first.term().unwrap();
-    let onlookers = Onlookers::watch(&[&first, &others[0], &others[1]]);
-    let asked = boot();
+    let sampler = LeaderSampler::watch(&[&first, &others[0], &others[1]]);
+    let requested_at = boot_time();
     let (code, out, err) = resign(&["--address", &first.address.to_string(), "--for", "5s"]);
-    assert!(code == Some(0) && is_quiet(&err, asked), "{out}{err}");
+    assert!(code == Some(0) && is_quiet(&err, requested_at), "{out}{err}");
     eventually("the next leader", || others.iter().any(Agent::leads));
-    assert!(since(asked) < TTL / 2, "{:?}", since(asked));
+    assert!(since(requested_at) < TTL / 2, "{:?}", since(requested_at));
     let next_term = others.iter().find(|other| other.leads()).unwrap().term().unwrap();
     let released =
         format!("election orders: term {term} is released; this candidate does not campaign for 5 s\n");
@@ -87,20 +87,20 @@ fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_
 
     // Nobody else is left, and yet it keeps its word.
     for other in others {
-        assert_eq!(other.end().0, Some(0));
+        assert_eq!(other.terminate().0, Some(0));
     }
     eventually("it leads again", || first.leads());
-    assert!(since(asked) >= STAND_BACK, "{:?}", since(asked));
+    assert!(since(requested_at) >= RESIGN_DURATION, "{:?}", since(requested_at));
     assert!(first.term().unwrap() > next_term);
-    onlookers.finish();
-    let (code, log) = first.end();
+    sampler.finish();
+    let (code, log) = first.terminate();
     assert_eq!((code, count(&log, "asked to resign"), count(&log, "lost")), (Some(0), 1, 0), "{log}");
 }
 
 #[test]
 fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_waits_for() {
     const TTL: Duration = Duration::from_secs(4);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let exec = |identity: &str, line: &str| {
         let line = format!("cd {} || exit 99; {line}", directory.path().display());
@@ -112,7 +112,7 @@ fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_wait
     let first = exec("first", work);
     eventually("the first one works", || has("ready"));
     let second = exec("second", "test -e stopped && touch well; touch works; sleep 60");
-    eventually("the standby sees the leader", || second.sees("first"));
+    eventually("the standby sees the leader", || second.sees_leader("first"));
     let (code, out, err) = resign(&["--address", &first.address.to_string()]);
     assert!(
         code == Some(0) && out.contains("is released") && out.contains("second leads term"),
@@ -121,13 +121,13 @@ fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_wait
     assert!(err.contains("waiting until the work has stopped"), "{err}");
     eventually("the second one works", || has("works"));
     assert!(has("well"), "it began before the first one had stopped");
-    assert_eq!(second.end().0, Some(143));
-    assert_eq!(first.end().0, Some(0));
+    assert_eq!(second.terminate().0, Some(143));
+    assert_eq!(first.terminate().0, Some(0));
 }
 
 #[test]
 fn programs_are_told_who_leads_next_or_that_nobody_does() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let term = leader.term().unwrap();
@@ -143,7 +143,7 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
 
     let other = candidate("other", &voters);
     eventually("another leads", || other.leads());
-    eventually("the first one sees it", || leader.sees("other"));
+    eventually("the first one sees it", || leader.sees_leader("other"));
     let (_, out, _) = resign(&["--address", &address, "-o", "json"]);
     let report: serde_json::Value = serde_json::from_str(&out).unwrap();
     assert!(report["released"].is_null(), "{out}");
@@ -153,7 +153,7 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
 
 #[test]
 fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let (code, out, _) = resign(&["--address", &standby.address.to_string()]);
     assert_eq!(
@@ -165,18 +165,18 @@ fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
     // Anyone who asks for less takes nothing from anyone who asked for more.
     let (code, out, _) = resign(&["--address", &standby.address.to_string(), "--for=1s"]);
     assert_eq!(code, Some(0), "{out}");
-    assert_eq!(leader.end().0, Some(0));
+    assert_eq!(leader.terminate().0, Some(0));
     throughout(Duration::from_secs(2), || {
         assert!(!standby.leads());
         assert_eq!(standby.status()["phase"], "resigned");
     });
-    assert_eq!(standby.end().0, Some(0));
+    assert_eq!(standby.terminate().0, Some(0));
 }
 
 /// The configured port may belong to another agent of this host.
 #[test]
 fn an_agent_of_another_election_or_with_another_name_goes_on_leading() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let term = leader.term();
@@ -205,7 +205,7 @@ fn an_agent_of_another_election_or_with_another_name_goes_on_leading() {
 
 #[test]
 fn clients_that_may_not_ask_are_refused_and_change_nothing() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, _standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term();
     for request in ["POST /resign", "POST /switchover?to=standby", "POST /switchover?to=standby&dryRun=true"]
@@ -228,7 +228,7 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
             socket.connect(leader.address).await.unwrap().into_std().unwrap()
         });
         stream.set_nonblocking(false).unwrap();
-        let (code, response) = ask_over(stream, request, &[]);
+        let (code, response) = send_request_over(stream, request, &[]);
         assert!(code == 403 && response.contains("must come from this host"), "{request}: {response}");
     }
     assert_eq!((leader.leads(), leader.term()), (true, term));
@@ -244,7 +244,7 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
 
 #[test]
 fn malformed_requests_are_refused_and_change_nothing() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let term = leader.term();
@@ -265,7 +265,7 @@ fn malformed_requests_are_refused_and_change_nothing() {
 
 #[test]
 fn trailing_blanks_are_not_part_of_the_token() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();
     std::fs::write(path, " \n").unwrap();
@@ -294,7 +294,7 @@ fn trailing_blanks_are_not_part_of_the_token() {
 
 #[test]
 fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("token");
     std::fs::write(&file, "first-token\n").unwrap();
@@ -349,14 +349,14 @@ fn what_cannot_be_asked_gets_a_message() {
     assert!(code == Some(1) && err.contains(&format!("no quorate process responds at {free}")), "{err}");
     // It takes the connection and says nothing.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let asked = boot();
+    let requested_at = boot_time();
     let place = silent.local_addr().unwrap().to_string();
     let (code, _, err) = resign(&["--address", &place]);
     assert!(
         code == Some(1) && err.contains(&format!("no quorate process responds at {place} (not in time)")),
         "{err}"
     );
-    assert!(since(asked) < TEST_TIMEOUT * 2, "{:?}", since(asked));
+    assert!(since(requested_at) < TEST_TIMEOUT * 2, "{:?}", since(requested_at));
 
     // Without an address, the configuration tells where the local agent is; nothing else of it is read.
     let directory = tempfile::tempdir().unwrap();
@@ -376,7 +376,7 @@ fn what_cannot_be_asked_gets_a_message() {
 /// A real agent responds with 202 only after a minute, so this one is a mock with the status of a real one.
 #[test]
 fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = candidate("one", &voters);
     eventually("it leads", || agent.leads());
     let responses = [(200, agent.status().to_string()), (202, "the work is stopping".to_owned())];
@@ -396,7 +396,7 @@ fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
 
 #[test]
 fn only_for_0_shortens_a_wait_and_it_stops_no_work() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [first, second] =
         leader_and_standby(|name| Launch::exec(name, voters.urls(), TTL, &[], &["sleep", "600"]));
     first.resign(&["--for=10m"]);
@@ -411,12 +411,12 @@ fn only_for_0_shortens_a_wait_and_it_stops_no_work() {
         agent.resign(&["--for=0"]);
     }
     eventually("the second is a standby", || second.status()["phase"] == "observing");
-    first.still_leads(term);
+    first.assert_still_leads(term);
 }
 
 #[test]
 fn for_0_keeps_the_backoff_after_failed_work() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let failing =
         ["--health-cmd=false", "--health-interval=100ms", "--health-start-period=0", "--health-backoff=10m"];
     let agent = Launch::exec("one", voters.urls(), TTL, &failing, &["sleep", "600"]).start();
@@ -429,7 +429,7 @@ fn for_0_keeps_the_backoff_after_failed_work() {
 
 #[test]
 fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
     let leads_all = || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}")) == 200);
     eventually("it leads", leads_all);
@@ -446,7 +446,7 @@ fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
 
 #[test]
 fn a_name_covers_all_its_slots() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let works = |agent: &Agent| agent.code("/readyz?role=leader") == 200;
     let [_first, second] = ["first", "second"].map(|identity| {
         let agent = Launch::exec(identity, voters.urls(), TTL, &["--limit=2"], &["sleep", "600"]).start();

@@ -10,11 +10,11 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_local_redis::{ReservedPort, RestartData};
 use quorate_testkit::candidate::{
-    Agent, Launch, NOWHERE, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, lines,
-    send_request, since, throughout,
+    Agent, Launch, UNREACHABLE_VOTERS, Voters, boot_time, count, eventually, has_lease, is_held,
+    leader_and_standby, log_lines, send_request, since, throughout,
 };
 use quorate_testkit::process::{Process, quorate};
-use quorate_testkit::{RIGHTS, Version, start};
+use quorate_testkit::{ACL_RULES, Version, start};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(2);
@@ -24,14 +24,18 @@ const LONG_TTL: Duration = Duration::from_secs(20);
 const WATCHED_TTL: Duration = Duration::from_secs(5);
 
 /// To preload where host names have to take long.
-static SLOW_NAMES: LazyLock<PathBuf> = LazyLock::new(|| quorate_testkit::wall_clock::compiled("slow_names"));
+static SLOW_DNS_LIBRARY: LazyLock<PathBuf> =
+    LazyLock::new(|| quorate_testkit::wall_clock::compile_preload_library("slow_names"));
 
 fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
 }
 
 /// It polls and renews often, and bears a stall of seconds, its own or a voter's.
-fn tolerant_agent(identity: &str, urls: impl IntoIterator<Item = (&'static str, impl Display)>) -> Launch {
+fn with_long_timeouts(
+    identity: &str,
+    urls: impl IntoIterator<Item = (&'static str, impl Display)>,
+) -> Launch {
     Launch::new(identity, urls, LONG_TTL)
         .environment("QUORATE_TIMING_OBSERVE_INTERVAL", "200ms")
         .environment("QUORATE_TIMING_RENEW_INTERVAL", "400ms")
@@ -42,30 +46,30 @@ fn tolerant_agent(identity: &str, urls: impl IntoIterator<Item = (&'static str, 
 fn a_candidate_that_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
     // The second line is due in the second half of the ttl.
     const TTL: Duration = Duration::from_secs(5);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let candidate = |identity| Launch::new(identity, voters.urls(), TTL).start();
     let crashed = candidate("crashed");
     eventually("a leader", || crashed.leads());
     let term = crashed.term().unwrap();
     crashed.crash();
     let next = candidate("next");
-    eventually("it tells", || !lines(&next.log(), "elected").is_empty());
+    eventually("it tells", || !log_lines(&next.log(), "elected").is_empty());
     let log = next.log();
     for message in ["leader changed", "waiting: the leader does not renew its lease"] {
-        let reported = lines(&log, message);
+        let reported = log_lines(&log, message);
         assert_eq!(reported.len(), 1, "{log}");
         assert_eq!((&reported[0]["leader"], &reported[0]["term"]), (&"crashed".into(), &term.into()));
         let at = |field: &str| reported[0][field].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
         let left_ms = at("until").as_millisecond() - at("timestamp").as_millisecond();
         assert!((1..=5_000).contains(&left_ms), "{reported:?}");
     }
-    assert_eq!(lines(&log, "elected")[0]["reason"], "expired");
+    assert_eq!(log_lines(&log, "elected")[0]["reason"], "expired");
 }
 
 #[test]
 fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
-    let voters = Voters::experienced(5, LONG_TTL);
-    let agent = tolerant_agent("one", voters.urls()).start();
+    let voters = Voters::warmed_up(5, LONG_TTL);
+    let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     let (_, response) = agent.send_request("/leaderz");
     let status = agent.status();
@@ -90,7 +94,7 @@ fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
     let (_, metrics) = agent.send_request("/metrics");
     assert!(metrics.contains("quorate_is_leader{election=\"orders\"} 1"), "{metrics}");
 
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert_eq!(code, Some(0), "{log}");
     assert_eq!((count(&log, "elected"), count(&log, "released"), count(&log, "lost")), (1, 1, 0), "{log}");
     for server in &voters.servers {
@@ -100,17 +104,17 @@ fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
 
 #[test]
 fn a_clean_handover_takes_far_less_than_the_ttl_and_raises_the_term() {
-    let voters = Voters::experienced(5, LONG_TTL);
-    let first = tolerant_agent("first", voters.urls()).start();
+    let voters = Voters::warmed_up(5, LONG_TTL);
+    let first = with_long_timeouts("first", voters.urls()).start();
     eventually("a leader", || first.leads());
     let term = first.status()["term"].as_u64().unwrap();
-    let second = tolerant_agent("second", voters.urls()).start();
+    let second = with_long_timeouts("second", voters.urls()).start();
     eventually("the standby sees the leader", || second.status()["leader"]["identity"] == "first");
     eventually("the standby is ready", || second.code("/readyz?role=standby") == 200);
-    let asked = boot();
-    assert_eq!(first.end().0, Some(0));
+    let requested_at = boot_time();
+    assert_eq!(first.terminate().0, Some(0));
     eventually("the next leader", || second.leads());
-    assert!(since(asked) < LONG_TTL / 2, "{:?}", since(asked));
+    assert!(since(requested_at) < LONG_TTL / 2, "{:?}", since(requested_at));
     let status = second.status();
     assert!(status["term"].as_u64().unwrap() > term);
     let elected = status["lastTransitions"].as_array().unwrap().last().unwrap().clone();
@@ -119,65 +123,67 @@ fn a_clean_handover_takes_far_less_than_the_ttl_and_raises_the_term() {
 
 #[test]
 fn a_second_signal_ends_at_once() {
-    let voters = Voters::experienced(5, LONG_TTL);
-    let agent = tolerant_agent("one", voters.urls()).start();
+    let voters = Voters::warmed_up(5, LONG_TTL);
+    let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     // With all voters stopped the release waits for its answers, long enough for the second signal.
     voters.stop(0..5);
     agent.signal(Signal::SIGTERM);
     eventually("the end has begun", || agent.code("/readyz") == 503);
-    eventually("it releases", || !lines(&agent.log(), "releasing").is_empty());
+    eventually("it releases", || !log_lines(&agent.log(), "releasing").is_empty());
     assert!(!agent.leads(), "it withdraws its claim before it releases");
     agent.signal(Signal::SIGINT);
-    let (code, log) = agent.ended();
+    let (code, log) = agent.wait_for_exit();
     assert_eq!(code, Some(128 + 2), "{log}");
-    let reported = lines(&log, "second signal: exiting");
+    let reported = log_lines(&log, "second signal: exiting");
     assert_eq!((reported.len(), reported[0]["signal"].as_str()), (1, Some("SIGINT")), "{log}");
 }
 
 /// As `nohup` starts it.
 #[test]
 fn sighup_ends_a_candidate_unless_it_was_ignored_from_the_start() {
-    let voters = Voters::experienced(3, TTL);
-    let under = |option: &'static str| Launch::new("one", voters.urls(), TTL).under("env", &[option]).start();
+    let voters = Voters::warmed_up(3, TTL);
+    let under =
+        |option: &'static str| Launch::new("one", voters.urls(), TTL).wrapped_in("env", &[option]).start();
     let left_alone = under("--ignore-signal=HUP");
     eventually("a leader", || left_alone.leads());
     left_alone.signal(Signal::SIGHUP);
     // Whatever SIGHUP would have begun, this would be the second signal.
-    let (code, log) = left_alone.end();
+    let (code, log) = left_alone.terminate();
     assert_eq!((code, count(&log, "shutting down")), (Some(0), 1), "{log}");
-    assert_eq!(lines(&log, "shutting down")[0]["signal"], "SIGTERM");
+    assert_eq!(log_lines(&log, "shutting down")[0]["signal"], "SIGTERM");
     let attached = under("--default-signal=HUP");
     attached.signal(Signal::SIGHUP);
-    assert_eq!(attached.ended().0, Some(0));
+    assert_eq!(attached.wait_for_exit().0, Some(0));
 }
 
 /// A look-up cannot be ended from outside: it must not keep the process.
 #[test]
 fn a_name_service_that_is_silent_does_not_keep_a_candidate_from_ending() {
-    let voters = Voters::experienced(2, TTL);
+    let voters = Voters::warmed_up(2, TTL);
     let mut urls = voters.urls();
     urls.push(("c", "redis://silent.example:6379".to_owned()));
-    let agent = Launch::new("one", urls, TTL).environment("LD_PRELOAD", SLOW_NAMES.to_str().unwrap()).start();
+    let agent =
+        Launch::new("one", urls, TTL).environment("LD_PRELOAD", SLOW_DNS_LIBRARY.to_str().unwrap()).start();
     let error = || agent.status()["voter"][2]["error"].to_string();
     eventually("it looks the name up", || error().contains("name service"));
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 /// A name service that takes longer than a voter may, as after a lost packet.
 #[test]
 fn a_slow_name_service_is_borne_by_status_as_by_candidates() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("127.0.0.1", "slow.example")));
     let urls: Vec<_> = urls.collect();
     let agent = Launch::new("one", urls.clone(), TTL);
-    let agent = agent.environment("LD_PRELOAD", SLOW_NAMES.to_str().unwrap()).start();
+    let agent = agent.environment("LD_PRELOAD", SLOW_DNS_LIBRARY.to_str().unwrap()).start();
     eventually("a leader", || agent.leads());
     // On a busy machine a voter may also be too slow by itself.
     eventually("status names the leader", || {
         let mut status = quorate(&["status", "--ttl=2s", "--election=orders"], urls.clone());
         let output = status
-            .env("LD_PRELOAD", &*SLOW_NAMES)
+            .env("LD_PRELOAD", &*SLOW_DNS_LIBRARY)
             .env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms")
             .output()
             .unwrap();
@@ -190,27 +196,27 @@ fn a_first_start_says_what_it_waits_for_and_a_voter_that_lost_its_data_when_it_h
     let mut voters = Voters::new(3);
     let agent = candidate("one", &voters);
     eventually("it says why nobody leads yet", || count(&agent.log(), "waiting: nobody can be elected") == 1);
-    let wait = lines(&agent.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
+    let wait = log_lines(&agent.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
     assert!((1..=2_100).contains(&wait), "{wait}");
     eventually("a leader", || agent.leads());
     voters.servers[1].restart(RestartData::Empty).unwrap();
     eventually("it forgot", || count(&agent.log(), "voter lost its data") == 1);
     eventually("it has joined again", || count(&agent.log(), "voter has joined") == 1);
-    let (_, log) = agent.end();
+    let (_, log) = agent.terminate();
     assert_eq!(count(&log, "waiting: nobody can be elected"), 1, "{log}");
 
     // The voters have been there for long enough for the ttl before, and not for this one.
     let longer = Launch::new("two", voters.urls(), Duration::from_mins(2)).start();
     eventually("it says why", || count(&longer.log(), "waiting: nobody can be elected") == 1);
-    let wait = lines(&longer.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
+    let wait = log_lines(&longer.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
     assert!(wait > 100_000, "{wait}");
-    assert_eq!(longer.end().0, Some(0));
+    assert_eq!(longer.terminate().0, Some(0));
 }
 
 #[test]
 fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
-    let library = quorate_testkit::wall_clock::compiled("no_ipv6");
-    let voters = Voters::experienced(3, TTL);
+    let library = quorate_testkit::wall_clock::compile_preload_library("no_ipv6");
+    let voters = Voters::warmed_up(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
     let agent = launch.environment("LD_PRELOAD", library.to_str().unwrap()).start();
     assert!(agent.address.is_ipv4(), "{}", agent.address);
@@ -220,18 +226,18 @@ fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
 #[test]
 fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout() {
     const TTL: Duration = Duration::from_secs(20);
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let standby = candidate("standby", &voters);
     eventually("the standby is ready", || standby.code("/readyz") == 200);
     voters.stop(0..5);
-    let asked = boot();
-    assert_eq!(standby.end().0, Some(0));
-    let (code, log) = leader.end();
+    let requested_at = boot_time();
+    assert_eq!(standby.terminate().0, Some(0));
+    let (code, log) = leader.terminate();
     assert_eq!(code, Some(0));
-    assert!(since(asked) < TTL / 2, "{:?}", since(asked));
+    assert!(since(requested_at) < TTL / 2, "{:?}", since(requested_at));
     // It does not claim what no voter has heard.
     let reported = ["releasing", "released", "no voter acknowledged"].map(|message| count(&log, message));
     assert_eq!(reported, [1, 0, 1], "{log}");
@@ -239,13 +245,13 @@ fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout
 
 #[test]
 fn a_release_that_some_voters_did_not_hear_names_them() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let agent =
-        tolerant_agent("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
+        with_long_timeouts("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
     eventually("all three held", || agent.holds(3));
     voters.stop(1..2);
-    let (code, log) = agent.end();
-    let reported = lines(&log, "released at 2 of 3 voters");
+    let (code, log) = agent.terminate();
+    let reported = log_lines(&log, "released at 2 of 3 voters");
     assert_eq!((code, reported.len()), (Some(0), 1), "{log}");
     assert_eq!(reported[0]["silent"], "b");
 }
@@ -254,15 +260,15 @@ fn a_release_that_some_voters_did_not_hear_names_them() {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
-    let rights = RIGHTS.replace(" &quorate:*", "");
+    let rights = ACL_RULES.replace(" &quorate:*", "");
     let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));
     let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
     let voters = Voters { servers: versions.into_iter().map(|version| start(user(version))).collect() };
-    voters.educate(LONG_TTL);
+    voters.warm_up(LONG_TTL);
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://quorate:secret@")));
-    let agent = tolerant_agent("one", urls).start();
+    let agent = with_long_timeouts("one", urls).start();
     eventually("all three held", || agent.holds(3));
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert_eq!((code, count(&log, "released"), count(&log, "releasing")), (Some(0), 1, 1), "{log}");
     for server in &voters.servers {
         assert!(!is_held(server) && !has_lease(server));
@@ -272,19 +278,19 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
 /// A replica writes nothing, whatever it answers.
 #[test]
 fn a_replica_has_not_heard_the_release() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let agent = tolerant_agent("one", voters.urls()).start();
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("all three held", || agent.holds(3));
     voters.servers[2].command(&["REPLICAOF", "127.0.0.1", "1"]).unwrap();
-    let (_, log) = agent.end();
-    assert_eq!(lines(&log, "released at 2 of 3 voters")[0]["silent"], "c", "{log}");
+    let (_, log) = agent.terminate();
+    assert_eq!(log_lines(&log, "released at 2 of 3 voters")[0]["silent"], "c", "{log}");
 }
 
 #[test]
 fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
     // The stop grace is the time from one to the other end of jeopardy.
     let ttl = Duration::from_secs(8);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let launch = Launch::new("one", voters.urls(), ttl).environment("QUORATE_TIMING_STOP_GRACE", "4s");
     let agent = launch.environment("QUORATE_TIMING_RENEW_INTERVAL", "400ms").start();
     eventually("all three held", || agent.holds(3));
@@ -301,29 +307,29 @@ fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
 
 #[test]
 fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     for server in &voters.servers {
         server.command(&["ACL", "SETUSER", "shown", "on", ">s3cret", "~*", "&*", "+@all"]).unwrap();
     }
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://shown:s3cret@")));
     let agent = Launch::new("one", urls, TTL).start();
     eventually("a leader", || agent.leads());
-    let (_, log) = agent.end();
+    let (_, log) = agent.terminate();
     assert_eq!(count(&log, "--voter has a password"), 1, "{log}");
     assert!(!log.contains("s3cret"), "{log}");
-    let (_, log) = candidate("two", &voters).end();
+    let (_, log) = candidate("two", &voters).terminate();
     assert_eq!(count(&log, "--voter has a password"), 0, "{log}");
 }
 
 /// A right that is not needed to vote costs handovers their speed.
 #[test]
 fn notifications_that_cannot_be_heard_are_told_and_counted_once() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
-    let agent = tolerant_agent("one", voters.urls()).start();
+    let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader of all", || agent.holds(3));
     let reported =
-        |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
+        |agent: &Agent| log_lines(&agent.log(), "cannot subscribe to release notifications of this voter");
     eventually("it says so", || !reported(&agent).is_empty());
     assert!(agent.metric("quorate_voter_errors_total{voter=\"b\",kind=\"noperm\"}") > 0.0);
     let reported = reported(&agent);
@@ -331,12 +337,12 @@ fn notifications_that_cannot_be_heard_are_told_and_counted_once() {
         (reported.len(), reported[0]["voter"].as_str(), reported[0]["kind"].as_str()),
         (1, Some("b"), Some("noperm"))
     );
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let agent = candidate("one", &voters);
     let mut term = None;
     eventually("a leader", || {
@@ -344,43 +350,47 @@ fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
         term.is_some()
     });
     voters.stop(0..3);
-    let stopped = boot();
+    let stopped = boot_time();
     eventually("it says no", || {
         // Before the request: a yes may be read long after it was given.
-        let asked = since(stopped);
+        let requested_at = since(stopped);
         let leads = agent.leads();
-        assert!(!leads || asked < TTL, "leads for longer than any lease that it can still have");
+        assert!(!leads || requested_at < TTL, "leads for longer than any lease that it can still have");
         !leads
     });
     assert_eq!(agent.code("/readyz"), 200, "voters lost later do not make it unready");
     eventually("leadership is over", || agent.status()["role"] == "standby");
     // The role ends by the clock, and it is not alive until its election has noticed.
-    agent.logged("lost");
+    agent.wait_for_log("lost");
     assert_eq!(agent.code("/livez"), 200);
     eventually("the voter is missed", || agent.status()["voter"][0]["reachable"] == false);
     voters.resume(0..3);
     eventually("a leader again", || agent.leads());
-    let (_, log) = agent.end();
-    assert_eq!(lines(&log, "lost").iter().filter(|line| line["term"].as_u64() == term).count(), 1, "{log}");
+    let (_, log) = agent.terminate();
+    assert_eq!(
+        log_lines(&log, "lost").iter().filter(|line| line["term"].as_u64() == term).count(),
+        1,
+        "{log}"
+    );
     assert!(count(&log, "voter error") <= 6, "one line at a change of state:\n{log}");
 }
 
 #[test]
 fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     voters.stop(0..2);
     let agent = candidate("one", &voters);
     let without = "fewer than a quorum of voters answer";
-    agent.logged(without);
+    agent.wait_for_log(without);
     eventually("it is the first change", || agent.status()["lastTransitions"][0]["event"] == "no-quorum");
     voters.resume(0..2);
     eventually("a leader", || agent.leads());
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert_eq!(code, Some(0));
     // On a busy machine the third voter may be too slow as well, and the quorum may be missed again later.
     let before =
         |message: &str| log.lines().take_while(|line| !line.contains(message)).collect::<Vec<_>>().join("\n");
-    let errors = lines(&before(without), "voter error");
+    let errors = log_lines(&before(without), "voter error");
     let has_failed = |voter: &str| errors.iter().filter(|line| line["voter"] == voter).count() == 1;
     assert!(has_failed("a") && has_failed("b"), "not before each has failed or answered:\n{log}");
     assert_eq!(count(&before("a quorum of voters answers"), without), 1, "{log}");
@@ -389,7 +399,7 @@ fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
 #[test]
 #[ignore = "slow"]
 fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
-    let voters = Voters::experienced(5, WATCHED_TTL);
+    let voters = Voters::warmed_up(5, WATCHED_TTL);
     let agent = Launch::new("one", voters.urls(), WATCHED_TTL).start();
     eventually("a leader", || agent.leads());
     let term = agent.status()["term"].clone();
@@ -400,7 +410,7 @@ fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
     });
     assert_eq!(agent.status()["term"], term);
     drop(idle);
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert_eq!((code, count(&log, "lost")), (Some(0), 0), "{log}");
 }
 
@@ -408,13 +418,13 @@ fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
 fn a_taken_port_is_refused_before_anything_begins() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
-    let said = Launch::new("one", NOWHERE, TTL).listen(&address).refused(1);
+    let said = Launch::new("one", UNREACHABLE_VOTERS, TTL).listen(&address).assert_refused(1);
     assert!(said.contains(&format!("http.listen: {address}")), "{said}");
 }
 
 #[test]
 fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
-    let voters = Voters::experienced(3, WATCHED_TTL);
+    let voters = Voters::warmed_up(3, WATCHED_TTL);
     let reserved = ReservedPort::new().unwrap();
     let free = reserved.address();
     let (_unread, mut full) = std::io::pipe().unwrap();
@@ -434,8 +444,8 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
 /// Anybody who may write to a voter may write the name of a leader there.
 #[test]
 fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [_leader, standby] = leader_and_standby(|name| tolerant_agent(name, voters.urls()));
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [_leader, standby] = leader_and_standby(|name| with_long_timeouts(name, voters.urls()));
     for server in &voters.servers {
         // In one step: the leader renews, and the version must not go back.
         let script = "local text = redis.call('HGET', KEYS[1], '=orders') \
@@ -444,7 +454,7 @@ fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
         server.command(&["EVAL", script, "1", "quorate:memory", who]).unwrap();
     }
     let shown = r"\u{1b}]0;owned\u{7}\u{d}\u{a}x";
-    eventually("the forged name", || standby.sees(shown));
+    eventually("the forged name", || standby.sees_leader(shown));
     let (code, response) = standby.send_request("/leaderz");
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
     assert_eq!((code, body), (503, format!("not leading; the leader is {shown}\n").as_str()));
@@ -453,10 +463,10 @@ fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
 
 #[test]
 fn a_hang_up_of_the_terminal_is_a_clean_end() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let agent = tolerant_agent("one", voters.urls()).start();
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     agent.signal(Signal::SIGHUP);
-    let (code, log) = agent.ended();
+    let (code, log) = agent.wait_for_exit();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, body, boot, eventually, lines, logged_us, send, since,
+    Agent, Launch, Voters, body, boot_time, eventually, log_lines, logged_us, send, since,
 };
 use quorate_testkit::process;
 use serde_json::Value;
@@ -19,7 +19,7 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
 }
 
 /// The elections that it leads, by name.
-fn led(agent: &Agent) -> Vec<String> {
+fn led_elections(agent: &Agent) -> Vec<String> {
     let status = agent.status();
     let elections = status["elections"].as_array().unwrap().iter();
     elections
@@ -31,7 +31,7 @@ fn led(agent: &Agent) -> Vec<String> {
 /// Two candidates that lead three of the six each.
 fn pair(voters: &Voters) -> [Agent; 2] {
     let agents = ["one", "two"].map(|identity| candidate(identity, voters));
-    eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
+    eventually("each leads three", || agents.iter().all(|agent| led_elections(agent).len() == 3));
     agents
 }
 
@@ -67,9 +67,9 @@ fn events(agent: &Agent, path: &str) -> impl Iterator<Item = (String, String)> +
 #[test]
 #[ignore = "slow"]
 fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [one, two] = pair(&voters);
-    for name in led(&one) {
+    for name in led_elections(&one) {
         let path = |route: &str| format!("/{route}?election={name}");
         assert_eq!((one.code(&path("leaderz")), two.code(&path("leaderz"))), (200, 503), "{name}");
         let status = body(&one.send_request(&path("status")).1);
@@ -98,13 +98,13 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
         r#"quorate_set_size{election="several"} 6"#.to_owned(),
         r#"quorate_set_led{election="several"} 3"#.to_owned(),
         r#"quorate_set_leaderless{election="several"} 0"#.to_owned(),
-        format!(r#"quorate_is_leader{{election="{}"}} 1"#, led(&one)[0]),
+        format!(r#"quorate_is_leader{{election="{}"}} 1"#, led_elections(&one)[0]),
     ] {
         assert!(metrics.lines().any(|found| found == line), "{line} is missing in\n{metrics}");
     }
     eventually("a renewal is counted", || one.metric("quorate_renewals_total{result=\"extended\"}") > 0.0);
     for agent in [one, two] {
-        assert_eq!(agent.end().0, Some(0));
+        assert_eq!(agent.terminate().0, Some(0));
     }
 }
 
@@ -113,10 +113,10 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
 fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
     // Any other voter that timed out would be logged, too.
     const TTL: Duration = Duration::from_secs(10);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
     let agent = launch.environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
-    eventually("it leads all", || led(&agent).len() == 6);
+    eventually("it leads all", || led_elections(&agent).len() == 6);
     voters.stop(0..1);
     let timeouts = r#"quorate_voter_errors_total{voter="a",kind="timeout"}"#;
     eventually("each has noticed", || agent.metric(timeouts) >= 12.0);
@@ -127,17 +127,17 @@ fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
             status["voter"][0]["reachable"] == true && status["voter"][0]["error"].is_null()
         });
     }
-    let log = agent.end().1;
+    let log = agent.terminate().1;
     let errors: Vec<_> = log.lines().filter(|line| line.contains("voter error")).collect();
     assert_eq!(errors.len(), 1, "{errors:#?}");
     for message in ["voter answers again", "a quorum of voters answers"] {
-        assert_eq!(lines(&log, message).len(), 1, "{message}");
+        assert_eq!(log_lines(&log, message).len(), 1, "{message}");
     }
 }
 
 #[test]
 fn a_name_may_be_any_text_and_a_file_of_one_is_still_a_set() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "Заказ 7&x=1\n").unwrap();
     let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
@@ -152,12 +152,12 @@ fn a_name_may_be_any_text_and_a_file_of_one_is_still_a_set() {
 
 #[test]
 fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("status");
     let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
     let agent = launch.flag("--status-file", path.to_str().unwrap()).start();
-    eventually("it leads all", || led(&agent).len() == 6);
+    eventually("it leads all", || led_elections(&agent).len() == 6);
     let mut all = events(&agent, "/watch");
     let mut third = events(&agent, "/watch?election=shard-3");
     let mut first: Vec<_> = all.by_ref().take(6).collect();
@@ -182,24 +182,24 @@ fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
     let mut heard = third.inspect(|(_, name)| assert_eq!(name, "shard-3"));
     assert!(heard.any(|(event, _)| event == "released"));
     eventually("it has it again", || shown().len() == 6);
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     assert!(!path.exists());
 }
 
 #[test]
 #[ignore = "slow"]
 fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
-    const AWAY: Duration = Duration::from_secs(6);
-    let voters = Voters::experienced(3, TTL);
+    const RESIGN_DURATION: Duration = Duration::from_secs(6);
+    let voters = Voters::warmed_up(3, TTL);
     let [one, two] = pair(&voters);
-    let moved = led(&one)[0].clone();
+    let moved = led_elections(&one)[0].clone();
     let reported = one.resign(&["--election", &moved]);
     assert!(reported.contains("is released") && reported.contains("two leads 1 of them"), "{reported}");
     // The voters show a leader before it has their responses.
     eventually("it knows", || two.code(&format!("/leaderz?election={moved}")) == 200);
-    let is_even = || [&one, &two].map(|agent| led(agent).len()) == [3, 3];
+    let is_even = || [&one, &two].map(|agent| led_elections(agent).len()) == [3, 3];
     eventually("it is even again", is_even);
-    let some = &led(&one)[..2];
+    let some = &led_elections(&one)[..2];
     let reported = one.resign(&["--election", &some[0], "--election", &some[1]]);
     assert!(
         reported.contains("2 elections are released") && reported.contains("two leads 2 of them"),
@@ -207,7 +207,7 @@ fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     );
     eventually("it is even again", is_even);
 
-    let asked = boot();
+    let requested_at = boot_time();
     let reported = one.resign(&["--for", "6s", "-o", "json"]);
     let reported: Value = serde_json::from_str(&reported).unwrap();
     let elections = reported["elections"].as_array().unwrap();
@@ -215,19 +215,19 @@ fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
         elections.len() == 3 && elections.iter().all(|one| one["leader"]["identity"] == "two"),
         "{reported}"
     );
-    eventually("it knows", || led(&two).len() == 6);
-    assert!(since(asked) < AWAY, "{:?}", since(asked));
-    while since(asked) < AWAY {
-        assert_eq!(led(&one), [""; 0]);
-        assert_eq!(led(&two).len(), 6, "nobody may lead one in between");
+    eventually("it knows", || led_elections(&two).len() == 6);
+    assert!(since(requested_at) < RESIGN_DURATION, "{:?}", since(requested_at));
+    while since(requested_at) < RESIGN_DURATION {
+        assert_eq!(led_elections(&one), [""; 0]);
+        assert_eq!(led_elections(&two).len(), 6, "nobody may lead one in between");
         std::thread::sleep(Duration::from_millis(50));
     }
-    eventually("it has its share again", || led(&one).len() == 3);
+    eventually("it has its share again", || led_elections(&one).len() == 3);
 }
 
 #[test]
 fn more_elections_than_may_have_series_of_their_own_have_none() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
     let agent = launch.environment("QUORATE_METRICS_OWN_SERIES", "5").start();
     eventually("it leads all", || agent.metric(r#"quorate_set_led{election="several"}"#) >= 6.0);
@@ -238,33 +238,33 @@ fn more_elections_than_may_have_series_of_their_own_have_none() {
 #[test]
 #[ignore = "slow"]
 fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_keeps_all() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let join = |identity: &str, variable: &str, value: &str| {
         let launch = Launch::new(identity, voters.urls(), TTL).election(SHARDS);
         launch.environment(variable, value).start()
     };
     let light = join("light", "QUORATE_WEIGHT", "1");
-    eventually("the first leads all", || led(&light).len() == 6);
+    eventually("the first leads all", || led_elections(&light).len() == 6);
     let heavy = join("heavy", "QUORATE_WEIGHT", "2");
-    eventually("they lead by weight", || [&light, &heavy].map(|agent| led(agent).len()) == [2, 4]);
+    eventually("they lead by weight", || [&light, &heavy].map(|agent| led_elections(agent).len()) == [2, 4]);
     for agent in [light, heavy] {
-        assert_eq!(agent.end().0, Some(0));
+        assert_eq!(agent.terminate().0, Some(0));
     }
 
     let first = join("first", "QUORATE_BALANCE", "none");
-    eventually("the first leads all", || led(&first).len() == 6);
+    eventually("the first leads all", || led_elections(&first).len() == 6);
     let second = join("second", "QUORATE_BALANCE", "none");
     // For long enough to hand something over.
     std::thread::sleep(TTL * 2);
-    assert_eq!([&first, &second].map(|agent| led(agent).len()), [6, 0]);
-    assert_eq!(first.end().0, Some(0));
-    eventually("the second leads all", || led(&second).len() == 6);
+    assert_eq!([&first, &second].map(|agent| led_elections(agent).len()), [6, 0]);
+    assert_eq!(first.terminate().0, Some(0));
+    eventually("the second leads all", || led_elections(&second).len() == 6);
 }
 
 #[test]
 #[ignore = "slow"]
 fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let (code, reported) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
     assert!(code == Some(75) && reported.contains("6 of 6 elections have no leader"), "{reported}");
     let agents = pair(&voters);
@@ -280,7 +280,7 @@ fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
     assert_eq!(reported["withoutLeader"], serde_json::json!(["shard-9"]));
     let led_by = |place: usize| &reported["leaders"][place];
     assert_eq!((&led_by(0)["identity"], &led_by(1)["identity"]), (&"one".into(), &"two".into()));
-    assert_eq!(led_by(0)["elections"], serde_json::json!(led(&agents[0])));
+    assert_eq!(led_by(0)["elections"], serde_json::json!(led_elections(&agents[0])));
     assert_eq!(reported["elections"][0]["state"], "leading");
 
     let (code, reported) = quorate("check", &voters, &more);
@@ -293,15 +293,15 @@ fn status_and_wait_show_who_leads_how_many_and_which_have_no_leader() {
 #[test]
 #[ignore = "slow"]
 fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let one = candidate("one", &voters);
     std::thread::sleep(TTL / 2);
     let agents = [one, candidate("two", &voters)];
-    eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
+    eventually("each leads three", || agents.iter().all(|agent| led_elections(agent).len() == 3));
     for agent in &agents {
         eventually("its elections are logged", || {
-            let elected = lines(&agent.log(), "elected");
-            led(agent).iter().all(|name| elected.iter().any(|line| line["election"] == **name))
+            let elected = log_lines(&agent.log(), "elected");
+            led_elections(agent).iter().all(|name| elected.iter().any(|line| line["election"] == **name))
         });
     }
     let begun_us = i64::try_from(clock::now().wall_us).unwrap();
@@ -318,7 +318,7 @@ fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
         reported.contains("6 of 6 elections have no leader; paused: 6")
     });
     for agent in agents {
-        let elected = lines(&agent.end().1, "elected");
+        let elected = log_lines(&agent.terminate().1, "elected");
         assert!(elected.len() >= 3 && elected.iter().all(|line| logged_us(line) < begun_us), "{elected:?}");
     }
 }
@@ -328,7 +328,7 @@ fn what_is_for_one_election_is_refused_for_several() {
     let voters = Voters::new(1);
     let launch = |option: &str, value: &str| {
         let launch = Launch::new("one", voters.urls(), TTL).flag("--allow-single-voter", "true");
-        launch.flag(option, value).election(SHARDS).refused(64)
+        launch.flag(option, value).election(SHARDS).assert_refused(64)
     };
     assert!(launch("--hard-fence", "exit").contains("leave it out, or use `exec`"));
     assert!(launch("--election", "shard-{3..0}").contains("must be ascending"));
@@ -344,19 +344,19 @@ fn with_file(voters: &Voters, text: &str) -> (Agent, tempfile::NamedTempFile) {
 
 #[test]
 fn a_file_of_comments_is_not_an_election_and_an_empty_file_keeps_the_names() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let (agent, file) = with_file(&voters, "# no tenant yet\n");
     let status = || quorate("status", &voters, &["--election-file", file.path().to_str().unwrap()]);
     let (code, text) = status();
     assert!(code == Some(0) && text.contains("0, 0 without a leader"), "{text}");
     std::fs::write(file.path(), "orders\n").unwrap();
-    eventually("it leads", || led(&agent) == ["orders"]);
+    eventually("it leads", || led_elections(&agent) == ["orders"]);
     std::fs::write(file.path(), "").unwrap();
     eventually("it warns", || agent.log().contains("names a file that is empty"));
-    assert_eq!(led(&agent), ["orders"]);
+    assert_eq!(led_elections(&agent), ["orders"]);
     std::fs::write(file.path(), "# orders\n").unwrap();
     eventually("it has left", || agent.code("/leaderz?election=orders") == 404);
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     voters.stop(0..2);
     assert_eq!(status().0, Some(69));
 }
@@ -364,7 +364,7 @@ fn a_file_of_comments_is_not_an_election_and_an_empty_file_keeps_the_names() {
 #[test]
 #[ignore = "slow"]
 fn a_watcher_hears_of_hundreds_of_names_that_are_added_at_once() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let (agent, file) = with_file(&voters, "first\n");
     let mut all = events(&agent, "/watch");
     assert_eq!(all.next().unwrap().1, "first");
@@ -381,7 +381,7 @@ fn a_watcher_hears_of_hundreds_of_names_that_are_added_at_once() {
 #[test]
 #[ignore = "slow"]
 fn commands_about_all_elections_or_the_voters_need_no_name() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || agent.holds(3));
     let succeeds = |command: &str, more: &[&str]| {
@@ -407,7 +407,7 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
         let (code, text) = quorate(command, &voters, more);
         assert!(code == Some(64) && text.contains("election must be given"), "{command}: {text}");
     }
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     eventually("it is reset", || {
         quorate_with(["--ttl=4s", "800ms"], "reset", &voters, &["--yes"]).0 == Some(0)
     });
@@ -422,9 +422,9 @@ fn largest_set() -> String {
 #[test]
 #[ignore = "takes long"]
 fn status_of_the_largest_set_does_not_wait_for_a_stopped_voter_again_and_again() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     voters.stop(0..1);
-    let begun = boot();
+    let begun = boot_time();
     let mut status = process::quorate(&["status", "--ttl=30s", &largest_set()], voters.urls());
     let output = status.env("QUORATE_TIMING_VOTER_TIMEOUT", "3s").output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
@@ -435,7 +435,7 @@ fn status_of_the_largest_set_does_not_wait_for_a_stopped_voter_again_and_again()
 #[test]
 #[ignore = "takes long"]
 fn reset_removes_the_records_of_the_largest_set() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new(&"i".repeat(253), voters.urls(), TTL).start();
     eventually("it leads", || agent.holds(3));
     agent.crash();
@@ -456,7 +456,7 @@ fn reset_removes_the_records_of_the_largest_set() {
 
 #[test]
 fn status_and_check_show_one_voter_as_reduced_safety() {
-    let voters = Voters::experienced(1, TTL);
+    let voters = Voters::warmed_up(1, TTL);
     for (command, more) in [
         ("status", "--all"),
         ("status", "orders"),

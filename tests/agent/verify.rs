@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, is_held, leader_and_standby, lines,
+    Agent, Launch, Voters, boot_time, count, eventually, is_held, leader_and_standby, log_lines,
 };
-use quorate_testkit::process::{self, outcome, said};
+use quorate_testkit::process::{self, outcome, stdout_of};
 use tempfile::TempDir;
 
 /// No lease lapses on a busy machine, so each handover is one by a release.
@@ -14,15 +14,15 @@ const TTL: Duration = Duration::from_secs(20);
 /// For the test that waits for a lease to expire.
 const SHORT_TTL: Duration = Duration::from_secs(5);
 /// Far longer than a handover without a promise.
-const ACT: &str = "&forMs=2500";
+const PROMISE_QUERY: &str = "&forMs=2500";
 
 /// Asks for a promise, and returns when it ends on the boot clock.
 pub(crate) fn promised_end(leader: &Agent, term: u64, more: &str) -> Duration {
     let mut end = None;
     eventually("a yes", || {
-        let asked = boot();
+        let requested_at = boot_time();
         let (code, response) = leader.send_request(&format!("/verify?term={term}{more}"));
-        end = (code == 200).then(|| asked + validity(&response));
+        end = (code == 200).then(|| requested_at + validity(&response));
         end.is_some()
     });
     end.unwrap()
@@ -34,15 +34,15 @@ fn validity(response: &str) -> Duration {
 }
 
 #[track_caller]
-fn happens_only_after(end: Duration, what: &str, condition: impl FnMut() -> bool) {
+fn assert_happens_after(end: Duration, what: &str, condition: impl FnMut() -> bool) {
     eventually(what, condition);
-    assert!(boot() >= end, "{what}: {:?} too early", end.saturating_sub(boot()));
+    assert!(boot_time() >= end, "{what}: {:?} too early", end.saturating_sub(boot_time()));
 }
 
 #[track_caller]
-pub(crate) fn takes_over_by_release(standby: &Agent, end: Duration) {
-    happens_only_after(end, "the next leader", || standby.leads());
-    assert_eq!(lines(&standby.log(), "elected")[0]["reason"], "released");
+pub(crate) fn assert_takes_over_by_release(standby: &Agent, end: Duration) {
+    assert_happens_after(end, "the next leader", || standby.leads());
+    assert_eq!(log_lines(&standby.log(), "elected")[0]["reason"], "released");
 }
 
 fn pair(voters: &Voters, ttl: Duration) -> [Agent; 2] {
@@ -57,7 +57,7 @@ fn command(words: &[&str], voters: &Voters) -> std::process::Command {
 
 #[test]
 fn the_response_names_the_promised_time_and_other_answers_promise_none() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();
     let send_request = |agent: &Agent, more: &str| {
@@ -74,7 +74,7 @@ fn the_response_names_the_promised_time_and_other_answers_promise_none() {
         assert!(code == 400 && response.contains("invalid forMs"), "{response}");
     }
     assert_eq!(validity(&send_request(&leader, &format!("term={term}&forMs=0")).1), Duration::ZERO);
-    let (_, log) = leader.end();
+    let (_, log) = leader.terminate();
     assert_eq!((count(&log, "keeping the lease"), count(&log, "released")), (0, 1), "{log}");
 
     eventually("the next leader", || standby.leads());
@@ -91,14 +91,14 @@ fn the_response_names_the_promised_time_and_other_answers_promise_none() {
 #[test]
 #[ignore = "slow"]
 fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();
-    let end = promised_end(&leader, term, ACT);
+    let end = promised_end(&leader, term, PROMISE_QUERY);
     std::thread::scope(|scope| {
-        let resigning = scope.spawn(|| (leader.resign(&[]), boot()));
+        let resigning = scope.spawn(|| (leader.resign(&[]), boot_time()));
         eventually("it gives up", || leader.status()["phase"] != "leading");
-        happens_only_after(end, "the next leader", || {
+        assert_happens_after(end, "the next leader", || {
             assert_eq!(leader.code(&format!("/verify?term={term}")), 503);
             assert_eq!(leader.code("/livez"), 200);
             standby.leads()
@@ -106,32 +106,32 @@ fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
         let (said, answered) = resigning.join().unwrap();
         assert!(answered >= end, "{said}");
     });
-    takes_over_by_release(&standby, end);
+    assert_takes_over_by_release(&standby, end);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_switchover_waits_for_the_promise() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let switchover = |more: &[&str]| command(&[&["switchover", "--to=standby"], more].concat(), &voters);
     eventually("it may follow", || outcome(switchover(&["--dry-run"]).output().unwrap()).is_ok());
-    let end = promised_end(&leader, leader.term().unwrap(), ACT);
+    let end = promised_end(&leader, leader.term().unwrap(), PROMISE_QUERY);
     std::thread::scope(|scope| {
-        scope.spawn(|| said(&mut switchover(&[])));
-        takes_over_by_release(&standby, end);
+        scope.spawn(|| stdout_of(&mut switchover(&[])));
+        assert_takes_over_by_release(&standby, end);
     });
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_pause_waits_for_the_promise() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [leader, _standby] = pair(&voters, TTL);
-    let end = promised_end(&leader, leader.term().unwrap(), ACT);
+    let end = promised_end(&leader, leader.term().unwrap(), PROMISE_QUERY);
     std::thread::scope(|scope| {
-        let pausing = scope.spawn(|| (said(&mut command(&["pause", "--for=1m"], &voters)), boot()));
-        happens_only_after(end, "a release", || !voters.servers.iter().all(is_held));
+        let pausing = scope.spawn(|| (stdout_of(&mut command(&["pause", "--for=1m"], &voters)), boot_time()));
+        assert_happens_after(end, "a release", || !voters.servers.iter().all(is_held));
         let (said, answered) = pausing.join().unwrap();
         assert!(answered >= end, "{said}");
     });
@@ -139,20 +139,20 @@ fn a_pause_waits_for_the_promise() {
 
 #[test]
 fn after_sigterm_the_process_keeps_its_promise_and_then_releases() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let launch = |identity: &str| Launch::new(identity, voters.urls(), TTL);
     let [leader, standby] =
         leader_and_standby(|identity| launch(identity).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "0s"));
-    let end = promised_end(&leader, leader.term().unwrap(), ACT);
+    let end = promised_end(&leader, leader.term().unwrap(), PROMISE_QUERY);
     leader.signal(Signal::SIGTERM);
-    takes_over_by_release(&standby, end);
-    let (code, log) = leader.ended();
+    assert_takes_over_by_release(&standby, end);
+    let (code, log) = leader.wait_for_exit();
     assert_eq!((code, count(&log, "released"), count(&log, "lost")), (Some(0), 1, 0), "{log}");
 }
 
 #[test]
 fn a_promise_outlasts_a_second_signal_and_a_restart_on_the_same_host() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let launch = || Launch::new("one", voters.urls(), SHORT_TTL).start();
     let leader = launch();
     let mut term = None;
@@ -163,22 +163,22 @@ fn a_promise_outlasts_a_second_signal_and_a_restart_on_the_same_host() {
     let end = promised_end(&leader, term.unwrap(), "");
     leader.signal(Signal::SIGTERM);
     leader.signal(Signal::SIGINT);
-    leader.ended();
+    leader.wait_for_exit();
     let restarted = launch();
-    happens_only_after(end, "the next leader", || restarted.leads());
+    assert_happens_after(end, "the next leader", || restarted.leads());
 }
 
 #[test]
 fn a_promise_outlasts_the_command_of_exec() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let directory = TempDir::new().unwrap();
     let [leader, standby] = leader_and_standby(|identity| {
         let done = directory.path().join(identity);
         let work = ["sh", "-c", "until [ -e \"$0\" ]; do sleep 0.05; done", done.to_str().unwrap()];
         Launch::exec(identity, voters.urls(), TTL, &["--on-exit", "exit"], &work)
     });
-    let end = promised_end(&leader, leader.term().unwrap(), ACT);
+    let end = promised_end(&leader, leader.term().unwrap(), PROMISE_QUERY);
     std::fs::write(directory.path().join("leader"), "").unwrap();
-    takes_over_by_release(&standby, end);
-    assert_eq!(leader.ended().0, Some(0));
+    assert_takes_over_by_release(&standby, end);
+    assert_eq!(leader.wait_for_exit().0, Some(0));
 }

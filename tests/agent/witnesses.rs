@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, throughout};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, eventually, throughout};
+use quorate_testkit::onlookers::LeaderSampler;
 use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version};
 use tracing::instrument::WithSubscriber;
 
@@ -17,7 +17,7 @@ const TTL: Duration = Duration::from_secs(2);
 
 /// Programs that take one lock in turns, each with connections of its own.
 struct Lockers {
-    is_over: Arc<AtomicBool>,
+    should_stop: Arc<AtomicBool>,
     taken: Arc<AtomicU64>,
     /// Each term, with an instant before which and one after which it was certainly held.
     held: Arc<Mutex<Vec<(u64, Duration, Duration)>>>,
@@ -26,20 +26,20 @@ struct Lockers {
 
 impl Lockers {
     fn new() -> Self {
-        Self { is_over: Arc::default(), taken: Arc::default(), held: Arc::default(), threads: Vec::new() }
+        Self { should_stop: Arc::default(), taken: Arc::default(), held: Arc::default(), threads: Vec::new() }
     }
 
     fn add(&mut self, url: &str) {
         let voters = quorate::Voters::builder().voter("a", url).allow_single_voter().build().unwrap();
-        let is_over = self.is_over.clone();
+        let should_stop = self.should_stop.clone();
         let taken = self.taken.clone();
         let held = self.held.clone();
         let locking = async move {
-            while !is_over.load(SeqCst) {
+            while !should_stop.load(SeqCst) {
                 let Ok(lock) = voters.lock("job").ttl(TTL * 2).wait(TTL).take().await else { continue };
-                let from = boot();
+                let from = boot_time();
                 tokio::time::sleep(Duration::from_millis(20)).await;
-                let to = boot();
+                let to = boot_time();
                 if lock.holds() {
                     held.lock().unwrap().push((lock.term(), from, to));
                     taken.fetch_add(1, SeqCst);
@@ -51,7 +51,7 @@ impl Lockers {
         self.threads.push(std::thread::spawn(move || runtime.block_on(locking)));
     }
 
-    fn go_on(&self) {
+    fn wait_for_more_locks(&self) {
         let before = self.taken.load(SeqCst);
         // One by one: the first may have to wait for a new primary, and a busy machine slows them all.
         for more in 1..=10 {
@@ -60,7 +60,7 @@ impl Lockers {
     }
 
     fn finish(mut self) {
-        self.is_over.store(true, SeqCst);
+        self.should_stop.store(true, SeqCst);
         self.threads.drain(..).for_each(|thread| thread.join().unwrap());
         let mut held = self.held.lock().unwrap().clone();
         held.sort_unstable();
@@ -73,7 +73,7 @@ impl Lockers {
 
 impl Drop for Lockers {
     fn drop(&mut self) {
-        self.is_over.store(true, SeqCst);
+        self.should_stop.store(true, SeqCst);
     }
 }
 
@@ -81,7 +81,7 @@ impl Drop for Lockers {
 struct Load {
     url: String,
     agents: Vec<Agent>,
-    onlookers: Onlookers,
+    sampler: LeaderSampler,
     lockers: Lockers,
     term: u64,
 }
@@ -89,10 +89,10 @@ struct Load {
 impl Load {
     fn on(url: String) -> Self {
         let agents: Vec<_> = ["one", "two"].map(|identity| Self::candidate(&url, identity)).into();
-        let onlookers = Onlookers::watch(&agents.iter().collect::<Vec<_>>());
-        let mut load = Self { url, agents, onlookers, lockers: Lockers::new(), term: 0 };
+        let sampler = LeaderSampler::watch(&agents.iter().collect::<Vec<_>>());
+        let mut load = Self { url, agents, sampler, lockers: Lockers::new(), term: 0 };
         (0..2).for_each(|_| load.lockers.add(&load.url));
-        load.recovers();
+        load.assert_recovers();
         load
     }
 
@@ -100,24 +100,24 @@ impl Load {
         Launch::new(identity, [("a", url)], TTL).environment("QUORATE_ALLOW_SINGLE_VOTER", "true").start()
     }
 
-    fn recovers(&mut self) {
+    fn assert_recovers(&mut self) {
         let former = self.term;
         eventually("a leader of a later term", || {
             self.term = self.agents.iter().filter_map(Agent::term).max().unwrap_or(0);
             self.term > former
         });
-        self.lockers.go_on();
+        self.lockers.wait_for_more_locks();
     }
 
     /// Those who start now find the new primary at once, while the others still reach the old one.
     fn finish_with_newcomers(mut self) {
         self.agents.push(Self::candidate(&self.url, "newcomer"));
-        let all = Onlookers::watch(&self.agents.iter().collect::<Vec<_>>());
+        let all = LeaderSampler::watch(&self.agents.iter().collect::<Vec<_>>());
         self.lockers.add(&self.url);
-        self.recovers();
+        self.assert_recovers();
         throughout(TTL / 2, || {});
         all.finish();
-        self.onlookers.finish();
+        self.sampler.finish();
         self.lockers.finish();
     }
 }
@@ -126,7 +126,7 @@ fn is_primary(server: &quorate_local_redis::LocalServer) -> bool {
     server.command(&["ROLE"]).unwrap().starts_with("master")
 }
 
-fn sentinels_fail_over(version: Version, fail_over: fn(&Sentinels)) {
+fn run_sentinel_failover(version: Version, fail_over: fn(&Sentinels)) {
     let group = Sentinels::new(version);
     let load = Load::on(group.url());
     fail_over(&group);
@@ -134,7 +134,7 @@ fn sentinels_fail_over(version: Version, fail_over: fn(&Sentinels)) {
     assert!(is_primary(&group.servers[1]));
 }
 
-fn a_cluster_fails_over(version: Version) {
+fn run_cluster_partition(version: Version) {
     let cluster = Cluster::new(version);
     let load = Load::on(cluster.url());
     cluster.partition();
@@ -142,14 +142,14 @@ fn a_cluster_fails_over(version: Version) {
     assert!(is_primary(&cluster.nodes[0]) && is_primary(&cluster.nodes[3]), "there are two primaries");
 }
 
-fn a_cluster_is_maintained(version: Version) {
+fn run_cluster_maintenance(version: Version) {
     let cluster = Cluster::new(version);
     // The address of one node, as a managed service gives it.
     let mut load = Load::on(cluster.nodes[2].url());
     cluster.migrate(0, 1, || throughout(TTL / 2, || {}));
-    load.recovers();
+    load.assert_recovers();
     cluster.migrate(1, 0, || {});
-    load.recovers();
+    load.assert_recovers();
     cluster.fail_over();
     load.finish_with_newcomers();
 }
@@ -173,10 +173,10 @@ macro_rules! on_redis_and_valkey {
 }
 
 on_redis_and_valkey! {
-    a_planned_failover_of_sentinel_makes_no_second_leader: |version| sentinels_fail_over(version, Sentinels::fail_over),
-    a_split_brain_under_sentinel_makes_no_second_leader: |version| sentinels_fail_over(version, Sentinels::partition),
-    a_forced_failover_of_a_cluster_in_a_partition_makes_no_second_leader: a_cluster_fails_over,
-    slot_migration_and_a_planned_failover_make_no_second_leader: a_cluster_is_maintained,
+    planned_sentinel_failover_makes_no_second_leader: |version| run_sentinel_failover(version, Sentinels::fail_over),
+    sentinel_split_brain_makes_no_second_leader: |version| run_sentinel_failover(version, Sentinels::partition),
+    partitioned_cluster_failover_makes_no_second_leader: run_cluster_partition,
+    slot_migration_and_failover_make_no_second_leader: run_cluster_maintenance,
 }
 
 /// What the library logs while it takes a lock.
@@ -195,7 +195,7 @@ fn log_of_a_lock(url: &str) -> String {
 #[test]
 fn a_candidate_that_may_not_list_the_sentinels_leads_with_a_warning_and_a_metric() {
     let group = Sentinels::new(Version::Redis70);
-    group.meet();
+    group.wait_for_peers();
     let grant = |right| group.sentinels[0].command(&["ACL", "SETUSER", "default", right]).unwrap();
     grant("-sentinel|sentinels");
     let agent = Load::candidate(&Sentinels::url_at(group.sentinels[0].port()), "one");

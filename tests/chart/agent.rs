@@ -11,21 +11,22 @@ use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
 use super::configuration::assert_mounted;
-use super::examples::Running;
+use super::examples::ChildGuard;
 use super::harness::{assert_restricted, object, objects, validate};
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 const AGENT: &str = "--set=quorate.mode=agent,quorate.health.command=";
 
 /// The rendered arguments and configuration, with real voters.
 #[test]
 fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
-    let voters = Voters::experienced(3, Duration::from_secs(2));
+    let voters = Voters::warmed_up(3, Duration::from_secs(2));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
     let values = json!({"voters": urls, "auth": {"existingSecret": "", "username": ""}, "timing": {"ttl": "2s", "drainTimeout": "10s"}});
-    let text = Consumer::new("helm-3").rendered("helm-3", &[&format!("--set-json=quorate={values}"), AGENT]);
+    let text =
+        ParentChart::new("helm-3").rendered("helm-3", &[&format!("--set-json=quorate={values}"), AGENT]);
     validate(&text, &[]).unwrap();
     let all = objects(&text);
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
@@ -46,7 +47,7 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.args(agent["args"].as_array().unwrap().iter().filter_map(Value::as_str));
     command.env("QUORATE_CONFIG", file).env("QUORATE_HTTP_LISTEN", "127.0.0.1:0");
-    let _agent = Running(command.stderr(Stdio::null()).spawn().unwrap());
+    let _agent = ChildGuard(command.stderr(Stdio::null()).spawn().unwrap());
     eventually("the agent listens", || UnixStream::connect(&socket).is_ok());
     let send_request = |request: &str| {
         let mut stream = UnixStream::connect(&socket).unwrap();
@@ -67,7 +68,7 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
 /// An agent without a campaign has no series of a single election, so the usual `MetricsAbsent` would always fire.
 #[test]
 fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
-    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
+    let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
     let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
     let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
     assert_eq!(
@@ -83,11 +84,11 @@ fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
 
 #[test]
 fn values_of_a_candidate_are_refused() {
-    let consumer = Consumer::new("helm-4");
+    let consumer = ParentChart::new("helm-4");
     for (key, value) in
         [("elections", "{a,b}"), ("health.http", "http://a"), ("readiness", "leader"), ("watchdog", "kill")]
     {
-        let reported = consumer.refused("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
+        let reported = consumer.render_error("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
         assert!(reported.contains(&format!("quorate.{key} does not go with mode=agent")), "{reported}");
     }
 }

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::harness::{BUNDLED_VOTERS, chart, in_the_box, object, package, template, tool};
+use super::harness::{BUNDLED_VOTERS, chart, object, render_with_bundled_voters, repo_root, template, tool};
 use super::hosts;
 
 /// The rules of an election `l` alone, with what else is set.
-pub fn spec(more: &[&str]) -> Value {
+pub fn rule_spec(more: &[&str]) -> Value {
     let arguments =
         [&["--set=prometheusRule.enabled=true,prometheusRule.injected=false,election=l"], more].concat();
-    object(&in_the_box("helm-4", &arguments), "PrometheusRule", "")["spec"].clone()
+    object(&render_with_bundled_voters("helm-4", &arguments), "PrometheusRule", "")["spec"].clone()
 }
 
 fn alerts(spec: &Value) -> Vec<&Value> {
@@ -32,8 +32,8 @@ pub fn alert<'a>(spec: &'a Value, name: &str) -> &'a Value {
 }
 
 /// The names of the series that the rules record.
-pub fn recorded() -> BTreeSet<String> {
-    recorded_by(&spec(&[]))
+pub fn recorded_series() -> BTreeSet<String> {
+    recorded_by(&rule_spec(&[]))
 }
 
 fn recorded_by(spec: &Value) -> BTreeSet<String> {
@@ -41,22 +41,22 @@ fn recorded_by(spec: &Value) -> BTreeSet<String> {
 }
 
 /// promtool takes these groups of rules, and every case comes out as it should.
-pub fn assert_tested(rules: &Value) {
+pub fn assert_standard_cases(rules: &Value) {
     assert_cases(include_str!("alerts.yaml"), rules);
 }
 
 /// The rules of a release in the namespace `n`, which serves all namespaces of these cases.
-fn spec_for(cases: &str, more: &[&str]) -> Value {
+fn rule_spec_for_cases(cases: &str, more: &[&str]) -> Value {
     let names = cases.split(r#"namespace=""#).skip(1).filter_map(|rest| rest.split('"').next());
     // With a second namespace, the rules have the shorter selectors for joined operands.
     let names = names.chain(["other"]);
     let served = format!("--set-json=namespaces={}", json!(names.collect::<BTreeSet<_>>()));
-    spec(&[&["--namespace=n", &served], more].concat())
+    rule_spec(&[&["--namespace=n", &served], more].concat())
 }
 
-fn assert_file(name: &str, more: &[&str]) {
-    let cases = fs::read_to_string(package().join("tests/chart").join(name)).unwrap();
-    assert_cases(&cases, &spec_for(&cases, more));
+fn assert_cases_in_file(name: &str, more: &[&str]) {
+    let cases = fs::read_to_string(repo_root().join("tests/chart").join(name)).unwrap();
+    assert_cases(&cases, &rule_spec_for_cases(&cases, more));
 }
 
 pub fn assert_cases(cases: &str, rules: &Value) {
@@ -65,27 +65,30 @@ pub fn assert_cases(cases: &str, rules: &Value) {
     fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
     fs::write(folder.path().join("alerts.yaml"), cases).unwrap();
     for arguments in [["check", "rules", "rules.yaml"], ["test", "rules", "alerts.yaml"]] {
-        said(tool("promtool").args(arguments).current_dir(folder.path()));
+        stdout_of(tool("promtool").args(arguments).current_dir(folder.path()));
     }
 }
 
 #[test]
 fn promtool_runs_every_case() {
-    assert_tested(&spec(&["--namespace=n"]));
+    assert_standard_cases(&rule_spec(&["--namespace=n"]));
 }
 
 #[test]
 fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
-    assert_file("alerts-restarts.yaml", &[]);
+    assert_cases_in_file("alerts-restarts.yaml", &[]);
 }
 
 #[test]
 fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_wins() {
     let cases = include_str!("alerts-resets.yaml");
-    assert_cases(cases, &spec_for(cases, &[]));
+    assert_cases(cases, &rule_spec_for_cases(cases, &[]));
     for key in ["alerts.EpochReset.severity", "alerts.EpochReset.labels.severity", "alertLabels.severity"] {
         let configured = cases.replace("warning", "page").replace("critical", "page");
-        assert_cases(&configured, &spec_for(cases, &[&format!("--set=prometheusRule.{key}=page")]));
+        assert_cases(
+            &configured,
+            &rule_spec_for_cases(cases, &[&format!("--set=prometheusRule.{key}=page")]),
+        );
     }
 }
 
@@ -93,34 +96,34 @@ fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_w
 fn events_are_counted_across_gaps_and_restarts_and_in_a_short_window() {
     let set =
         "--set=prometheusRule.alerts.ClockTrip.window=10s,prometheusRule.alerts.VoterAmnesia.threshold=3";
-    assert_file("alerts-events.yaml", &[set]);
+    assert_cases_in_file("alerts-events.yaml", &[set]);
 }
 
-pub const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
+pub const ELECTION_SET_ARGS: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
 fn promtool_runs_the_cases_of_a_set() {
-    assert_file("alerts-several.yaml", &SEVERAL);
+    assert_cases_in_file("alerts-several.yaml", &ELECTION_SET_ARGS);
 }
 
 #[test]
 fn promtool_runs_the_cases_of_one_prometheus_per_cluster() {
-    for more in [&[][..], &SEVERAL] {
-        assert_file("alerts-clusters.yaml", more);
+    for more in [&[][..], &ELECTION_SET_ARGS] {
+        assert_cases_in_file("alerts-clusters.yaml", more);
     }
 }
 
-pub const INJECTED: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
+pub const INJECTED_ARGS: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
 
 #[test]
 fn promtool_runs_the_cases_of_injected_pods() {
-    assert_cases(include_str!("alerts-injected.yaml"), &spec(&INJECTED));
+    assert_cases(include_str!("alerts-injected.yaml"), &rule_spec(&INJECTED_ARGS));
 }
 
 #[test]
 fn a_release_with_candidates_covers_injected_pods_and_keeps_its_own_alerts() {
-    let both = spec(&["--set=prometheusRule.injected=auto"]);
-    assert_eq!(both["groups"][0], spec(&[])["groups"][0]);
+    let both = rule_spec(&["--set=prometheusRule.injected=auto"]);
+    assert_eq!(both["groups"][0], rule_spec(&[])["groups"][0]);
     let of_injected = json!({"groups": [both["groups"][1]]});
     assert!(alert(&of_injected, "LeaseChurn")["expr"].as_str().unwrap().contains("quorate_dev_release"));
     assert!(alerts(&of_injected).iter().all(|alert| alert["alert"] != "QuorateVoterAmnesia"));
@@ -129,7 +132,7 @@ fn a_release_with_candidates_covers_injected_pods_and_keeps_its_own_alerts() {
 #[test]
 fn every_alert_fires_in_a_case() {
     let cases: Value =
-        serde_yaml::from_str(&fs::read_to_string(package().join("tests/chart/alerts.yaml")).unwrap())
+        serde_yaml::from_str(&fs::read_to_string(repo_root().join("tests/chart/alerts.yaml")).unwrap())
             .unwrap();
     let checks = cases["tests"]
         .as_array()
@@ -141,13 +144,13 @@ fn every_alert_fires_in_a_case() {
         .filter(|check| check["exp_alerts"].is_array())
         .map(|check| check["alertname"].clone().to_string())
         .collect();
-    let all: BTreeSet<_> = alerts(&spec(&[])).iter().map(|alert| alert["alert"].to_string()).collect();
+    let all: BTreeSet<_> = alerts(&rule_spec(&[])).iter().map(|alert| alert["alert"].to_string()).collect();
     assert_eq!(fired, all);
 }
 
 #[test]
 fn each_can_be_switched_off_and_changed() {
-    let rules = spec(&[
+    let rules = rule_spec(&[
         "--set",
         "prometheusRule.alerts.NoStandby.enabled=false",
         "--set",
@@ -158,7 +161,7 @@ fn each_can_be_switched_off_and_changed() {
         "prometheusRule.runbookUrl=https://runbooks.example/quorate",
     ]);
     let all = alerts(&rules);
-    assert_eq!(all.len(), alerts(&spec(&[])).len() - 1);
+    assert_eq!(all.len(), alerts(&rule_spec(&[])).len() - 1);
     let no_leader = all.iter().find(|alert| alert["alert"] == "QuorateNoLeader").unwrap();
     assert_eq!((&no_leader["for"], &no_leader["labels"]["severity"]), (&json!("7m"), &json!("page")));
     assert_eq!(no_leader["annotations"]["runbook_url"], "https://runbooks.example/quorate#quoratenoleader");
@@ -166,9 +169,9 @@ fn each_can_be_switched_off_and_changed() {
 
 #[test]
 fn nobody_is_paged_for_a_crash_under_a_long_ttl_or_for_a_standby_that_nobody_asked_for() {
-    let rules = spec(&["--set", "timing.ttl=2m", "--set", "replicas=1"]);
+    let rules = rule_spec(&["--set", "timing.ttl=2m", "--set", "replicas=1"]);
     assert_eq!(alert(&rules, "NoLeader")["for"], "360000ms");
-    let of_set = spec(&[SEVERAL[0], SEVERAL[1], "--set=timing.ttl=2m"]);
+    let of_set = rule_spec(&[ELECTION_SET_ARGS[0], ELECTION_SET_ARGS[1], "--set=timing.ttl=2m"]);
     let expression = alert(&of_set, "NoLeader")["expr"].as_str().unwrap();
     assert!(expression.contains(") > 360\n") && expression.contains("[660s] offset 660s"), "{expression}");
     assert!(alerts(&rules).iter().all(|alert| alert["alert"] != "QuorateNoStandby"));
@@ -191,7 +194,7 @@ fn every_threshold_and_window_can_be_set() {
         format!("--set=prometheusRule.alerts.{name}.threshold=1.75,prometheusRule.alerts.{name}.window=47s")
     };
     let arguments: Vec<_> = names.iter().map(set).collect();
-    let spec = spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+    let spec = rule_spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
     let records = rules(&spec).into_iter().filter(|rule| rule["record"].is_string());
     let changed = alerts(&spec)
         .into_iter()
@@ -215,7 +218,7 @@ fn every_threshold_and_window_can_be_set() {
 
 #[test]
 fn work_that_starts_slowly_can_be_given_more_time() {
-    let spec = spec(&["--set=prometheusRule.alerts.WorkNotReady.threshold=900"]);
+    let spec = rule_spec(&["--set=prometheusRule.alerts.WorkNotReady.threshold=900"]);
     let rule = alert(&spec, "WorkNotReady");
     assert!(rule["expr"].as_str().unwrap().ends_with(") > 900"), "{rule}");
 }
@@ -230,7 +233,7 @@ fn labels_and_annotations_of_one_alert_win_over_those_of_all() {
     let arguments = values.as_object().unwrap().iter();
     let arguments: Vec<_> =
         arguments.map(|(key, value)| format!("--set-json=prometheusRule.{key}={value}")).collect();
-    let spec = spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+    let spec = rule_spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
     let churn = alert(&spec, "LeaseChurn");
     assert_eq!(churn["labels"], json!({"severity": "warning", "team": "platform", "page": "true"}));
     assert_eq!(churn["annotations"]["summary"], values["alerts"]["LeaseChurn"]["annotations"]["summary"]);
@@ -261,7 +264,10 @@ fn monitors_take_relabelings() {
         ("serviceMonitor", "ServiceMonitor", "endpoints"),
     ] {
         let given = json!({"enabled": true, "interval": "9s", "scrapeTimeout": "4s", "relabelings": rules, "metricRelabelings": rules});
-        let all = in_the_box("helm-4", &["--namespace", "shop", "--set-json", &format!("{values}={given}")]);
+        let all = render_with_bundled_voters(
+            "helm-4",
+            &["--namespace", "shop", "--set-json", &format!("{values}={given}")],
+        );
         let monitors: Vec<_> = all.iter().filter(|one| one["kind"] == kind).collect();
         assert!(!monitors.is_empty());
         for monitor in monitors {
@@ -276,14 +282,15 @@ fn monitors_take_relabelings() {
 /// `hosts` gives the guide's relabelings to a real Prometheus.
 #[test]
 fn monitors_drop_the_same_series_as_the_guide_for_hosts_but_only_on_request() {
-    let guide = hosts::job()["metric_relabel_configs"].to_string().replace("source_labels", "sourceLabels");
+    let guide =
+        hosts::scrape_job()["metric_relabel_configs"].to_string().replace("source_labels", "sourceLabels");
     let guide: Value = serde_json::from_str(&guide).unwrap();
     for (values, kind, endpoints) in [
         ("podMonitor", "PodMonitor", "podMetricsEndpoints"),
         ("serviceMonitor", "ServiceMonitor", "endpoints"),
     ] {
         for (more, expected) in [("", &Value::Null), (",storedSeries=essential", &guide)] {
-            let all = in_the_box("helm-4", &[&format!("--set={values}.enabled=true{more}")]);
+            let all = render_with_bundled_voters("helm-4", &[&format!("--set={values}.enabled=true{more}")]);
             let monitors = all.iter().filter(|one| one["kind"] == kind);
             let dropped: Vec<_> =
                 monitors.map(|one| &one["spec"][endpoints][0]["metricRelabelings"]).collect();
@@ -294,8 +301,8 @@ fn monitors_drop_the_same_series_as_the_guide_for_hosts_but_only_on_request() {
 
 #[test]
 fn every_alert_has_a_runbook() {
-    let manual = fs::read_to_string(package().join("docs/reference/alerts.md")).unwrap();
-    for alert in [spec(&["--set=injector.enabled=true"]), hosts::rules()].iter().flat_map(alerts) {
+    let manual = fs::read_to_string(repo_root().join("docs/reference/alerts.md")).unwrap();
+    for alert in [rule_spec(&["--set=injector.enabled=true"]), hosts::rules()].iter().flat_map(alerts) {
         let heading = format!("\n## {}\n", alert["alert"].as_str().unwrap());
         assert!(manual.contains(&heading), "docs/reference/alerts.md has no{heading}");
         let anchor = alert["alert"].as_str().unwrap().to_lowercase();
@@ -312,8 +319,8 @@ pub fn series(expression: &str) -> BTreeSet<String> {
 }
 
 /// The names of series that a real candidate exports once it has led; with a gate, whether or not the cluster is there.
-pub fn exported() -> BTreeSet<String> {
-    let voters = Voters::experienced(3, quorate_testkit::TTL);
+pub fn exported_series() -> BTreeSet<String> {
+    let voters = Voters::warmed_up(3, quorate_testkit::TTL);
     let launch = Launch::new("candidate", voters.urls(), quorate_testkit::TTL);
     let place = [
         ("QUORATE_GATES_POD_LABEL_ENABLED", "true"),
@@ -323,10 +330,10 @@ pub fn exported() -> BTreeSet<String> {
     ];
     let agent = place.iter().fold(launch, |launch, (name, value)| launch.environment(name, value)).start();
     eventually("it leads", || agent.leads());
-    names_of(&agent)
+    series_names(&agent)
 }
 
-fn names_of(agent: &Agent) -> BTreeSet<String> {
+fn series_names(agent: &Agent) -> BTreeSet<String> {
     let text = agent.send_request("/metrics").1;
     let lines = text.lines().filter(|line| line.starts_with("quorate_"));
     lines.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect()
@@ -336,9 +343,9 @@ fn names_of(agent: &Agent) -> BTreeSet<String> {
 fn every_series_of_a_rule_exists() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
-    let exported = &exported() | &names_of(&agent);
+    let exported = &exported_series() | &series_names(&agent);
     let of_candidates = json!({"groups": [hosts::rules()["groups"][0]]});
-    for spec in [spec(&[]), spec(&SEVERAL), of_candidates] {
+    for spec in [rule_spec(&[]), rule_spec(&ELECTION_SET_ARGS), of_candidates] {
         let known = &exported | &recorded_by(&spec);
         for alert in rules(&spec) {
             let named = series(alert["expr"].as_str().unwrap());

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::alerts::{INJECTED, SEVERAL, assert_cases, spec};
+use super::alerts::{ELECTION_SET_ARGS, INJECTED_ARGS, assert_cases, rule_spec};
 use super::hosts;
 
 const POD: &str = r#"election="l",pod="a""#;
@@ -13,7 +13,7 @@ fn series(name: &str, labels: &str, values: &str) -> Value {
 }
 
 /// A list of `count` changes, a second apart from 0:59 backwards. `T` in `values` stands for the time of each.
-fn list(name: &str, labels: &str, count: u32, values: &str) -> Vec<Value> {
+fn ranked_timestamps(name: &str, labels: &str, count: u32, values: &str) -> Vec<Value> {
     let ranked = |rank: u32| {
         let values = values.replace('T', &(60 - rank).to_string());
         series(&format!("{name}_timestamp_seconds"), &format!(r#"{labels},rank="{rank}""#), &values)
@@ -22,7 +22,7 @@ fn list(name: &str, labels: &str, count: u32, values: &str) -> Vec<Value> {
 }
 
 fn churn(labels: &str, count: u32) -> Vec<Value> {
-    list("churn", labels, count, "_ Tx40")
+    ranked_timestamps("churn", labels, count, "_ Tx40")
 }
 
 fn fires(minute: u32, labels: &[&str]) -> Value {
@@ -41,16 +41,16 @@ fn assert_case(rules: &Value, input: &[Vec<Value>], checks: &[Value]) {
     assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(), rules);
 }
 
-fn release(more: &[&str]) -> Value {
-    spec(&[&["--namespace=n"], more].concat())
+fn release_rules(more: &[&str]) -> Value {
+    rule_spec(&[&["--namespace=n"], more].concat())
 }
 
 #[test]
 fn four_changes_fire_until_they_leave_the_window_even_if_their_only_witness_has_ended() {
-    let witness = list("churn", POD, 4, "_ T stale");
-    let successor = list("churn", r#"election="l",pod="b""#, 1, "_ _ 0x20");
+    let witness = ranked_timestamps("churn", POD, 4, "_ T stale");
+    let successor = ranked_timestamps("churn", r#"election="l",pod="b""#, 1, "_ _ 0x20");
     let checks = [fires(1, &[r#"election="l""#]), fires(15, &[r#"election="l""#]), fires(16, &[])];
-    assert_case(&release(&[]), &[witness, successor], &checks);
+    assert_case(&release_rules(&[]), &[witness, successor], &checks);
 }
 
 #[test]
@@ -58,8 +58,8 @@ fn each_change_counts_once_and_neither_ignored_changes_nor_the_estimate_add_to_i
     let input = [
         churn(POD, 3),
         churn(r#"election="l",pod="b""#, 3),
-        list("ignored_change", POD, 5, "_ Tx9"),
-        list("unplanned_change", POD, 2, "_ Tx9"),
+        ranked_timestamps("ignored_change", POD, 5, "_ Tx9"),
+        ranked_timestamps("unplanned_change", POD, 2, "_ Tx9"),
         vec![series("term", r#"election="l",pod="earlier-release""#, "1+1x9")],
     ];
     let checks = [
@@ -70,12 +70,13 @@ fn each_change_counts_once_and_neither_ignored_changes_nor_the_estimate_add_to_i
         records(9, "replaced_candidates", 5),
         records(9, "leader_changes", 8),
     ];
-    assert_case(&release(&[]), &input, &checks);
+    assert_case(&release_rules(&[]), &input, &checks);
 }
 
 #[test]
 fn a_threshold_above_ten_and_a_longer_window_work() {
-    let rules = release(&[r#"--set-json=prometheusRule.alerts.LeaseChurn={"threshold":25,"window":"30m"}"#]);
+    let rules =
+        release_rules(&[r#"--set-json=prometheusRule.alerts.LeaseChurn={"threshold":25,"window":"30m"}"#]);
     assert_case(&rules, &[churn(POD, 24)], &[fires(1, &[])]);
     assert_case(&rules, &[churn(POD, 25)], &[fires(30, &[r#"election="l""#]), fires(31, &[])]);
 }
@@ -84,10 +85,10 @@ fn a_threshold_above_ten_and_a_longer_window_work() {
 fn an_election_of_a_set_is_named_as_the_manual_says() {
     let named = [r#"election="app""#, r#"election="x""#];
     for (rules, set, fired) in [
-        (release(&SEVERAL), r#"election="l""#, &[r#"election="l",shard="x""#][..]),
+        (release_rules(&ELECTION_SET_ARGS), r#"election="l""#, &[r#"election="l",shard="x""#][..]),
         (hosts::rules(), r#"job="quorate-sets",election="l""#, &[r#"election="l",shard="x""#]),
         (hosts::rules(), r#"job="quorate",election="app""#, &named),
-        (spec(&INJECTED), r#"quorate_dev_release="release",election="app""#, &named),
+        (rule_spec(&INJECTED_ARGS), r#"quorate_dev_release="release",election="app""#, &named),
     ] {
         let shard = |name: &str, count| churn(&format!(r#"{set},shard="{name}""#), count);
         assert_case(&rules, &[churn(set, 4), shard("x", 4), shard("y", 3)], &[fires(1, fired)]);
@@ -97,7 +98,7 @@ fn an_election_of_a_set_is_named_as_the_manual_says() {
 /// As in a rollout, and in a passive cluster.
 #[test]
 fn new_terms_in_a_set_are_not_churn_if_its_candidates_count_none() {
-    let marker = list("churn", r#"job="quorate",election="app""#, 1, "0x16");
+    let marker = ranked_timestamps("churn", r#"job="quorate",election="app""#, 1, "0x16");
     let terms = vec![series("term", r#"job="quorate",election="x""#, "1+1x16")];
     assert_case(&hosts::rules(), &[marker, terms], &[fires(16, &[]), records(16, "lease_churn", 0)]);
 }

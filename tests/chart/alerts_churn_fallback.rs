@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::alerts::{INJECTED, SEVERAL, assert_cases, spec};
+use super::alerts::{ELECTION_SET_ARGS, INJECTED_ARGS, assert_cases, rule_spec};
 use super::churn_model::{SCRAPE_SECONDS, Workload};
 
 /// The alert has fired with these labels, and with no others, until `quiet` scrapes after the last event.
@@ -30,7 +30,7 @@ fn fires(name: &str, workload: Workload) -> Value {
 
 /// Runs only the rules about churn.
 fn assert_all(values: &[&str], cases: &[Value]) {
-    let mut rules = spec(&[&["--namespace=n"], values].concat());
+    let mut rules = rule_spec(&[&["--namespace=n"], values].concat());
     for group in rules["groups"].as_array_mut().unwrap() {
         group["rules"]
             .as_array_mut()
@@ -41,7 +41,7 @@ fn assert_all(values: &[&str], cases: &[Value]) {
     assert_cases(&file.to_string(), &rules);
 }
 
-fn of(replicas: usize) -> Workload {
+fn deployment(replicas: usize) -> Workload {
     Workload::deployment("l").installed(replicas)
 }
 
@@ -49,7 +49,7 @@ fn of(replicas: usize) -> Workload {
 fn an_installation_is_not_churn_even_for_the_lowest_threshold() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.threshold=1"],
-        &[quiet("ten replicas", of(10)), fires("one crash", of(3).leader_killed(1))],
+        &[quiet("ten replicas", deployment(10)), fires("one crash", deployment(3).leader_killed(1))],
     );
 }
 
@@ -58,18 +58,18 @@ fn a_leader_that_is_killed_in_a_loop_is_churn_and_so_is_a_long_rollout() {
     assert_all(
         &[],
         &[
-            quiet("a rollout of three", of(3).rolled_out()),
-            fires("a rollout that moves the work ten times", of(10).rolled_out()),
-            quiet("three crashes", of(10).leader_killed(3)),
-            fires("four crashes", of(10).leader_killed(4)),
-            quiet("three deletions", of(10).leader_deleted(3)),
-            fires("four deletions", of(10).leader_deleted(4)),
-            fires("each process is scraped once", of(1).leader_killed(4)),
-            fires("each pod is scraped once", of(1).leader_deleted(4)),
-            fires("deletions after a rollout", of(3).rolled_out().leader_deleted(4)),
+            quiet("a rollout of three", deployment(3).rolled_out()),
+            fires("a rollout that moves the work ten times", deployment(10).rolled_out()),
+            quiet("three crashes", deployment(10).leader_killed(3)),
+            fires("four crashes", deployment(10).leader_killed(4)),
+            quiet("three deletions", deployment(10).leader_deleted(3)),
+            fires("four deletions", deployment(10).leader_deleted(4)),
+            fires("each process is scraped once", deployment(1).leader_killed(4)),
+            fires("each pod is scraped once", deployment(1).leader_deleted(4)),
+            fires("deletions after a rollout", deployment(3).rolled_out().leader_deleted(4)),
             fires("deletions in a StatefulSet", Workload::stateful_set().installed(3).leader_deleted(4)),
             fires("crashes after a rollout of standbys", {
-                let mut workload = of(10);
+                let mut workload = deployment(10);
                 workload.revision += 1;
                 workload.add(0);
                 workload.leader_killed(4)
@@ -83,13 +83,13 @@ fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.window=3m"],
         &[
-            quiet("two crashes", of(3).crashing(2)),
-            quiet("three crashes", of(1).crashing(3)),
-            fires("four crashes of one replica", of(1).crashing(4)),
-            fires("four crashes of three replicas", of(3).crashing(4)),
-            fires("crashes after a rollout", of(3).rolled_out().crashing(4)),
-            quiet("a rollout after two crashes", of(3).crashing(2).idle(2).rolled_out()),
-            quiet("crashes further apart than the window", of(1).crashing(2).idle(12).crashing(2)),
+            quiet("two crashes", deployment(3).crashing(2)),
+            quiet("three crashes", deployment(1).crashing(3)),
+            fires("four crashes of one replica", deployment(1).crashing(4)),
+            fires("four crashes of three replicas", deployment(3).crashing(4)),
+            fires("crashes after a rollout", deployment(3).rolled_out().crashing(4)),
+            quiet("a rollout after two crashes", deployment(3).crashing(2).idle(2).rolled_out()),
+            quiet("crashes further apart than the window", deployment(1).crashing(2).idle(12).crashing(2)),
         ],
     );
 }
@@ -98,7 +98,10 @@ fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
 fn a_threshold_may_exceed_the_ten_changes_that_candidates_export() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.threshold=12"],
-        &[quiet("eleven crashes", of(2).leader_killed(11)), fires("twelve crashes", of(2).leader_killed(12))],
+        &[
+            quiet("eleven crashes", deployment(2).leader_killed(11)),
+            fires("twelve crashes", deployment(2).leader_killed(12)),
+        ],
     );
 }
 
@@ -111,7 +114,8 @@ fn pods_that_export_no_unplanned_changes_still_show_churn() {
             .retain(|one| !one["series"].to_string().contains("unplanned"));
         case
     };
-    let cases = [fires("killed", of(3).leader_killed(4)), fires("deleted", of(3).leader_deleted(4))];
+    let cases =
+        [fires("killed", deployment(3).leader_killed(4)), fires("deleted", deployment(3).leader_deleted(4))];
     assert_all(&[], &cases.map(of_earlier_release));
 }
 
@@ -119,7 +123,7 @@ fn pods_that_export_no_unplanned_changes_still_show_churn() {
 fn the_alert_of_a_set_names_only_the_set() {
     let set = |replicas| Workload::set(4).installed(replicas);
     assert_all(
-        &SEVERAL,
+        &ELECTION_SET_ARGS,
         &[
             quiet("three failures of a shard", set(3).failing(1, 3)),
             fires("four failures of a shard", set(3).failing(1, 4)),
@@ -130,17 +134,17 @@ fn the_alert_of_a_set_names_only_the_set() {
 
 #[test]
 fn each_injected_deployment_churns_by_itself() {
-    let of = |election| Workload::deployment(election).installed(3);
+    let deployment = |election| Workload::deployment(election).installed(3);
     let workloads = vec![
-        of("billing").leader_deleted(4),
-        of("import").crashing(4),
-        of("mail").rolled_out(),
-        of("reports").leader_killed(2),
-        of("search").leader_killed(2),
+        deployment("billing").leader_deleted(4),
+        deployment("import").crashing(4),
+        deployment("mail").rolled_out(),
+        deployment("reports").leader_killed(2),
+        deployment("search").leader_killed(2),
         Workload::deployment("cleanup").scheduled(8),
     ];
     assert_all(
-        &INJECTED,
+        &INJECTED_ARGS,
         &[case(
             "five Deployments and a CronJob",
             workloads,

@@ -1,14 +1,14 @@
 //! What workers learn that ask who leads, and what the notes say of it.
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 
-use super::harness::{chart, in_the_box, tool, values};
+use super::harness::{chart, render_with_bundled_voters, tool, values};
 
 /// Workers that ask the leader alone would all get a yes.
 #[test]
 fn no_service_leads_to_the_leader_unless_a_value_asks_for_it() {
     let services = |more: &[&str]| {
-        let all = in_the_box("helm-4", more);
+        let all = render_with_bundled_voters("helm-4", more);
         let services = all.iter().filter(|one| one["kind"] == "Service");
         services.map(|one| one["metadata"]["name"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
@@ -22,7 +22,7 @@ fn no_service_leads_to_the_leader_unless_a_value_asks_for_it() {
 fn notes_say_who_leads_and_what_to_expect() {
     let notes_with = |name: &str, more: &[&str]| {
         let install = ["install", "release", "--dry-run=client", "--namespace=space", "--values"];
-        let reported = said(tool("helm-4").args(install).args([values(name), chart()]).args(more));
+        let reported = stdout_of(tool("helm-4").args(install).args([values(name), chart()]).args(more));
         reported.split_once("NOTES:").unwrap().1.to_owned()
     };
     let notes = |name: &str| notes_with(name, &[]);

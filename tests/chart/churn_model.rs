@@ -30,7 +30,7 @@ pub struct Workload {
     leaders: Vec<(usize, usize)>,
     /// When the work or its candidate crashed.
     unplanned: Vec<usize>,
-    made: usize,
+    created_pods: usize,
     pub scrapes: usize,
     series: BTreeMap<String, BTreeMap<usize, usize>>,
 }
@@ -90,7 +90,7 @@ impl Workload {
         for _ in 0..times {
             let leader = self.leader();
             self.delete(leader);
-            self.add(self.made);
+            self.add(self.created_pods);
             self.scrape();
         }
         self
@@ -160,13 +160,13 @@ impl Workload {
     }
 
     pub fn add(&mut self, ordinal: usize) {
-        self.made += 1;
+        self.created_pods += 1;
         let name = if self.is_stateful {
             format!("{}-{ordinal}", self.election)
         } else {
-            format!("{}-5d4f6b7c8{}-x{:04}", self.election, self.revision + 4, self.made)
+            format!("{}-5d4f6b7c8{}-x{:04}", self.election, self.revision + 4, self.created_pods)
         };
-        self.pods.push(Pod { name, address: self.made, ..Pod::default() });
+        self.pods.push(Pod { name, address: self.created_pods, ..Pod::default() });
         if self.pods.len() == 1 {
             (0..self.leaders.len()).for_each(|election| self.elect(election, 0));
         } else if let Some(last) = self.shards.len().checked_sub(1) {

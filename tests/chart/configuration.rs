@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::harness::{object, objects, rendered_with, values_files};
 
 /// Gives a configuration to `quorate`, with the Secrets' files and that of the elections at another place.
-pub fn assert_taken(name: &str, text: &str) {
+pub fn assert_config_accepted(name: &str, text: &str) {
     let folder = tempfile::tempdir().unwrap();
     let secrets = folder.path().to_str().unwrap();
     let text = text.replace("/etc/quorate-secrets", secrets);
@@ -47,7 +47,7 @@ fn the_binary_takes_what_the_chart_writes() {
     for values in values_files() {
         let all = objects(&rendered_with("helm-4", &values, &[]));
         let map = all.iter().find(|one| one["data"]["quorate.yaml"].is_string()).unwrap();
-        assert_taken(&values.display().to_string(), map["data"]["quorate.yaml"].as_str().unwrap());
+        assert_config_accepted(&values.display().to_string(), map["data"]["quorate.yaml"].as_str().unwrap());
     }
 }
 

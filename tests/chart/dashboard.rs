@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::alerts::{assert_cases, exported, recorded, series};
+use super::alerts::{assert_cases, exported_series, recorded_series, series};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
 
 pub fn dashboard() -> Value {
@@ -39,12 +39,12 @@ fn promtool_parses_every_query() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("queries.yaml");
     fs::write(&file, json!({"groups": [{"name": "panels", "rules": rules}]}).to_string()).unwrap();
-    said(tool("promtool").args(["check", "rules"]).arg(&file));
+    stdout_of(tool("promtool").args(["check", "rules"]).arg(&file));
 }
 
 #[test]
 fn every_series_of_a_panel_exists() {
-    let exported = &exported() | &recorded();
+    let exported = &exported_series() | &recorded_series();
     let named: BTreeSet<_> =
         expressions(&dashboard()).iter().flat_map(|expression| series(expression)).collect();
     let absent: Vec<_> = named.difference(&exported).collect();

@@ -1,13 +1,13 @@
 //! The chart without values, and values that have no effect. `tests/cluster/first_steps.rs` installs it so.
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 
-use super::harness::{BUNDLED_VOTERS, HELMS, chart, library, tool};
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, library_chart, tool};
 
 #[test]
 fn lint_is_quiet_and_nothing_else_gets_voters_without_a_cluster() {
     for helm in HELMS {
-        for chart in [chart(), library()] {
+        for chart in [chart(), library_chart()] {
             let output = tool(helm).args(["lint", "--strict"]).arg(&chart).output().unwrap();
             let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
             assert_eq!(
@@ -33,7 +33,7 @@ fn lint_is_quiet_and_nothing_else_gets_voters_without_a_cluster() {
 fn the_notes_name_each_value_without_effect_and_its_remedy() {
     let warnings = |values: &str| {
         let install = ["install", "release", "--dry-run=client", "--set", values];
-        let printed = said(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
+        let printed = stdout_of(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
         let (_, notes) = printed.split_once("NOTES:").unwrap();
         notes.lines().filter(|line| line.contains("no effect")).collect::<Vec<_>>().join("\n")
     };

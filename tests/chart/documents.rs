@@ -3,21 +3,21 @@
 use std::fs;
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::Value;
 
-use super::harness::{HELMS, chart, copied, library, package, tool};
+use super::harness::{HELMS, chart, copy_dir, library_chart, repo_root, tool};
 
 #[test]
 fn the_tables_of_values_are_those_that_are_generated() {
-    for chart in [chart(), library()] {
+    for chart in [chart(), library_chart()] {
         let folder = tempfile::tempdir().unwrap();
         let readme = folder.path().join("README.md");
         fs::copy(chart.join("README.md"), &readme).unwrap();
         let generator = ".tools/chart/node_modules/@bitnami/readme-generator-for-helm/bin/index.js";
         let mut command = Command::new("node");
-        command.arg(package().join(generator)).arg("--values").arg(chart.join("values.yaml"));
-        said(command.arg("--readme").arg(&readme));
+        command.arg(repo_root().join(generator)).arg("--values").arg(chart.join("values.yaml"));
+        stdout_of(command.arg("--readme").arg(&readme));
         let is_same =
             fs::read_to_string(&readme).unwrap() == fs::read_to_string(chart.join("README.md")).unwrap();
         assert!(is_same, "{}/README.md is not what values.yaml says: run make chart", chart.display());
@@ -27,10 +27,11 @@ fn the_tables_of_values_are_those_that_are_generated() {
 #[test]
 fn the_library_has_what_the_chart_has() {
     let folder = tempfile::tempdir().unwrap();
-    let script = package().join("scripts/share-templates.sh");
-    said(Command::new(script).arg(folder.path()));
+    let script = repo_root().join("scripts/share-templates.sh");
+    stdout_of(Command::new(script).arg(folder.path()));
     for file in ["templates/_shared.tpl", "files/alerts.yaml"] {
-        let is_same = fs::read(folder.path().join(file)).unwrap() == fs::read(library().join(file)).unwrap();
+        let is_same =
+            fs::read(folder.path().join(file)).unwrap() == fs::read(library_chart().join(file)).unwrap();
         assert!(is_same, "charts/quorate-sidecar/{file} is not what charts/quorate says: run make chart");
     }
 }
@@ -38,15 +39,15 @@ fn the_library_has_what_the_chart_has() {
 #[test]
 fn the_manifests_are_what_the_chart_renders() {
     let folder = tempfile::tempdir().unwrap();
-    let script = package().join("scripts/render-manifests.sh");
-    said(Command::new(script).arg(folder.path()));
+    let script = repo_root().join("scripts/render-manifests.sh");
+    stdout_of(Command::new(script).arg(folder.path()));
     let mut names: Vec<_> =
         fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
     assert_eq!(names, ["in-the-box.yaml", "own-voters.yaml"]);
     for name in names {
         let read = |folder: &std::path::Path| fs::read_to_string(folder.join(&name)).unwrap();
-        let is_same = read(folder.path()) == read(&package().join("deploy/manifests"));
+        let is_same = read(folder.path()) == read(&repo_root().join("deploy/manifests"));
         assert!(is_same, "deploy/manifests/{} is not what the chart renders: run make chart", name.display());
     }
 }
@@ -68,7 +69,7 @@ fn the_schema_and_the_values_have_the_same_keys() {
             compare(&format!("{path}.{key}"), value, &properties[key]);
         }
     }
-    for chart in [chart(), library()] {
+    for chart in [chart(), library_chart()] {
         let values: Value =
             serde_yaml::from_str(&fs::read_to_string(chart.join("values.yaml")).unwrap()).unwrap();
         let schema: Value =
@@ -79,7 +80,7 @@ fn the_schema_and_the_values_have_the_same_keys() {
 
 #[test]
 fn the_charts_version_is_the_program_s() {
-    for chart in [chart(), library()] {
+    for chart in [chart(), library_chart()] {
         let text = fs::read_to_string(chart.join("Chart.yaml")).unwrap();
         let chart: Value = serde_yaml::from_str(&text).unwrap();
         assert_eq!(chart["appVersion"], env!("CARGO_PKG_VERSION"));
@@ -90,9 +91,9 @@ fn the_charts_version_is_the_program_s() {
 fn packages_hold_what_belongs_there() {
     for helm in HELMS {
         let folder = tempfile::tempdir().unwrap();
-        said(tool(helm).arg("package").arg(chart()).arg("--destination").arg(folder.path()));
+        stdout_of(tool(helm).arg("package").arg(chart()).arg("--destination").arg(folder.path()));
         let archive = fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().path();
-        let names = said(Command::new("tar").arg("-tzf").arg(&archive));
+        let names = stdout_of(Command::new("tar").arg("-tzf").arg(&archive));
         for wanted in [
             "values.schema.json",
             "README.md",
@@ -109,14 +110,14 @@ fn packages_hold_what_belongs_there() {
 /// Helm 4 writes the times of the files into the archive, Helm 3 the time of day.
 #[test]
 fn files_of_the_same_time_make_the_same_package() {
-    for chart in [chart(), library()] {
+    for chart in [chart(), library_chart()] {
         let packaged = || {
             let folder = tempfile::tempdir().unwrap();
-            copied(&chart, folder.path());
+            copy_dir(&chart, folder.path());
             let copy = folder.path().join(chart.file_name().unwrap());
             let find = ["-exec", "touch", "--date=@1700000000", "{}", "+"];
-            said(Command::new("find").arg(&copy).args(find));
-            said(tool("helm-4").arg("package").arg(&copy).arg("-d").arg(folder.path()));
+            stdout_of(Command::new("find").arg(&copy).args(find));
+            stdout_of(tool("helm-4").arg("package").arg(&copy).arg("-d").arg(folder.path()));
             let name = copy.file_name().unwrap().to_str().unwrap();
             fs::read(folder.path().join(format!("{name}-{}.tgz", env!("CARGO_PKG_VERSION")))).unwrap()
         };
@@ -127,7 +128,7 @@ fn files_of_the_same_time_make_the_same_package() {
 /// A package has neither the repository's pages nor the other chart.
 #[test]
 fn a_readme_links_to_nothing_outside_of_its_package() {
-    for chart in [chart(), library()] {
+    for chart in [chart(), library_chart()] {
         let readme = fs::read_to_string(chart.join("README.md")).unwrap();
         for target in readme.split("](").skip(1).map(|rest| rest.split([')', '#']).next().unwrap()) {
             let is_packaged = !target.contains("..") && chart.join(target).exists();

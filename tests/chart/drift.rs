@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::harness::{containers, in_the_box, object, objects};
-use super::sidecar::Consumer;
+use super::harness::{containers, object, objects, render_with_bundled_voters};
+use super::sidecar::ParentChart;
 use super::work_release::{WorkRelease, options, variable};
 
 fn deployment(all: &[Value]) -> Value {
@@ -27,7 +27,9 @@ fn injected(container: &Value, flags: &[&str]) -> Value {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, manifest.to_string()).unwrap();
     let mut inject = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    deployment(&objects(&said(inject.args(["inject", "--release=release"]).args(flags).arg(file.path()))))
+    deployment(&objects(&stdout_of(
+        inject.args(["inject", "--release=release"]).args(flags).arg(file.path()),
+    )))
 }
 
 /// The container that the kubelet probes.
@@ -54,7 +56,7 @@ fn probes(container: &Value) -> [Value; 3] {
 }
 
 /// What all three have to write alike. A setting of the Pod counts for its container.
-fn common(deployment: &Value) -> Value {
+fn shared_fields(deployment: &Value) -> Value {
     let container = candidate(deployment);
     let of_pod = &deployment["template"]["spec"]["securityContext"];
     let security = [
@@ -75,16 +77,17 @@ fn common(deployment: &Value) -> Value {
 
 #[test]
 fn a_candidate_without_a_command_is_the_same_in_all_three() {
-    let consumer = Consumer::new("helm-4");
+    let consumer = ParentChart::new("helm-4");
     let worker = json!({"name": "orders", "image": "orders:v1"});
     for readiness in ["candidate", "leader"] {
-        let chart = deployment(&in_the_box("helm-4", &[&format!("--set=readiness={readiness}")]));
+        let chart =
+            deployment(&render_with_bundled_voters("helm-4", &[&format!("--set=readiness={readiness}")]));
         let values =
             format!("--set=quorate.readiness={readiness},quorate.health.command=,quorate.health.image=");
         let library = deployment(&objects(&consumer.rendered("helm-4", &[&values])));
         let inject = injected(&worker, &["--mode=sidecar", "--readiness", readiness]);
-        assert_eq!(common(&library), common(&chart), "the library chart, {readiness}");
-        assert_eq!(common(&inject), common(&chart), "inject, {readiness}");
+        assert_eq!(shared_fields(&library), shared_fields(&chart), "the library chart, {readiness}");
+        assert_eq!(shared_fields(&inject), shared_fields(&chart), "inject, {readiness}");
     }
 }
 

@@ -9,22 +9,22 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since};
+use quorate_testkit::candidate::{Launch, Voters, boot_time, children, eventually, since};
 use serde_json::Value;
 
-use super::configuration::{assert_mounted, assert_taken};
-use super::harness::{assert_restricted, containers, object, objects, package, pods, tool, validate};
+use super::configuration::{assert_config_accepted, assert_mounted};
+use super::harness::{assert_restricted, containers, object, objects, pods, repo_root, tool, validate};
 
 const TTL: Duration = Duration::from_secs(3);
 
 fn manifests() -> Vec<PathBuf> {
-    let folder = package().join("deploy/examples");
+    let folder = repo_root().join("deploy/examples");
     let files = ["nightly.yaml", "queue-consumer.yaml", "python-worker.yaml", "prometheus.yaml"];
     files.iter().map(|file| folder.join(file)).collect()
 }
 
 pub fn example(name: &str) -> Vec<Value> {
-    objects(&fs::read_to_string(package().join("deploy/examples").join(name)).unwrap())
+    objects(&fs::read_to_string(repo_root().join("deploy/examples").join(name)).unwrap())
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn the_program_takes_their_configurations_and_finds_its_files() {
             assert!(name.ends_with("prometheus.yaml"), "{name}");
             continue;
         };
-        assert_taken(&name, text);
+        assert_config_accepted(&name, text);
         let (_, pod) = pods(&all)[0];
         let is_candidate = |one: &&Value| {
             one["args"][0] == "run"
@@ -82,14 +82,18 @@ fn the_example_prometheus_takes_its_configuration_and_the_rules() {
     assert!(text.contains("regex: quorate}") && text.contains("target_label: quorate_dev_release"), "{text}");
     fs::write(folder.path().join("configuration"), text).unwrap();
 
-    let manual = fs::read_to_string(package().join("deploy/examples/README.md")).unwrap();
+    let manual = fs::read_to_string(repo_root().join("deploy/examples/README.md")).unwrap();
     let begin = manual.find("helm template leader").unwrap();
     let line = &manual[begin..begin + manual[begin..].find(" >rules.yaml").unwrap()];
     let path = format!("{}:/usr/bin:/bin", folder.path().display());
-    std::os::unix::fs::symlink(package().join(".tools/chart/bin/helm-4"), folder.path().join("helm"))
+    std::os::unix::fs::symlink(repo_root().join(".tools/chart/bin/helm-4"), folder.path().join("helm"))
         .unwrap();
-    let rules =
-        Command::new("bash").args(["-euc", line]).env("PATH", path).current_dir(package()).output().unwrap();
+    let rules = Command::new("bash")
+        .args(["-euc", line])
+        .env("PATH", path)
+        .current_dir(repo_root())
+        .output()
+        .unwrap();
     assert!(rules.status.success(), "{}", String::from_utf8_lossy(&rules.stderr));
     fs::write(folder.path().join("rules.yaml"), &rules.stdout).unwrap();
     for check in [["check", "rules", "rules.yaml"], ["check", "config", "configuration"]] {
@@ -107,9 +111,9 @@ fn the_labelled_workloads_are_valid() {
 }
 
 /// What a container would run; ended with its value.
-pub struct Running(pub Child);
+pub struct ChildGuard(pub Child);
 
-impl Running {
+impl ChildGuard {
     /// Sends TERM, unless it has ended: its number may be another process's by now.
     pub fn terminate(&mut self) {
         if matches!(self.0.try_wait(), Ok(None)) {
@@ -118,11 +122,11 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         // It ends at TERM, as a container's does; the second is for one that does not.
         self.terminate();
-        let begun = boot();
+        let begun = boot_time();
         while matches!(self.0.try_wait(), Ok(None)) && since(begun) < TTL {
             std::thread::sleep(Duration::from_millis(10));
         }
@@ -133,7 +137,7 @@ impl Drop for Running {
 
 /// The consumer's script, as its container runs it.
 struct Consumer {
-    script: Running,
+    script: ChildGuard,
     reported: PathBuf,
 }
 
@@ -152,7 +156,7 @@ impl Consumer {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        Self { script: Running(script), reported }
+        Self { script: ChildGuard(script), reported }
     }
 
     /// Whether it is between two attempts.
@@ -169,7 +173,7 @@ impl Consumer {
 
 #[test]
 fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_one() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let queue = Version::Redis70.start();
     let folder = tempfile::tempdir().unwrap();
     let status = folder.path().join("status");
@@ -187,11 +191,11 @@ fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_o
         assert_eq!(document["role"], "leader", "a stopped process cannot take its word back");
         Duration::from_nanos(document["bootDeadlineNs"].as_u64().unwrap())
     };
-    eventually("its word is over", || boot() > deadline());
+    eventually("its word is over", || boot_time() > deadline());
     // A request that it began in time may arrive late; only a newer term refuses that.
     eventually("no request is under way", || consumer.is_sleeping());
     order("second");
-    let begun = boot();
+    let begun = boot_time();
     while since(begun) < TTL {
         assert!(!consumer.reported().contains("second"), "taken after the deadline");
         std::thread::sleep(Duration::from_millis(50));
@@ -201,7 +205,7 @@ fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_o
 
     queue.command(&["SET", "{orders}:term", "9007199254740991"]).unwrap();
     order("third");
-    let begun = boot();
+    let begun = boot_time();
     while since(begun) < TTL {
         assert!(!consumer.reported().contains("third"), "taken after a newer leader");
         std::thread::sleep(Duration::from_millis(50));

@@ -4,17 +4,17 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, in_the_box, object, objects, pods, rendered_with, values};
-use super::platforms::with;
-use super::sidecar::Consumer;
+use super::harness::{HELMS, object, objects, pods, render_with_bundled_voters, rendered_with, values};
+use super::platforms::render_validated;
+use super::sidecar::ParentChart;
 
-fn all() -> Vec<Value> {
+fn render_familiar_values() -> Vec<Value> {
     objects(&rendered_with("helm-4", &values("familiar-names"), &[]))
 }
 
 #[test]
 fn what_has_a_counterpart_reaches_the_candidates() {
-    let all = all();
+    let all = render_familiar_values();
     let candidates = object(&all, "Deployment", "");
     let rollout =
         ["replicas", "minReadySeconds", "progressDeadlineSeconds"].map(|key| &candidates["spec"][key]);
@@ -78,7 +78,7 @@ fn a_spread_constraint_replaces_the_same_one_of_the_chart() {
     let set =
         format!("--set-json=topologySpreadConstraints={own},bundledVoters.topologySpreadConstraints={own}");
     for helm in HELMS {
-        let all = in_the_box(helm, &[&set]);
+        let all = render_with_bundled_voters(helm, &[&set]);
         for kind in ["Deployment", "StatefulSet"] {
             let constraints =
                 &object(&all, kind, "")["spec"]["template"]["spec"]["topologySpreadConstraints"];
@@ -93,7 +93,7 @@ fn a_spread_constraint_replaces_the_same_one_of_the_chart() {
 fn the_token_is_mounted_on_request() {
     for (automount, is_mounted) in [("auto", false), ("false", false), ("true", true)] {
         let set = format!("serviceAccount.automount={automount}");
-        let all = in_the_box("helm-4", &["--set", &set]);
+        let all = render_with_bundled_voters("helm-4", &["--set", &set]);
         let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
         assert_eq!(pod["automountServiceAccountToken"], is_mounted, "{automount}");
         let egress = &object(&all, "NetworkPolicy", "release-quorate")["spec"]["egress"];
@@ -120,7 +120,7 @@ fn numbers_in_the_environment_become_text() {
         assert_eq!(json!(texts), json!(["10000000", "0.5", "true", "07", null]), "{helm}");
 
         let variable = r#"quorate.extraEnv=[{"name": "A", "value": 5}]"#;
-        let all = objects(&Consumer::new(helm).rendered(helm, &["--set-json", variable]));
+        let all = objects(&ParentChart::new(helm).rendered(helm, &["--set-json", variable]));
         let sidecar = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["initContainers"][1];
         assert!(
             sidecar["env"].as_array().unwrap().contains(&json!({"name": "A", "value": "5"})),
@@ -143,7 +143,7 @@ fn numbers_become_text_wherever_kubernetes_takes_text_only() {
         "extraContainers": [container("next")],
     });
     for helm in HELMS {
-        let all = with(helm, &values);
+        let all = render_validated(helm, &values);
         let pod = |kind: &str| &object(&all, kind, "")["spec"]["template"]["spec"];
         let candidates = pod("Deployment");
         assert_eq!(pod("StatefulSet")["tolerations"], toleration(json!("7")));
@@ -160,7 +160,7 @@ fn numbers_become_text_wherever_kubernetes_takes_text_only() {
 
 #[test]
 fn common_labels_are_on_all_objects_and_pods_and_select_nothing() {
-    let all = all();
+    let all = render_familiar_values();
     for one in &all {
         assert_eq!(one["metadata"]["labels"]["team"], "shop", "{one}");
         assert_eq!(one["metadata"]["labels"]["app.kubernetes.io/part-of"], "shop", "{one}");
@@ -177,7 +177,7 @@ fn common_labels_are_on_all_objects_and_pods_and_select_nothing() {
 
 #[test]
 fn global_registries_and_secrets_serve_all_images_that_name_no_registry() {
-    let all = all();
+    let all = render_familiar_values();
     let images: Vec<_> = pods(&all).iter().map(|(_, pod)| pod["containers"][0]["image"].clone()).collect();
     assert_eq!(images.len(), 3);
     assert!(images.contains(&json!("mirror.example.internal/valkey/valkey:8.1")), "{images:?}");
@@ -191,7 +191,7 @@ fn global_registries_and_secrets_serve_all_images_that_name_no_registry() {
     }
     let image = |repository: &str| {
         let set = format!("image.repository={repository},global.imageRegistry=mirror:5000/");
-        let all = in_the_box("helm-4", &["--set", &set]);
+        let all = render_with_bundled_voters("helm-4", &["--set", &set]);
         object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
     };
     assert_eq!(image("team/quorate"), "mirror:5000/team/quorate:0.5.0");
@@ -215,7 +215,7 @@ fn global_values_of_another_shape_are_left_to_other_charts() {
     ] {
         let set = format!("global={global}");
         for helm in HELMS {
-            let all = in_the_box(helm, &["--set-json", &set]);
+            let all = render_with_bundled_voters(helm, &["--set-json", &set]);
             let image = |kind: &str| {
                 object(&all, kind, "")["spec"]["template"]["spec"]["containers"][0]["image"].clone()
             };
@@ -228,7 +228,7 @@ fn global_values_of_another_shape_are_left_to_other_charts() {
 
 #[test]
 fn common_names_reach_their_objects() {
-    let all = all();
+    let all = render_familiar_values();
     let candidates = object(&all, "Deployment", "");
     assert_eq!(candidates["metadata"]["annotations"], json!({"reloader.stakater.com/auto": "true"}));
     assert_eq!(candidates["spec"]["revisionHistoryLimit"], 0);
@@ -259,7 +259,7 @@ fn work_takes_registry_args_and_env_as_containers_of_other_charts_do() {
     let work =
         json!({"image": image, "command": ["orders"], "args": ["--all"], "env": [{"name": "A", "value": 1}]});
     let values = json!({"global": {"imageRegistry": "mirror"}, "bundledVoters": {"enabled": true}, "mode": "exec", "work": work});
-    let all = with("helm-3", &values);
+    let all = render_validated("helm-3", &values);
     let work = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0];
     assert_eq!(work["image"], "own:5000/orders:v1");
     let command = work["command"].as_array().unwrap();

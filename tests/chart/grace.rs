@@ -9,7 +9,7 @@ const GRACE: &str = "terminationGracePeriodSeconds";
 const DRAIN: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
 
 /// The grace period, and the time that a candidate gives its work.
-fn times(values: &Value) -> Value {
+fn grace_and_drain_timeout(values: &Value) -> Value {
     let all = WorkRelease::new(values).objects();
     let text = all.iter().find_map(|one| one["data"]["quorate.yaml"].as_str()).unwrap();
     let configuration: Value = serde_yaml::from_str(text).unwrap();
@@ -38,7 +38,7 @@ fn the_work_stops_within_the_grace_period_and_may_use_it() {
         (json!({GRACE: 300, "work": {"wrapping": "0.1"}}), json!([300, "30s"])),
         (json!({GRACE: 20, "extraEnv": [{"name": DRAIN, "value": "5s"}]}), json!([20, "5s"])),
     ] {
-        assert_eq!(times(&values), expected, "{values}");
+        assert_eq!(grace_and_drain_timeout(&values), expected, "{values}");
     }
 }
 

@@ -11,30 +11,30 @@ use quorate_testkit::process::outcome;
 use serde_json::{Value, json};
 
 /// What is promised: the oldest with native sidecars, one between, the newest.
-pub const VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];
+pub const KUBERNETES_VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
 /// A release that renders with nothing but bundled voters.
 pub const BUNDLED_VOTERS: [&str; 2] = ["--set", "bundledVoters.enabled=true"];
 
-pub fn package() -> &'static Path {
+pub fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 pub fn chart() -> PathBuf {
-    package().join("charts/quorate")
+    repo_root().join("charts/quorate")
 }
 
 /// The library chart for sidecars.
-pub fn library() -> PathBuf {
-    package().join("charts/quorate-sidecar")
+pub fn library_chart() -> PathBuf {
+    repo_root().join("charts/quorate-sidecar")
 }
 
 /// A program that `scripts/tools.sh chart` installs.
 pub fn tool(name: &str) -> Command {
-    let path = package().join(".tools/chart/bin").join(name);
+    let path = repo_root().join(".tools/chart/bin").join(name);
     assert!(path.exists(), "{} is not there: run scripts/tools.sh chart", path.display());
     let mut command = Command::new(path);
-    command.env("PYTHONPATH", package().join(".tools/chart/python"));
+    command.env("PYTHONPATH", repo_root().join(".tools/chart/python"));
     if HELMS.contains(&name) {
         // It runs for a tenth of a second, of which collecting garbage would be a third.
         command.envs([("GOGC", "off"), ("GOMAXPROCS", "1")]);
@@ -69,7 +69,7 @@ pub fn rendered<S: AsRef<OsStr>>(helm: &str, more: &[S]) -> String {
 }
 
 /// What is rendered with bundled voters, and more.
-pub fn in_the_box(helm: &str, more: &[&str]) -> Vec<Value> {
+pub fn render_with_bundled_voters(helm: &str, more: &[&str]) -> Vec<Value> {
     objects(&rendered(helm, &[&BUNDLED_VOTERS[..], more].concat()))
 }
 
@@ -118,7 +118,7 @@ pub fn validate(text: &str, others: &[&str]) -> Result<(), String> {
     // One process for all tests, because it starts slowly. It ends with its input, when this process ends.
     static VALIDATOR: LazyLock<Mutex<(ChildStdin, BufReader<ChildStdout>)>> = LazyLock::new(|| {
         let mut command = tool("python");
-        command.arg(package().join("scripts/chart/validate.py")).args(VERSIONS);
+        command.arg(repo_root().join("scripts/chart/validate.py")).args(KUBERNETES_VERSIONS);
         let Child { stdin, stdout, .. } =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         Mutex::new((stdin.unwrap(), BufReader::new(stdout.unwrap())))
@@ -159,7 +159,7 @@ pub fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// A copy of a folder in another one.
-pub fn copied(from: &Path, into: &Path) {
+pub fn copy_dir(from: &Path, into: &Path) {
     fs::create_dir_all(into).unwrap();
     assert!(Command::new("cp").arg("-r").args([from, into]).status().unwrap().success());
 }

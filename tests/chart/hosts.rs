@@ -7,26 +7,26 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
-use quorate_testkit::manual::{Shown, blocks, page};
-use quorate_testkit::process::said;
+use quorate_testkit::manual::{DocumentedOutput, blocks, page};
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::alerts::{alert, assert_cases, series};
 use super::dashboard::{dashboard, expressions};
-use super::harness::{package, tool};
-use super::monitoring::{Monitoring, shipped};
+use super::harness::{repo_root, tool};
+use super::monitoring::{Monitoring, shipped_manifest};
 
 const TTL: Duration = Duration::from_secs(10);
 
 pub fn rules() -> Value {
-    serde_yaml::from_str(&fs::read_to_string(package().join("deploy/hosts/alerts.yaml")).unwrap()).unwrap()
+    serde_yaml::from_str(&fs::read_to_string(repo_root().join("deploy/hosts/alerts.yaml")).unwrap()).unwrap()
 }
 
 #[test]
 fn the_plain_rule_files_are_what_the_chart_renders() {
-    let rendered = said(&mut Command::new(package().join("scripts/render-alerts.sh")));
+    let rendered = stdout_of(&mut Command::new(repo_root().join("scripts/render-alerts.sh")));
     for folder in ["deploy/hosts", "charts/quorate/files"] {
-        let file = package().join(folder).join("alerts.yaml");
+        let file = repo_root().join(folder).join("alerts.yaml");
         assert!(!file.is_symlink(), "a link breaks downloads and mounts");
         let is_same = fs::read_to_string(file).unwrap().trim_end() == rendered.trim_end();
         assert!(is_same, "{folder}/alerts.yaml is out of date: run make chart");
@@ -39,7 +39,7 @@ fn by_the_page_one_command_renders_the_rules_for_another_window_and_ttl() {
     let command = commands.iter().find(|block| block.contains("render-alerts.sh")).unwrap();
     let command =
         command.replace(">quorate-alerts.yaml", "--set prometheusRule.alerts.NoLeader.severity=page");
-    let text = said(Command::new("bash").args(["-ec", &command]).current_dir(package()));
+    let text = stdout_of(Command::new("bash").args(["-ec", &command]).current_dir(repo_root()));
     let rules: Value = serde_yaml::from_str(&text).unwrap();
     assert_cases("tests: []", &rules);
     assert_eq!(alert(&rules, "NoLeader")["for"], "90000ms");
@@ -48,7 +48,7 @@ fn by_the_page_one_command_renders_the_rules_for_another_window_and_ttl() {
 }
 
 /// The page's scrape configuration.
-pub fn job() -> Value {
+pub fn scrape_job() -> Value {
     serde_yaml::from_str::<Value>(&blocks("operate/monitoring.md", "yaml")[0]).unwrap()["scrape_configs"][0]
         .take()
 }
@@ -70,11 +70,11 @@ fn scrape_configs(hosts: &[Agent]) -> Value {
 }
 
 /// What a query of the page prints, with the page's names for the candidates.
-fn query(shown: &Shown, monitoring: &Monitoring, hosts: &[Agent]) -> String {
+fn query(shown: &DocumentedOutput, monitoring: &Monitoring, hosts: &[Agent]) -> String {
     let line = shown.commands().replace("localhost:9090", &monitoring.prometheus.to_string());
     let (command, expression) = line.trim_end().split_once(" '").unwrap();
     let printed =
-        said(tool("promtool").args(command.split(' ').skip(1)).arg(expression.trim_end_matches('\'')));
+        stdout_of(tool("promtool").args(command.split(' ').skip(1)).arg(expression.trim_end_matches('\'')));
     let with_name = |text: String, host: &Agent| {
         text.replace(&host.address.to_string(), &format!("{}:9797", host.identity))
     };
@@ -92,12 +92,12 @@ fn switch_back_and_forth(voters: &Voters) {
     shell.args(["-ec", &line.replace("sleep 15", "sleep 1")]).env_clear();
     shell.env("PATH", format!("{}:{}", folder.display(), env::var("PATH").unwrap()));
     shell.env("QUORATE_ELECTION", "orders").env("QUORATE_VOTERS", urls.join(","));
-    said(shell.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
+    stdout_of(shell.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
 }
 
 #[test]
 fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboard() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let first = Launch::new("host-1", voters.urls(), TTL).start();
     eventually("the first one leads", || first.leads());
     let hosts = [first, Launch::new("host-2", voters.urls(), TTL).start()];
@@ -106,16 +106,16 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
     jobs[0]["metric_relabel_configs"] = json!([]);
     let monitoring = Monitoring::with_jobs(&rules(), &jobs);
 
-    let leaders = Shown::on("operate/monitoring.md", "query");
-    leaders.assert_becomes(|| query(&leaders, &monitoring, &hosts));
+    let leaders = DocumentedOutput::on("operate/monitoring.md", "query");
+    leaders.assert_eventually_matches(|| query(&leaders, &monitoring, &hosts));
     eventually("the rules have run", || !monitoring.query("quorate:lease_churn == 0").is_empty());
     assert_eq!(monitoring.fired(), [""; 0]);
 
     switch_back_and_forth(&voters);
-    let alert = Shown::on("operate/monitoring.md", "alert");
-    alert.assert_becomes(|| query(&alert, &monitoring, &hosts));
-    eventually("the alert arrives", || !monitoring.heard().is_empty());
-    let description = monitoring.heard()[0]["annotations"]["description"].to_string();
+    let alert = DocumentedOutput::on("operate/monitoring.md", "alert");
+    alert.assert_eventually_matches(|| query(&alert, &monitoring, &hosts));
+    eventually("the alert arrives", || !monitoring.received_alerts().is_empty());
+    let description = monitoring.received_alerts()[0]["annotations"]["description"].to_string();
     assert!(description.contains("The leader of production/orders changed 4 times"), "{description}");
 
     let has_data = |expression: &&String| {
@@ -135,7 +135,7 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
 
 #[test]
 fn by_the_page_prometheus_stores_at_most_132_series_per_pod_and_all_that_alerts_and_overview_read() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let hosts = [
         Launch::new("host-1", voters.urls(), TTL).start(),
         Launch::agent("host-2", voters.urls(), TTL).start(),
@@ -157,7 +157,7 @@ fn by_the_page_prometheus_stores_at_most_132_series_per_pod_and_all_that_alerts_
         runbooks.split("\n## ").any(|runbook| runbook.split("\n2. ").next().unwrap().contains(&title))
     };
     let first_steps: Vec<_> = dashboard["panels"].as_array().unwrap().iter().filter(is_first_step).collect();
-    let readers = json!([rules()["groups"][0], shipped("standbys.yaml"), overview, first_steps]);
+    let readers = json!([rules()["groups"][0], shipped_manifest("standbys.yaml"), overview, first_steps]);
     let mut needed = series(&readers.to_string().replace("\\n", " "));
     needed.retain(|name| name.starts_with("quorate_"));
     needed.insert(r#"quorate_renew_headroom_ratio_bucket{le="0.3"}"#.to_owned());

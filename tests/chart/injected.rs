@@ -4,10 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, assert_restricted, chart, containers, object, objects, package, tool, validate};
+use super::harness::{
+    HELMS, assert_restricted, chart, containers, object, objects, repo_root, tool, validate,
+};
 
 const QUORATE: &str = env!("CARGO_BIN_EXE_quorate");
 const WORK: &str = "\
@@ -30,7 +32,7 @@ spec:
 ";
 
 fn release(name: &str, values: &str) -> Vec<Value> {
-    objects(&said(tool("helm-4").args(["template", name]).arg(chart()).args([
+    objects(&stdout_of(tool("helm-4").args(["template", name]).arg(chart()).args([
         "--set=replicas=0",
         "--set",
         values,
@@ -42,7 +44,7 @@ pub fn injected(release: &[Value], more: &[&str]) -> String {
     let line = object(release, "ConfigMap", "-injected")["data"]["command"].as_str().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, WORK).unwrap();
-    said(Command::new(QUORATE).args(line.split(' ').skip(1)).args(more).arg(file.path()))
+    stdout_of(Command::new(QUORATE).args(line.split(' ').skip(1)).args(more).arg(file.path()))
 }
 
 pub fn template(manifests: &str) -> Value {
@@ -129,7 +131,8 @@ fn all_modes_are_valid_restricted_and_scraped() {
 /// With the lines of docs/kubernetes/install.md.
 #[test]
 fn helm_3_and_4_run_it_as_a_post_renderer() {
-    let page = fs::read_to_string(package().join("docs/kubernetes/install.md")).unwrap().replace("\\\n", "");
+    let page =
+        fs::read_to_string(repo_root().join("docs/kubernetes/install.md")).unwrap().replace("\\\n", "");
     let line =
         |start: &str| page.lines().find(|line| line.starts_with(start)).unwrap().split(" #").next().unwrap();
     let folder = tempfile::tempdir().unwrap();
@@ -143,10 +146,10 @@ fn helm_3_and_4_run_it_as_a_post_renderer() {
             command
                 .env("PATH", Path::new(QUORATE).parent().unwrap())
                 .env("HELM_DATA_HOME", folder.path().join(helm));
-            said(command.current_dir(within).args(line.split_whitespace().skip(1)))
+            stdout_of(command.current_dir(within).args(line.split_whitespace().skip(1)))
         };
         if helm == "helm-4" {
-            run(line("helm plugin install"), package());
+            run(line("helm plugin install"), repo_root());
         }
         let manifests = run(
             &line("helm upgrade --install billing").replace("upgrade --install", "template"),

@@ -3,12 +3,14 @@
 use serde_json::{Value, json};
 
 use super::alerts::assert_cases;
-use super::harness::{BUNDLED_VOTERS, HELMS, chart, in_the_box, object, rendered, template, validate};
+use super::harness::{
+    BUNDLED_VOTERS, HELMS, chart, object, render_with_bundled_voters, rendered, template, validate,
+};
 
 const ENABLED: &str = "--set=injector.enabled=true,replicas=0,namespaces={shop,billing}";
 
 fn with_injector(more: &[&str]) -> Vec<Value> {
-    in_the_box("helm-4", &[&[ENABLED], more].concat())
+    render_with_bundled_voters("helm-4", &[&[ENABLED], more].concat())
 }
 
 fn is_of_injector(one: &Value) -> bool {
@@ -16,7 +18,7 @@ fn is_of_injector(one: &Value) -> bool {
 }
 
 /// Each as `NAMESPACE: VERBS RESOURCES NAMES`.
-fn rights(all: &[Value]) -> Vec<String> {
+fn rbac_permissions(all: &[Value]) -> Vec<String> {
     let words = |list: &Value| {
         list.as_array().into_iter().flatten().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(",")
     };
@@ -35,7 +37,7 @@ fn rights(all: &[Value]) -> Vec<String> {
 
 #[test]
 fn it_is_off_by_default() {
-    assert!(!in_the_box("helm-4", &["--set=namespaces={shop}"]).iter().any(is_of_injector));
+    assert!(!render_with_bundled_voters("helm-4", &["--set=namespaces={shop}"]).iter().any(is_of_injector));
 }
 
 #[test]
@@ -76,17 +78,17 @@ fn it_has_the_rights_that_security_md_lists() {
         .push("cluster: get,patch mutatingwebhookconfigurations 0-release-quorate.space.quorate.dev".into());
     expected.push("space: get,patch secrets release-quorate-injector".into());
     expected.sort();
-    assert_eq!(rights(&with_injector(&[])), expected);
+    assert_eq!(rbac_permissions(&with_injector(&[])), expected);
 
     let more = |value: &str| {
-        let mut all = rights(&with_injector(&[value]));
+        let mut all = rbac_permissions(&with_injector(&[value]));
         all.retain(|right| !expected.contains(right));
         all
     };
     assert_eq!(more("--set=injector.registry.pullSecrets={a,b}"), in_each("get secrets a,b"));
     assert_eq!(more("--set=injector.registry.pullSecrets={*}"), in_each("get secrets"));
     assert_eq!(more("--set=injector.registry.pullSecrets={*},injector.registry.enabled=false"), [""; 0]);
-    let managed = rights(&with_injector(&["--set=injector.certManager.enabled=true"]));
+    let managed = rbac_permissions(&with_injector(&["--set=injector.certManager.enabled=true"]));
     assert!(!managed.concat().contains("patch") && !managed.concat().contains("cluster:"), "{managed:?}");
 }
 
@@ -103,10 +105,10 @@ fn it_never_waits_for_itself_and_survives_a_drain() {
 fn without_a_list_it_serves_its_own_namespace_and_needs_no_other_value() {
     let old_values = "injector.replicas=null,injector.registry=null,injector.policy=null,injector.certManager=null,\
                       injector.port=null,namespaces=null,traffic=null";
-    let all = in_the_box("helm-4", &["--set=injector.enabled=true", "--set", old_values]);
+    let all = render_with_bundled_voters("helm-4", &["--set=injector.enabled=true", "--set", old_values]);
     let webhook = &object(&all, "MutatingWebhookConfiguration", "")["webhooks"][0];
     assert_eq!(webhook["namespaceSelector"]["matchExpressions"][0]["values"], json!(["space"]));
-    let usual = in_the_box("helm-4", &["--set=injector.enabled=true"]);
+    let usual = render_with_bundled_voters("helm-4", &["--set=injector.enabled=true"]);
     assert!(all.iter().filter(|one| is_of_injector(one)).eq(usual.iter().filter(|one| is_of_injector(one))));
 }
 

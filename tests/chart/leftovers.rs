@@ -3,17 +3,17 @@
 
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, in_the_box, object, objects, template, validate};
-use super::upgrades::parent;
+use super::harness::{HELMS, object, objects, render_with_bundled_voters, template, validate};
+use super::upgrades::write_parent_chart;
 
 /// What the chart removes, given what there is: kind, name, and when.
-fn removed(more: &[&str], seen: &Value) -> Vec<[String; 3]> {
+fn removal_hooks(more: &[&str], seen: &Value) -> Vec<[String; 3]> {
     let call =
         "{{- with .Values.seen }}{{ include \"quorate.leftovers\" (list $.Subcharts.quorate .) }}{{ end }}\n";
     let seen = format!("seen={seen}");
     let texts = HELMS.map(|helm| {
         let folder = tempfile::tempdir().unwrap();
-        parent(folder.path(), call);
+        write_parent_chart(folder.path(), call);
         template(helm, folder.path(), &[&["--set-json", &seen], more].concat()).unwrap()
     });
     validate(&texts.concat(), &[]).unwrap();
@@ -59,7 +59,7 @@ fn lease(name: &str, labels: &Value, election: &str) -> Value {
         "spec": {"holderIdentity": "somebody"}}]})
 }
 
-fn gone(kind: &str, name: &str, when: &str) -> Vec<[String; 3]> {
+fn expected_removal(kind: &str, name: &str, when: &str) -> Vec<[String; 3]> {
     vec![[kind, name, when].map(str::to_owned)]
 }
 
@@ -67,9 +67,9 @@ fn gone(kind: &str, name: &str, when: &str) -> Vec<[String; 3]> {
 #[test]
 fn a_service_that_loses_its_selector_is_made_anew() {
     let with_selector = service(&json!({"app.kubernetes.io/instance": "release"}));
-    assert_eq!(removed(&SLICE, &with_selector), gone("Service", LEADER, "pre-upgrade"));
-    assert_eq!(removed(&SLICE, &service(&Value::Null)), [[""; 3]; 0]);
-    assert_eq!(removed(&LABEL, &with_selector), [[""; 3]; 0], "its endpoints follow the selector");
+    assert_eq!(removal_hooks(&SLICE, &with_selector), expected_removal("Service", LEADER, "pre-upgrade"));
+    assert_eq!(removal_hooks(&SLICE, &service(&Value::Null)), [[""; 3]; 0]);
+    assert_eq!(removal_hooks(&LABEL, &with_selector), [[""; 3]; 0], "its endpoints follow the selector");
 }
 
 #[test]
@@ -77,25 +77,44 @@ fn endpoints_that_a_leader_wrote_go_with_the_gate_and_with_the_election() {
     let name = format!("{LEADER}-ipv4");
     let ours = slice("quorate.dev", "space-release");
     // Not before the upgrade: the leader of then would write them again.
-    assert_eq!(removed(&LABEL, &ours), gone("EndpointSlice", &name, "pre-install,post-upgrade"));
-    assert_eq!(removed(&SLICE, &ours), [[""; 3]; 0]);
+    assert_eq!(
+        removal_hooks(&LABEL, &ours),
+        expected_removal("EndpointSlice", &name, "pre-install,post-upgrade")
+    );
+    assert_eq!(removal_hooks(&SLICE, &ours), [[""; 3]; 0]);
     let other = slice("quorate.dev", "another");
-    assert_eq!(removed(&SLICE, &other), gone("EndpointSlice", &name, "pre-install,pre-upgrade"));
-    assert_eq!(removed(&LABEL, &slice("endpointslice-controller.k8s.io", "")), [[""; 3]; 0]);
+    assert_eq!(
+        removal_hooks(&SLICE, &other),
+        expected_removal("EndpointSlice", &name, "pre-install,pre-upgrade")
+    );
+    assert_eq!(removal_hooks(&LABEL, &slice("endpointslice-controller.k8s.io", "")), [[""; 3]; 0]);
 }
 
 #[test]
 fn a_lease_goes_only_if_it_is_a_mirror() {
     let mirror = json!({"quorate.dev/mirror": "true"});
     let own = lease("space-release", &mirror, "space-release");
-    assert_eq!(removed(&MIRROR, &own), [[""; 3]; 0]);
-    assert_eq!(removed(&[], &own), gone("Lease", "space-release", "pre-install,post-upgrade"));
+    assert_eq!(removal_hooks(&MIRROR, &own), [[""; 3]; 0]);
+    assert_eq!(
+        removal_hooks(&[], &own),
+        expected_removal("Lease", "space-release", "pre-install,post-upgrade")
+    );
     let renamed = [&MIRROR[..], &["--set", "quorate.gates.leaseMirror.name=other"]].concat();
-    assert_eq!(removed(&renamed, &own), gone("Lease", "space-release", "pre-install,post-upgrade"));
+    assert_eq!(
+        removal_hooks(&renamed, &own),
+        expected_removal("Lease", "space-release", "pre-install,post-upgrade")
+    );
     let other = lease("space-release", &mirror, "another");
-    assert_eq!(removed(&MIRROR, &other), gone("Lease", "space-release", "pre-install,pre-upgrade"));
+    assert_eq!(
+        removal_hooks(&MIRROR, &other),
+        expected_removal("Lease", "space-release", "pre-install,pre-upgrade")
+    );
     for more in [&MIRROR[..], &[]] {
-        assert_eq!(removed(more, &lease("space-release", &json!({}), "")), [[""; 3]; 0], "somebody's lock");
+        assert_eq!(
+            removal_hooks(more, &lease("space-release", &json!({}), "")),
+            [[""; 3]; 0],
+            "somebody's lock"
+        );
     }
 }
 
@@ -103,7 +122,7 @@ fn a_lease_goes_only_if_it_is_a_mirror() {
 #[test]
 fn without_a_cluster_nothing_is_removed() {
     for helm in HELMS {
-        let all = in_the_box(helm, &["--set", "gates.endpointSlice.enabled=true"]);
+        let all = render_with_bundled_voters(helm, &["--set", "gates.endpointSlice.enabled=true"]);
         assert!(object(&all, "Service", "-leader")["metadata"]["annotations"].is_null());
         let hooks = all.iter().filter(|one| one["metadata"]["annotations"]["helm.sh/hook"].is_string());
         assert_eq!(hooks.count(), 1, "the test alone");

@@ -5,7 +5,7 @@ use std::fs;
 use quorate_testkit::manual::blocks;
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, in_the_box, object, rendered_with, validate};
+use super::harness::{HELMS, object, render_with_bundled_voters, rendered_with, validate};
 
 /// Those that name no voters get bundled ones.
 #[test]
@@ -30,7 +30,7 @@ fn all_values_of_the_page_can_be_installed() {
 /// One that is rejoining is not Ready. If it did not count, a drain could evict a second one.
 #[test]
 fn a_drain_takes_one_voter_at_a_time_and_counts_those_that_are_not_ready() {
-    let all = in_the_box("helm-4", &["--set", "bundledVoters.replicas=5"]);
+    let all = render_with_bundled_voters("helm-4", &["--set", "bundledVoters.replicas=5"]);
     let budget = &object(&all, "PodDisruptionBudget", "-voters")["spec"];
     assert_eq!(
         (&budget["maxUnavailable"], &budget["unhealthyPodEvictionPolicy"]),

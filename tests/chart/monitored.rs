@@ -8,37 +8,37 @@ use quorate_local_redis::{LocalServer, ReservedPort, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use serde_json::{Value, json};
 
-use super::alerts::spec;
+use super::alerts::rule_spec;
 use super::hosts;
 use super::monitoring::Monitoring;
 
 /// Long enough for a machine that is busy with other tests.
 const TTL: Duration = Duration::from_secs(4);
 /// How long nothing happens: so many scrapes show what is quiet.
-const QUIET: Duration = Duration::from_secs(5);
+const QUIET_PERIOD: Duration = Duration::from_secs(5);
 /// On a busy machine renewals are slow, and the alerts about that are rightly pending. They would fire after five minutes.
 /// `QuorateNoStandby` is pending until the first standby has stayed for two minutes.
-const RIGHTLY_PENDING: [&str; 3] = ["QuorateNoStandby", "QuorateRenewSlow", "QuorateRenewHeadroomLow"];
+const ALLOWED_PENDING_ALERTS: [&str; 3] = ["QuorateNoStandby", "QuorateRenewSlow", "QuorateRenewHeadroomLow"];
 
 /// The candidates of a Deployment: a Pod is replaced by one with another name.
 struct Deployment {
     voters: Voters,
     pods: Vec<Agent>,
-    made: usize,
+    created_pods: usize,
     revision: usize,
 }
 
 impl Deployment {
     fn new() -> Self {
         // Voters that never heard of the election: a first install.
-        let mut deployment = Self { voters: Voters::new(3), pods: Vec::new(), made: 0, revision: 1 };
+        let mut deployment = Self { voters: Voters::new(3), pods: Vec::new(), created_pods: 0, revision: 1 };
         (0..3).for_each(|_| deployment.add());
         deployment
     }
 
     fn add(&mut self) {
-        self.made += 1;
-        let name = format!("orders-{}", self.made);
+        self.created_pods += 1;
+        let name = format!("orders-{}", self.created_pods);
         let launch = Launch::new(&name, self.voters.urls(), TTL);
         self.pods.push(launch.environment("POD_REVISION", &self.revision.to_string()).start());
     }
@@ -47,17 +47,17 @@ impl Deployment {
         self.pods.iter().position(Agent::leads)
     }
 
-    fn scraped_by(&self, monitoring: &Monitoring) {
+    fn update_scrape_targets(&self, monitoring: &Monitoring) {
         let pods: Vec<_> = self.pods.iter().map(|pod| (pod.identity.as_str(), pod.address)).collect();
         monitoring.scrape(&pods);
     }
 
     /// The standbys first and the leader last, each after another one is ready.
-    fn restarted(&mut self, monitoring: &Monitoring) {
+    fn rolling_restart(&mut self, monitoring: &Monitoring) {
         self.revision += 1;
         for olds in (1..=3).rev() {
             self.add();
-            self.scraped_by(monitoring);
+            self.update_scrape_targets(monitoring);
             let fresh = self.pods.last().unwrap();
             let series = format!("quorate_is_leader{{pod=\"{}\"}}", fresh.identity);
             eventually("the new one is ready, and scraped", || {
@@ -65,8 +65,8 @@ impl Deployment {
             });
             let standby = self.pods[..olds].iter().position(|pod| !pod.leads());
             let gone = self.pods.remove(standby.unwrap_or(0));
-            self.scraped_by(monitoring);
-            assert_eq!(gone.end().0, Some(0));
+            self.update_scrape_targets(monitoring);
+            assert_eq!(gone.terminate().0, Some(0));
             eventually("somebody leads", || self.leader().is_some());
         }
     }
@@ -78,45 +78,49 @@ impl Deployment {
             leader = self.leader();
             leader.is_some()
         });
-        assert_eq!(self.pods.remove(leader.unwrap()).end().0, Some(0));
+        assert_eq!(self.pods.remove(leader.unwrap()).terminate().0, Some(0));
         self.add();
-        self.scraped_by(monitoring);
+        self.update_scrape_targets(monitoring);
     }
 }
 
 #[test]
 fn churn_reaches_a_webhook_and_nothing_else_does() {
-    let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
+    let monitoring = Monitoring::start(&rule_spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let mut deployment = Deployment::new();
-    deployment.scraped_by(&monitoring);
+    deployment.update_scrape_targets(&monitoring);
     eventually("the first one leads", || deployment.leader().is_some());
     eventually("Prometheus has seen it", || !monitoring.query("quorate_is_leader == 1").is_empty());
-    std::thread::sleep(QUIET);
+    std::thread::sleep(QUIET_PERIOD);
     eventually("nothing is about to fire", || {
-        monitoring.alerts("pending").iter().all(|alert| RIGHTLY_PENDING.contains(&alert.as_str()))
+        monitoring.alerts("pending").iter().all(|alert| ALLOWED_PENDING_ALERTS.contains(&alert.as_str()))
     });
     assert_eq!(monitoring.fired(), [""; 0], "a first install, and quiet");
 
-    deployment.restarted(&monitoring);
+    deployment.rolling_restart(&monitoring);
     eventually("the new ones are scraped", || monitoring.query("quorate_is_leader").len() == 3);
-    std::thread::sleep(QUIET);
+    std::thread::sleep(QUIET_PERIOD);
     assert_eq!(monitoring.fired(), [""; 0], "a clean rolling restart");
-    assert!(monitoring.heard().is_empty());
+    assert!(monitoring.received_alerts().is_empty());
 
     for evictions in 1..=4 {
         deployment.evict_leader(&monitoring);
         let counted = format!("quorate:lease_churn == {evictions}");
         eventually(&counted, || !monitoring.query(&counted).is_empty());
     }
-    eventually("the alert arrives", || !monitoring.heard().is_empty());
-    let heard = monitoring.heard();
-    assert_eq!(heard[0]["labels"]["alertname"], "QuorateLeaseChurn", "{heard:?}");
-    assert_eq!(heard[0]["status"], "firing");
+    eventually("the alert arrives", || !monitoring.received_alerts().is_empty());
+    let received_alerts = monitoring.received_alerts();
+    assert_eq!(received_alerts[0]["labels"]["alertname"], "QuorateLeaseChurn", "{received_alerts:?}");
+    assert_eq!(received_alerts[0]["status"], "firing");
     assert_eq!(
-        (&heard[0]["labels"]["namespace"], &heard[0]["labels"]["election"], &heard[0]["labels"]["severity"]),
+        (
+            &received_alerts[0]["labels"]["namespace"],
+            &received_alerts[0]["labels"]["election"],
+            &received_alerts[0]["labels"]["severity"]
+        ),
         (&"space".into(), &"orders".into(), &"warning".into())
     );
-    assert!(heard[0]["annotations"]["summary"].is_string(), "{heard:?}");
+    assert!(received_alerts[0]["annotations"]["summary"].is_string(), "{received_alerts:?}");
     // Prometheus sends it before queries find it.
     eventually("it alone has fired", || monitoring.fired() == ["QuorateLeaseChurn"]);
     eventually("the figure is recorded", || {
@@ -129,8 +133,8 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
 fn a_crash_loop_of_a_new_pod_is_churn() {
     /// Four victories after the first are churn. The alert may lag behind the kills.
     const MAX_KILLS: usize = 10;
-    let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
-    let voters = Voters::experienced(3, TTL);
+    let monitoring = Monitoring::start(&rule_spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
+    let voters = Voters::warmed_up(3, TTL);
     let port = ReservedPort::new().unwrap();
     let address = port.address();
     let start_pod = || Launch::new("orders-1", voters.urls(), TTL).listen(&address.to_string()).start();
@@ -154,11 +158,11 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
 /// Each crash ends its process before Prometheus knows of it. Only a later candidate is scraped.
 #[test]
 fn crashes_that_were_never_scraped_are_churn() {
-    let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
-    let voters = Voters::experienced(3, TTL);
+    let monitoring = Monitoring::start(&rule_spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
+    let voters = Voters::warmed_up(3, TTL);
     for _ in 0..4 {
         let work = ["sh", "-c", "exit 3"];
-        Launch::exec("orders-1", voters.urls(), TTL, &["--on-failure=exit"], &work).refused(3);
+        Launch::exec("orders-1", voters.urls(), TTL, &["--on-failure=exit"], &work).assert_refused(3);
     }
     let pod = Launch::new("orders-1", voters.urls(), TTL).start();
     monitoring.scrape(&[("orders-1", pod.address)]);
@@ -168,7 +172,7 @@ fn crashes_that_were_never_scraped_are_churn() {
 
 #[test]
 fn losing_two_voters_is_one_page_for_all_elections_and_their_return_is_a_warning() {
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     let pods =
         ["billing", "mail", "shop"].map(|name| Launch::new(name, voters.urls(), TTL).election(name).start());
     eventually("all lead", || pods.iter().all(Agent::leads));
@@ -187,8 +191,9 @@ fn losing_two_voters_is_one_page_for_all_elections_and_their_return_is_a_warning
     let monitoring =
         Monitoring::with_jobs(&rules, &json!([{"job_name": "quorate", "static_configs": targets}]));
     eventually("the terms are recorded", || monitoring.query("quorate:highest_term").len() == pods.len());
-    let heard = |name: &str, field: &str| -> BTreeSet<String> {
-        let alerts = monitoring.heard().into_iter().filter(|alert| alert["labels"]["alertname"] == name);
+    let received_alerts = |name: &str, field: &str| -> BTreeSet<String> {
+        let alerts =
+            monitoring.received_alerts().into_iter().filter(|alert| alert["labels"]["alertname"] == name);
         alerts.map(|alert| alert.pointer(field).unwrap().as_str().unwrap().to_owned()).collect()
     };
 
@@ -199,16 +204,16 @@ fn losing_two_voters_is_one_page_for_all_elections_and_their_return_is_a_warning
         serde_json::from_str::<Vec<Value>>(&listed).unwrap().len() == pods.len()
     });
     eventually("the page lists all elections", || {
-        heard("QuorateQuorumLost", "/labels/election").len() == pods.len()
+        received_alerts("QuorateQuorumLost", "/labels/election").len() == pods.len()
     });
-    assert_eq!(heard("QuorateQuorumLost", "/groupKey").len(), 1);
-    assert!(heard("QuorateNoLeader", "/groupKey").is_empty());
+    assert_eq!(received_alerts("QuorateQuorumLost", "/groupKey").len(), 1);
+    assert!(received_alerts("QuorateNoLeader", "/groupKey").is_empty());
 
     for server in &mut voters.servers[..2] {
         server.restart(RestartData::Empty).unwrap();
     }
-    eventually("the reset is reported", || !heard("QuorateEpochReset", "/groupKey").is_empty());
-    assert_eq!(heard("QuorateEpochReset", "/labels/severity"), ["warning".to_owned()].into());
+    eventually("the reset is reported", || !received_alerts("QuorateEpochReset", "/groupKey").is_empty());
+    assert_eq!(received_alerts("QuorateEpochReset", "/labels/severity"), ["warning".to_owned()].into());
 }
 
 #[test]
@@ -239,7 +244,8 @@ fn only_a_critical_lost_quorum_inhibits_and_only_the_alerts_of_its_own_elections
     eventually("Alertmanager takes the alerts", || {
         ureq::post(&url).header("Content-Type", "application/json").send(json!(alerts).to_string()).is_ok()
     });
-    let sources = || monitoring.heard().into_iter().filter(|alert| alert["labels"]["severity"].is_string());
+    let sources =
+        || monitoring.received_alerts().into_iter().filter(|alert| alert["labels"]["severity"].is_string());
     eventually("the last source is routed", || sources().any(|alert| alert["labels"]["severity"] == "info"));
     eventually("each alert has its expected state", || {
         let listed = ureq::get(&url).call().unwrap().body_mut().read_to_string().unwrap();

@@ -13,10 +13,10 @@ use quorate_testkit::process::Process;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::harness::{objects, package, tool};
+use super::harness::{objects, repo_root, tool};
 
 /// Targets are scraped, and rules are evaluated, so often.
-const SCRAPE: &str = "1s";
+const SCRAPE_INTERVAL: &str = "1s";
 
 /// A program of somebody else's; killed with its value.
 struct Program {
@@ -38,7 +38,7 @@ impl Program {
     }
 
     /// Waits until it takes requests.
-    fn is_ready(&mut self, address: SocketAddr) {
+    fn wait_until_ready(&mut self, address: SocketAddr) {
         eventually("it takes requests", || {
             let ended = self.process.try_wait().unwrap();
             assert!(ended.is_none(), "{ended:?}: {}", fs::read_to_string(&self.log).unwrap());
@@ -50,7 +50,7 @@ impl Program {
 pub struct Monitoring {
     pub prometheus: SocketAddr,
     pub alertmanager: SocketAddr,
-    heard: Arc<Mutex<Vec<Value>>>,
+    received_alerts: Arc<Mutex<Vec<Value>>>,
     _programs: [Program; 2],
     _ports: [ReservedPort; 2],
     folder: TempDir,
@@ -68,7 +68,7 @@ impl Monitoring {
         let folder = tempfile::tempdir().unwrap();
         let ports = [ReservedPort::new().unwrap(), ReservedPort::new().unwrap()];
         let [prometheus, alertmanager] = ports.each_ref().map(ReservedPort::address);
-        let (webhook, heard) = webhook();
+        let (webhook, received_alerts) = webhook();
         let write = |name: &str, content: Value| {
             // JSON is YAML.
             fs::write(folder.path().join(name), content.to_string()).unwrap();
@@ -78,7 +78,7 @@ impl Monitoring {
         write(
             "prometheus.yaml",
             json!({
-                "global": {"scrape_interval": SCRAPE, "scrape_timeout": SCRAPE, "evaluation_interval": SCRAPE},
+                "global": {"scrape_interval": SCRAPE_INTERVAL, "scrape_timeout": SCRAPE_INTERVAL, "evaluation_interval": SCRAPE_INTERVAL},
                 "rule_files": ["rules.yaml"],
                 "alerting": {"alertmanagers": [{"static_configs": [{"targets": [alertmanager.to_string()]}]}]},
                 "scrape_configs": jobs,
@@ -104,9 +104,9 @@ impl Monitoring {
                 ],
             ),
         ];
-        programs[0].is_ready(prometheus);
-        programs[1].is_ready(alertmanager);
-        Self { prometheus, alertmanager, heard, _programs: programs, _ports: ports, folder }
+        programs[0].wait_until_ready(prometheus);
+        programs[1].wait_until_ready(alertmanager);
+        Self { prometheus, alertmanager, received_alerts, _programs: programs, _ports: ports, folder }
     }
 
     /// Scrapes these from now on: name of the Pod, and where it answers.
@@ -143,19 +143,19 @@ impl Monitoring {
     }
 
     /// The alerts that the webhook received, each with the `groupKey` by which a pager tells incidents apart.
-    pub fn heard(&self) -> Vec<Value> {
-        self.heard.lock().unwrap().clone()
+    pub fn received_alerts(&self) -> Vec<Value> {
+        self.received_alerts.lock().unwrap().clone()
     }
 }
 
 /// A file of deploy/monitoring.
-pub fn shipped(name: &str) -> Value {
-    objects(&fs::read_to_string(package().join("deploy/monitoring").join(name)).unwrap()).remove(0)
+pub fn shipped_manifest(name: &str) -> Value {
+    objects(&fs::read_to_string(repo_root().join("deploy/monitoring").join(name)).unwrap()).remove(0)
 }
 
 /// The shipped configuration of Alertmanager, with the webhook as the user's receiver, and without delays.
 fn shipped_routing(webhook: SocketAddr) -> Value {
-    let mut routing = shipped("alertmanager.yaml");
+    let mut routing = shipped_manifest("alertmanager.yaml");
     routing["receivers"][0]["webhook_configs"] = json!([{"url": format!("http://{webhook}/")}]);
     routing["route"]["group_by"] = json!(["alertname", "namespace", "election"]);
     routing["route"]["group_wait"] = json!("0s");
@@ -168,21 +168,21 @@ fn shipped_routing(webhook: SocketAddr) -> Value {
 fn webhook() -> (SocketAddr, Arc<Mutex<Vec<Value>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
-    let heard = Arc::new(Mutex::new(Vec::new()));
-    let reported = Arc::clone(&heard);
+    let received_alerts = Arc::new(Mutex::new(Vec::new()));
+    let reported = Arc::clone(&received_alerts);
     std::thread::spawn(move || {
         for stream in listener.incoming() {
-            let posted = posted(stream.unwrap());
+            let posted = read_posted_json(stream.unwrap());
             for mut alert in posted["alerts"].as_array().unwrap().clone() {
                 alert["groupKey"] = posted["groupKey"].clone();
                 reported.lock().unwrap().push(alert);
             }
         }
     });
-    (address, heard)
+    (address, received_alerts)
 }
 
-fn posted(stream: TcpStream) -> Value {
+fn read_posted_json(stream: TcpStream) -> Value {
     let mut reader = BufReader::new(stream);
     let mut length = 0;
     loop {

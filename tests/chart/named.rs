@@ -3,10 +3,10 @@
 use std::fs;
 
 use quorate_redis::object_name;
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::configuration::assert_taken;
+use super::configuration::assert_config_accepted;
 use super::harness::{
     BUNDLED_VOTERS, HELMS, chart, object, objects, rendered_with, template, tool, validate,
 };
@@ -37,7 +37,7 @@ fn a_name_is_text_in_the_configuration_and_in_the_alerts_and_encoded_in_the_leas
         rendered.push(text);
         let map = all.iter().find(|one| one["data"]["quorate.yaml"].is_string()).unwrap();
         let text = map["data"]["quorate.yaml"].as_str().unwrap();
-        assert_taken(name, text);
+        assert_config_accepted(name, text);
         let configuration: Value = serde_yaml::from_str(text).unwrap();
         assert_eq!(configuration["election"], name);
         let lease = &configuration["gates"]["leaseMirror"]["name"];
@@ -51,7 +51,7 @@ fn a_name_is_text_in_the_configuration_and_in_the_alerts_and_encoded_in_the_leas
             assert!(rule["expr"].as_str().unwrap().contains(&matcher), "{rule}");
         }
         fs::write(&rules, spec.to_string()).unwrap();
-        said(tool("promtool").args(["check", "rules"]).arg(&rules));
+        stdout_of(tool("promtool").args(["check", "rules"]).arg(&rules));
     }
     validate(&rendered[..NAMES.len()].concat(), &["PrometheusRule"]).unwrap();
 }
@@ -60,7 +60,7 @@ fn a_name_is_text_in_the_configuration_and_in_the_alerts_and_encoded_in_the_leas
 #[test]
 fn a_release_may_be_called_off_or_2024() {
     for (helm, release) in [(HELMS[0], "off"), (HELMS[1], "2024")] {
-        let text = said(tool(helm).args(["template", release]).arg(chart()).args(BUNDLED_VOTERS));
+        let text = stdout_of(tool(helm).args(["template", release]).arg(chart()).args(BUNDLED_VOTERS));
         validate(&text, &[]).unwrap();
         let is_text = |one: &Value| one["metadata"]["labels"]["app.kubernetes.io/instance"] == release;
         assert!(objects(&text).iter().all(is_text), "{text}");

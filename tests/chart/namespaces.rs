@@ -6,22 +6,23 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::{Value, json};
 
-use super::alerts::{SEVERAL, assert_cases, spec};
+use super::alerts::{ELECTION_SET_ARGS, assert_cases, rule_spec};
 use super::harness::{
-    BUNDLED_VOTERS, HELMS, chart, in_the_box, object, objects, package, rendered, template, validate,
+    BUNDLED_VOTERS, HELMS, chart, object, objects, render_with_bundled_voters, rendered, repo_root, template,
+    validate,
 };
-use super::upgrades::parent;
+use super::upgrades::write_parent_chart;
 use super::work_release::WorkRelease;
 
-const LISTED: &str = "--set=namespaces={shop,billing,space,shop}";
+const NAMESPACES_ARG: &str = "--set=namespaces={shop,billing,space,shop}";
 
-fn within(all: &[Value], namespace: &str) -> Vec<Value> {
+fn in_namespace(all: &[Value], namespace: &str) -> Vec<Value> {
     all.iter().filter(|one| one["metadata"]["namespace"] == namespace).cloned().collect()
 }
 
 /// The configuration of injected Pods in a namespace.
 fn configuration(all: &[Value], namespace: &str) -> Value {
-    let there = within(all, namespace);
+    let there = in_namespace(all, namespace);
     serde_yaml::from_str(object(&there, "ConfigMap", "-injected")["data"]["quorate.yaml"].as_str().unwrap())
         .unwrap()
 }
@@ -29,12 +30,12 @@ fn configuration(all: &[Value], namespace: &str) -> Value {
 #[test]
 fn each_namespace_gets_the_voters_and_the_same_password() {
     for helm in HELMS {
-        let text = rendered(helm, &[&BUNDLED_VOTERS[..], &[LISTED]].concat());
+        let text = rendered(helm, &[&BUNDLED_VOTERS[..], &[NAMESPACES_ARG]].concat());
         validate(&text, &[]).unwrap();
         let all = objects(&text);
-        let own = within(&all, "space");
+        let own = in_namespace(&all, "space");
         for namespace in ["billing", "shop"] {
-            let there = within(&all, namespace);
+            let there = in_namespace(&all, namespace);
             assert_eq!(there.len(), 2, "{there:?}");
             let secret = object(&there, "Secret", "release-quorate-voters");
             assert_eq!(secret["data"], object(&own, "Secret", "-voters")["data"]);
@@ -55,8 +56,8 @@ fn each_namespace_gets_the_voters_and_the_same_password() {
 
 #[test]
 fn adding_namespaces_restarts_nothing_and_changes_nothing_that_upgrades_compare() {
-    let before = in_the_box("helm-4", &[]);
-    let after = within(&in_the_box("helm-4", &[LISTED]), "space");
+    let before = render_with_bundled_voters("helm-4", &[]);
+    let after = in_namespace(&render_with_bundled_voters("helm-4", &[NAMESPACES_ARG]), "space");
     for (kind, name) in [("Deployment", ""), ("StatefulSet", ""), ("ConfigMap", "-injected")] {
         assert_eq!(object(&after, kind, name), object(&before, kind, name));
     }
@@ -68,14 +69,14 @@ fn adding_namespaces_restarts_nothing_and_changes_nothing_that_upgrades_compare(
 #[test]
 fn a_voter_under_another_address_is_the_same_voter() {
     let ttl = Duration::from_secs(10);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let urls = voters.urls();
     let other_urls = urls.iter().map(|(name, url)| (*name, url.replace("127.0.0.1", "localhost")));
     let start = |identity, urls| Launch::new(identity, urls, ttl).start();
     let here = start("here", urls.clone());
     eventually("the first leads", || here.holds(3));
     let there = start("there", other_urls.collect());
-    eventually("the second follows it", || there.sees("here") && there.code("/readyz") == 200);
+    eventually("the second follows it", || there.sees_leader("here") && there.code("/readyz") == 200);
 }
 
 #[test]
@@ -118,7 +119,10 @@ fn an_election_of_the_same_name_elsewhere_neither_hides_an_outage_nor_pages() {
         let check = json!({"expr": query, "eval_time": "6m", "exp_samples": [{"labels": fired, "value": 1}]});
         json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]})
     });
-    assert_cases(&json!({"rule_files": ["rules.yaml"], "tests": cases}).to_string(), &spec(&[LISTED]));
+    assert_cases(
+        &json!({"rule_files": ["rules.yaml"], "tests": cases}).to_string(),
+        &rule_spec(&[NAMESPACES_ARG]),
+    );
 }
 
 /// Only some selectors of a rule have the list of namespaces. The cases of the alerts are all in other namespaces.
@@ -129,10 +133,10 @@ fn no_rule_has_a_result_for_a_namespace_that_is_not_served() {
     for (file, more) in [
         (include_str!("alerts.yaml"), &[][..]),
         (include_str!("alerts-clusters.yaml"), &[]),
-        (include_str!("alerts-several.yaml"), &SEVERAL),
+        (include_str!("alerts-several.yaml"), &ELECTION_SET_ARGS),
         (include_str!("alerts-injected.yaml"), &["--set=prometheusRule.injected=true"]),
     ] {
-        let mut rules = spec(&[&[LISTED], more].concat());
+        let mut rules = rule_spec(&[&[NAMESPACES_ARG], more].concat());
         rules["groups"].as_array_mut().unwrap().push(json!({"name": "leak", "rules": [leak]}));
         let mut cases: Value = serde_yaml::from_str(file).unwrap();
         cases["evaluation_interval"] = json!("2m");
@@ -149,7 +153,10 @@ fn no_rule_has_a_result_for_a_namespace_that_is_not_served() {
 fn the_rules_for_84_namespaces_fit_into_an_annotation() {
     let names: Vec<_> = (0..84).map(|number| format!("team-{number:03}-production")).collect();
     let listed = format!("--set-json=namespaces={}", json!(names));
-    let all = in_the_box("helm-4", &[&listed, "--set=prometheusRule.enabled=true,injector.enabled=true"]);
+    let all = render_with_bundled_voters(
+        "helm-4",
+        &[&listed, "--set=prometheusRule.enabled=true,injector.enabled=true"],
+    );
     let size = object(&all, "PrometheusRule", "").to_string().len();
     assert!(size < 254 * 1024, "{size} bytes");
 }
@@ -158,10 +165,10 @@ fn the_rules_for_84_namespaces_fit_into_an_annotation() {
 fn monitors_and_alerts_cover_the_namespaces() {
     for kind in ["PodMonitor", "ServiceMonitor"] {
         let enabled = format!("--set={}.enabled=true", kind.replace('P', "p").replace('S', "s"));
-        let all = in_the_box("helm-4", &[LISTED, &enabled]);
+        let all = render_with_bundled_voters("helm-4", &[NAMESPACES_ARG, &enabled]);
         let selected = &object(&all, kind, "-injected")["spec"]["namespaceSelector"]["matchNames"];
         assert_eq!(*selected, json!(["billing", "shop", "space"]));
-        let services = within(&all, "shop").into_iter().filter(|one| one["kind"] == "Service");
+        let services = in_namespace(&all, "shop").into_iter().filter(|one| one["kind"] == "Service");
         assert_eq!(services.count(), usize::from(kind == "ServiceMonitor"));
     }
     let leaderless = ["space", "shop", "shop-2"].map(|namespace| {
@@ -175,16 +182,16 @@ fn monitors_and_alerts_cover_the_namespaces() {
     let case = json!({"interval": "1m", "input_series": leaderless, "promql_expr_test": [check]});
     assert_cases(
         &json!({"rule_files": ["rules.yaml"], "tests": [case]}).to_string(),
-        &spec(&[LISTED, "--set=prometheusRule.injected=auto"]),
+        &rule_spec(&[NAMESPACES_ARG, "--set=prometheusRule.injected=auto"]),
     );
 }
 
 #[test]
 fn listed_accounts_get_the_rights_of_the_pod_label_in_their_namespace_alone() {
     let accounts = "--set=traffic.serviceAccounts={shop/web,shop/default,space/web}";
-    let all = in_the_box("helm-4", &[LISTED, accounts]);
-    let least = objects(&fs::read_to_string(package().join("deploy/rbac/label.yaml")).unwrap());
-    let shop = within(&all, "shop");
+    let all = render_with_bundled_voters("helm-4", &[NAMESPACES_ARG, accounts]);
+    let least = objects(&fs::read_to_string(repo_root().join("deploy/rbac/label.yaml")).unwrap());
+    let shop = in_namespace(&all, "shop");
     assert_eq!(object(&shop, "Role", "-traffic")["rules"], object(&least, "Role", "")["rules"]);
     let subjects =
         ["default", "web"].map(|name| json!({"kind": "ServiceAccount", "name": name, "namespace": "shop"}));
@@ -194,7 +201,7 @@ fn listed_accounts_get_the_rights_of_the_pod_label_in_their_namespace_alone() {
 
 #[test]
 fn rendered_twice_for_argo_cd_it_gives_the_same_bytes() {
-    let page = fs::read_to_string(package().join("docs/kubernetes/platforms.md")).unwrap();
+    let page = fs::read_to_string(repo_root().join("docs/kubernetes/platforms.md")).unwrap();
     let application = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
     let application: Value = serde_yaml::from_str(application).unwrap();
     let mut values = application["spec"]["source"]["helm"]["valuesObject"].clone();
@@ -204,7 +211,7 @@ fn rendered_twice_for_argo_cd_it_gives_the_same_bytes() {
     for helm in HELMS {
         let [first, second] = [(); 2].map(|()| release.rendered_by(helm, &chart()).unwrap());
         assert_eq!(first, second);
-        assert!(!within(&objects(&first), "shop").is_empty());
+        assert!(!in_namespace(&objects(&first), "shop").is_empty());
     }
 }
 
@@ -225,7 +232,7 @@ fn what_cannot_work_is_refused_with_the_remedy() {
 #[test]
 fn a_namespace_stays_on_the_list_while_pods_there_use_the_release() {
     let folder = tempfile::tempdir().unwrap();
-    parent(
+    write_parent_chart(
         folder.path(),
         "{{ include \"quorate.guardLeft\" (list .Subcharts.quorate \"shop\" .Values.seen) }}\n",
     );

@@ -5,21 +5,21 @@ use std::process::{Command, Stdio};
 
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
-use quorate_testkit::process::{outcome, said};
+use quorate_testkit::process::{outcome, stdout_of};
 use serde_json::{Value, json};
 
-use super::examples::Running;
+use super::examples::ChildGuard;
 use super::harness::{
-    HELMS, assert_restricted, chart, copied, object, objects, package, pods, template, tool, validate,
+    HELMS, assert_restricted, chart, copy_dir, object, objects, pods, repo_root, template, tool, validate,
 };
 use super::work_release::variable;
 
 fn arguments(cluster: &str, set: &str) -> Vec<String> {
-    let file = |name| format!("--values={}/deploy/examples/two-clusters/{name}.yaml", package().display());
+    let file = |name| format!("--values={}/deploy/examples/two-clusters/{name}.yaml", repo_root().display());
     vec![file("values"), file(cluster), format!("--set={set}")]
 }
 
-fn east(set: &str) -> Vec<Value> {
+fn render_east(set: &str) -> Vec<Value> {
     objects(&template("helm-4", &chart(), &arguments("east", set)).unwrap())
 }
 
@@ -29,7 +29,7 @@ fn pod(all: &[Value]) -> &Value {
 
 fn notes(set: &str) -> String {
     let install = ["install", "release", "--dry-run=client"];
-    let text = said(tool("helm-4").args(install).arg(chart()).args(arguments("east", set)));
+    let text = stdout_of(tool("helm-4").args(install).arg(chart()).args(arguments("east", set)));
     text.split_once("\nNOTES:\n").unwrap().1.to_owned()
 }
 
@@ -76,7 +76,7 @@ fn its_service_has_the_port_of_its_url_and_leads_to_one_pod_before_that_is_ready
         (on_nodes, 30380, Some(30380)),
         ("bundledVoters.service.type=NodePort,bundledVoters.service.nodePort=31000", 6380, Some(31000)),
     ] {
-        let all = east(set);
+        let all = render_east(set);
         let service = &object(&all, "Service", "-voter")["spec"];
         assert_eq!(service["ports"][0]["port"], port, "{set}");
         assert_eq!(service["ports"][0]["nodePort"].as_u64(), node_port, "{set}");
@@ -90,7 +90,7 @@ fn its_policy_admits_other_places_unless_you_name_them() {
     for (set, is_open) in
         [("", true), ("bundledVoters.extraIngress[0].from[0].ipBlock.cidr=10.2.0.0/16", false)]
     {
-        let all = east(set);
+        let all = render_east(set);
         let policy = &object(&all, "NetworkPolicy", "-voters")["spec"];
         assert_eq!(policy["ingress"].as_array().unwrap().iter().any(|rule| rule["from"].is_null()), is_open);
         let reaches_others = |rule: &Value| rule["to"].is_null() && rule["ports"][0]["port"] == 6380;
@@ -100,7 +100,7 @@ fn its_policy_admits_other_places_unless_you_name_them() {
 
 #[test]
 fn it_has_the_password_that_candidates_send_to_it() {
-    let all = east("voters[0].auth.existingSecret=own,voters[0].auth.passwordKey=token");
+    let all = render_east("voters[0].auth.existingSecret=own,voters[0].auth.passwordKey=token");
     let volumes = pod(&all)["volumes"].as_array().unwrap();
     let secret = &volumes.iter().find(|volume| volume["name"] == "secrets").unwrap()["secret"];
     assert_eq!(secret["secretName"], "own");
@@ -109,7 +109,7 @@ fn it_has_the_password_that_candidates_send_to_it() {
 
 #[test]
 fn its_secret_may_lack_only_the_previous_password() {
-    let all = east("auth.previousPasswordKey=old");
+    let all = render_east("auth.previousPasswordKey=old");
     let volumes = pod(&all)["volumes"].as_array().unwrap();
     let volume = volumes.iter().find(|volume| volume["name"] == "secrets").unwrap();
     let sources = json!([
@@ -121,14 +121,14 @@ fn its_secret_may_lack_only_the_previous_password() {
 
 #[test]
 fn it_asks_the_other_voters_only_if_they_share_its_login_and_authority() {
-    assert!(pod(&east(""))["containers"][0]["lifecycle"]["preStop"].is_object());
+    assert!(pod(&render_east(""))["containers"][0]["lifecycle"]["preStop"].is_object());
     for set in [
         "voters[2].auth.existingSecret=other",
         "voters[2].url=redis://third.test",
         "voters[2].url=rediss+sentinel://third.test/main",
         "tls.existingSecret=",
     ] {
-        let all = east(set);
+        let all = render_east(set);
         let container = &pod(&all)["containers"][0];
         assert!(container["lifecycle"].is_null() && variable(container, "VOTERS")["value"] == "", "{set}");
     }
@@ -162,10 +162,10 @@ fn the_notes_ask_for_a_name_if_another_cluster_could_use_the_voters() {
 
 #[test]
 fn candidates_of_another_release_may_reach_its_pod() {
-    let all = east(WITHOUT_VOTER);
+    let all = render_east(WITHOUT_VOTER);
     let egress = object(&all, "NetworkPolicy", "release-quorate")["spec"]["egress"].as_array().unwrap();
     let rule = egress.iter().find(|rule| rule["ports"][0]["port"] == 6379).unwrap();
-    let voter = object(&east(""), "StatefulSet", "-voter")["spec"]["template"]["metadata"].clone();
+    let voter = object(&render_east(""), "StatefulSet", "-voter")["spec"]["template"]["metadata"].clone();
     for (label, value) in rule["to"][0]["podSelector"]["matchLabels"].as_object().unwrap() {
         assert!(voter["labels"][label] == *value && !label.ends_with("instance"), "{label}");
     }
@@ -179,23 +179,23 @@ fn a_change_of_voters_does_not_restart_it_even_if_it_retires() {
             index + 1
         )
     });
-    let before = east("");
+    let before = render_east("");
     for index in [0, 2] {
         let set =
             format!("{},voters[{index}].name=new,voters[{index}].url=rediss://new.test", former.join(","));
-        assert_eq!(pod(&east(&set)), pod(&before));
+        assert_eq!(pod(&render_east(&set)), pod(&before));
     }
 }
 
 #[test]
 fn reused_values_of_an_earlier_chart_give_it_the_same_service() {
     let folder = tempfile::tempdir().unwrap();
-    copied(&chart(), folder.path());
+    copy_dir(&chart(), folder.path());
     let reused = folder.path().join("quorate");
-    fs::copy(package().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
+    fs::copy(repo_root().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
     let all =
         objects(&template("helm-3", &reused, &arguments("east", "bundledVoters.enabled=true")).unwrap());
-    assert_eq!(object(&all, "Service", "-voter"), object(&east(""), "Service", "-voter"));
+    assert_eq!(object(&all, "Service", "-voter"), object(&render_east(""), "Service", "-voter"));
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn its_server_demands_tls_and_the_password_and_its_scripts_reach_it() {
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.number().to_string();
     let urls = [0, 1, 2].map(|index| format!("voters[{index}].url=rediss://127.0.0.{}:{port}", index + 1));
-    let all = east(&format!("{},bundledVoters.image.program=redis,timing.ttl=1s", urls.join(",")));
+    let all = render_east(&format!("{},bundledVoters.image.program=redis,timing.ttl=1s", urls.join(",")));
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path().to_str().unwrap();
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
@@ -265,7 +265,7 @@ fn its_server_demands_tls_and_the_password_and_its_scripts_reach_it() {
     write("tls.crt", &certified.cert.pem());
     write("ca.crt", &certified.cert.pem());
     write("tls.key", &certified.signing_key.serialize_pem());
-    let _server = Running(script("./start.sh").stdout(Stdio::null()).spawn().unwrap());
+    let _server = ChildGuard(script("./start.sh").stdout(Stdio::null()).spawn().unwrap());
     // All three addresses lead to this server, so it takes a response by TLS to find a majority unused.
     eventually("it is ready", || succeeds(&mut script("./may-vote.sh")));
     let as_other_voter = || succeeds(script("./may-vote.sh unused").env("VOTER_HOST", "127.0.0.2"));

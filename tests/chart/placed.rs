@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::Value;
 
 use super::harness::{
-    BUNDLED_VOTERS, chart, in_the_box, object, objects, package, rendered_with, tool, values,
+    BUNDLED_VOTERS, chart, object, objects, render_with_bundled_voters, rendered_with, repo_root, tool,
+    values,
 };
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 fn name(object: &Value) -> &str {
     object["metadata"]["name"].as_str().unwrap()
@@ -21,8 +22,9 @@ fn voters_get_pods_whatever_the_length_of_the_release_name() {
     let mut names = BTreeSet::new();
     for length in [38, 39, 40, 41, 53] {
         let release = "r".repeat(length);
-        let all =
-            objects(&said(tool("helm-4").args(["template", &release]).arg(chart()).args(BUNDLED_VOTERS)));
+        let all = objects(&stdout_of(
+            tool("helm-4").args(["template", &release]).arg(chart()).args(BUNDLED_VOTERS),
+        ));
         assert!(all.iter().all(|one| name(one).len() <= 63), "{length}");
         let full = format!("{release}-quorate");
         let full = &full[..full.len().min(49)];
@@ -39,7 +41,7 @@ fn voters_get_pods_whatever_the_length_of_the_release_name() {
 
 #[test]
 fn every_object_says_its_namespace() {
-    let mut text = Consumer::new("helm-4").rendered("helm-4", &["--set", "monitoring=true"]);
+    let mut text = ParentChart::new("helm-4").rendered("helm-4", &["--set", "monitoring=true"]);
     for file in ["familiar-names", "in-the-box", "own-voters", "with-gates", "wrapped-work"] {
         text += &rendered_with("helm-4", &values(file), &[]);
     }
@@ -52,13 +54,13 @@ fn every_object_says_its_namespace() {
 #[test]
 fn pods_find_bundled_voters_in_any_namespace() {
     let used = |more: &[&str]| {
-        let all = in_the_box("helm-4", more);
+        let all = render_with_bundled_voters("helm-4", more);
         all.iter().flat_map(|one| [&one["spec"], &one["data"]]).map(Value::to_string).collect::<String>()
     };
     assert!(!used(&[]).contains(".space"));
     // Such pods may lack the search domain of their namespace.
     assert!(used(&["--set", "dnsPolicy=None"]).contains("voters.space.svc:6379"));
-    for file in fs::read_dir(package().join("deploy/manifests")).unwrap() {
+    for file in fs::read_dir(repo_root().join("deploy/manifests")).unwrap() {
         let text = fs::read_to_string(file.unwrap().path()).unwrap();
         assert!(!text.contains(".svc"));
         assert!(objects(&text).iter().all(|one| one["metadata"]["namespace"].is_null()));

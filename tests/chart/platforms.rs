@@ -5,20 +5,20 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::harness::{
-    HELMS, containers, in_the_box, object, objects, package, pods, rendered_with, validate,
+    HELMS, containers, object, objects, pods, render_with_bundled_voters, rendered_with, repo_root, validate,
 };
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 /// What a block of the page configures, below this heading.
 fn block(heading: &str) -> Value {
-    let page = fs::read_to_string(package().join("docs/kubernetes/platforms.md")).unwrap();
+    let page = fs::read_to_string(repo_root().join("docs/kubernetes/platforms.md")).unwrap();
     let section = page.split_once(&format!("\n{heading}\n")).unwrap_or_else(|| panic!("no {heading}")).1;
     let block = section.split_once("```yaml\n").unwrap().1.split_once("```").unwrap().0;
     serde_yaml::from_str(block).unwrap()
 }
 
 /// What is rendered with these values, and valid.
-pub fn with(helm: &str, values: &Value) -> Vec<Value> {
+pub fn render_validated(helm: &str, values: &Value) -> Vec<Value> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values.json");
     fs::write(&file, values.to_string()).unwrap();
@@ -37,7 +37,7 @@ fn on_openshift_no_pod_asks_for_a_user_or_a_group() {
     let known = ["--api-versions", "security.openshift.io/v1"];
     let numbers = ["runAsUser", "runAsGroup", "fsGroup"];
     let asked = |more: &[&str]| {
-        let all = in_the_box("helm-4", more);
+        let all = render_with_bundled_voters("helm-4", more);
         let pods = pods(&all);
         assert_eq!(pods.len(), 3);
         let contexts = pods.iter().flat_map(|(_, pod)| {
@@ -58,7 +58,7 @@ fn on_openshift_no_pod_asks_for_a_user_or_a_group() {
 fn on_openshift_the_leader_may_write_the_address_of_a_pod() {
     let rights = |openshift: &str| {
         let set = format!("gates.endpointSlice.enabled=true,openshift={openshift}");
-        let all = in_the_box("helm-4", &["--set", &set]);
+        let all = render_with_bundled_voters("helm-4", &["--set", &set]);
         object(&all, "Role", "")["rules"].clone()
     };
     let right = json!({"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices/restricted"], "verbs": ["create"]});
@@ -69,7 +69,7 @@ fn on_openshift_the_leader_may_write_the_address_of_a_pod() {
 /// Policies see the port of the Pod that answers.
 #[test]
 fn name_servers_may_listen_on_5353() {
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     for name in ["release-quorate", "-voters"] {
         let ports = object(&all, "NetworkPolicy", name)["spec"]["egress"][0]["ports"].to_string();
         assert!(ports.contains("53") && ports.contains("5353"), "{ports}");
@@ -81,8 +81,8 @@ fn name_servers_may_listen_on_5353() {
 fn what_argo_cd_renders_is_the_same_each_time_and_guards_the_voters() {
     let application = block("## Argo CD");
     let values = &application["spec"]["source"]["helm"]["valuesObject"];
-    let all = with("helm-4", values);
-    assert_eq!(all, with("helm-4", values));
+    let all = render_validated("helm-4", values);
+    assert_eq!(all, render_validated("helm-4", values));
     assert!(all.iter().all(|one| one["kind"] != "Secret"));
     let fixed = object(&all, "ConfigMap", "-fixed");
     assert_eq!(fixed["immutable"], true, "so that the API server refuses a change");
@@ -96,7 +96,7 @@ fn what_argo_cd_renders_is_the_same_each_time_and_guards_the_voters() {
     let changed = |key: &str, value: Value| {
         let mut values = values.clone();
         values[key] = value;
-        with("helm-4", &values)
+        render_validated("helm-4", &values)
             .into_iter()
             .find(|one| one["metadata"]["name"].as_str().unwrap().ends_with("-fixed"))
     };
@@ -116,13 +116,13 @@ fn the_release_for_flux_renders_and_waits_for_nobody() {
         (&release["spec"]["install"], &release["spec"]["upgrade"]),
         (&json!({"disableWait": true}), &json!({"disableWait": true}))
     );
-    let all = with("helm-4", &release["spec"]["values"]);
+    let all = render_validated("helm-4", &release["spec"]["values"]);
     assert_eq!(object(&all, "Deployment", "")["spec"]["progressDeadlineSeconds"], i32::MAX);
 }
 
 #[test]
 fn by_default_pods_stay_in_istio_s_mesh_and_reach_its_control_plane() {
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     for (kind, policy) in [("Deployment", "release-quorate"), ("StatefulSet", "-voters")] {
         assert!(!pod(&all, kind)["metadata"].to_string().contains("istio"), "{kind}");
         let rule = &object(&all, "NetworkPolicy", policy)["spec"]["egress"][0];
@@ -138,7 +138,7 @@ fn in_a_mesh_only_candidates_have_a_proxy_and_reach_voters_without_it() {
         (HELMS[0], "### Istio", "sidecar.istio.io/inject", "traffic.sidecar.istio.io/excludeOutboundPorts"),
         (HELMS[1], "### Linkerd", "linkerd.io/inject", "config.linkerd.io/skip-outbound-ports"),
     ] {
-        let all = with(helm, &block(heading));
+        let all = render_validated(helm, &block(heading));
         let reported = |metadata: &Value| {
             let word = [&metadata["labels"][key], &metadata["annotations"][key]]
                 .into_iter()
@@ -160,7 +160,7 @@ fn in_a_mesh_only_candidates_have_a_proxy_and_reach_voters_without_it() {
 /// Ambient mode knows no excluded ports.
 #[test]
 fn in_istio_s_ambient_mode_no_pod_is_in_the_mesh() {
-    let all = with("helm-4", &block("### Istio"));
+    let all = render_validated("helm-4", &block("### Istio"));
     let templates = ["Deployment", "StatefulSet"].map(|kind| &pod(&all, kind)["metadata"]);
     for metadata in templates.into_iter().chain([&object(&all, "Pod", "-check")["metadata"]]) {
         assert_eq!(metadata["labels"]["istio.io/dataplane-mode"], "none", "{metadata}");
@@ -169,7 +169,7 @@ fn in_istio_s_ambient_mode_no_pod_is_in_the_mesh() {
 
 /// What a chart of one's own with the sidecar renders.
 fn sidecar_example(more: &[&str]) -> Vec<Value> {
-    objects(&Consumer::new("helm-4").rendered("helm-4", more))
+    objects(&ParentChart::new("helm-4").rendered("helm-4", more))
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn the_example_with_a_sidecar_leaves_its_user_to_openshift() {
 /// If a host has no IPv6, a candidate takes this for all addresses of IPv4.
 #[test]
 fn candidates_listen_on_all_addresses_whatever_the_port() {
-    let all = in_the_box("helm-4", &["--set", "service.port=8080"]);
+    let all = render_with_bundled_voters("helm-4", &["--set", "service.port=8080"]);
     let text = object(&all, "ConfigMap", "release-quorate")["data"]["quorate.yaml"].as_str().unwrap();
     assert!(text.contains(r#"listen: "[::]:8080""#), "{text}");
 }

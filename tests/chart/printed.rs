@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::harness::{BUNDLED_VOTERS, assert_restricted, chart, object, tool, validate};
@@ -63,7 +63,7 @@ fn the_notes_print_the_whole_line() {
 
 fn notes_without_work(values: &str) -> String {
     let install = ["install", "release", "--dry-run=client", "--set", values];
-    let text = said(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
+    let text = stdout_of(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));
     text.split_once("\nNOTES:\n").unwrap().1.to_owned()
 }
 
@@ -125,7 +125,8 @@ fn the_notes_list_all_elections_from_a_pod_like_that_of_helm_test() {
     let all = release.objects();
     let stored = object(&all, "ConfigMap", "release-quorate")["data"]["statusPod"].as_str().unwrap();
     let kubectl = r#"exec 3>&1; kubectl() { printf '%s\n' "$@" >&3; [ $3 != get ] || printf %s "$STORED"; }"#;
-    let words = said(Command::new("sh").env("STORED", stored).arg("-c").arg(format!("{kubectl}; {line}")));
+    let words =
+        stdout_of(Command::new("sh").env("STORED", stored).arg("-c").arg(format!("{kubectl}; {line}")));
     let changed =
         Command::new("sh").env("STORED", "{}").arg("-c").arg(format!("{kubectl}; {line}")).output().unwrap();
     assert!(!changed.status.success() && !String::from_utf8_lossy(&changed.stdout).contains("--overrides"));

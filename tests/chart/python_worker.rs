@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 
-use super::examples::{Running, example};
+use super::examples::{ChildGuard, example};
 use super::harness::object;
 
 /// So long that a busy machine begins no term of its own.
 const TTL: Duration = Duration::from_secs(10);
 
 /// A worker, and the file that it prints to.
-fn work_next_to(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
+fn start_worker(agent: &Agent, folder: &std::path::Path) -> (ChildGuard, PathBuf) {
     let all = example("python-worker.yaml");
     let script = object(&all, "ConfigMap", "")["data"]["worker.py"].as_str().unwrap();
     let printed = folder.join(&agent.identity);
@@ -23,25 +23,25 @@ fn work_next_to(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
         .env("QUORATE_ADDRESS", agent.address.to_string())
         .stdout(fs::File::create(&printed).unwrap())
         .spawn();
-    (Running(worker.unwrap()), printed)
+    (ChildGuard(worker.unwrap()), printed)
 }
 
 #[test]
 fn it_works_alongside_the_leader_alone_and_then_next_to_the_next_one() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let leader = Launch::new("leader", voters.urls(), TTL).start();
     eventually("it leads", || leader.leads());
     let standby = Launch::new("standby", voters.urls(), TTL).start();
-    eventually("it is seen", || standby.sees("leader"));
-    let (_first, told_first) = work_next_to(&leader, folder.path());
-    let (_second, told_second) = work_next_to(&standby, folder.path());
+    eventually("it is seen", || standby.sees_leader("leader"));
+    let (_first, told_first) = start_worker(&leader, folder.path());
+    let (_second, told_second) = start_worker(&standby, folder.path());
     let printed = |path: &PathBuf| fs::read_to_string(path).unwrap();
 
     let line = format!("term {}: one report more\n", leader.term().unwrap());
     eventually("three reports", || printed(&told_first).matches(&line).count() >= 3);
     assert_eq!(printed(&told_second), "", "somebody else leads");
-    leader.end();
+    leader.terminate();
     eventually("the other one leads", || standby.leads());
     let line = format!("term {}: one report more\n", standby.term().unwrap());
     eventually("a report of the next term", || printed(&told_second).contains(&line));

@@ -4,13 +4,13 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, chart, copied, object, objects, package, rendered_with, values};
+use super::harness::{HELMS, chart, copy_dir, object, objects, rendered_with, repo_root, values};
 use super::work_release::{WorkRelease, option, options};
 
 /// The program 0.1.0 would refuse any new option. The candidate's own probes are newer, and need no new program.
 #[test]
 fn the_image_0_1_0_gets_the_pods_and_the_strategy_of_its_chart() {
-    let text = fs::read_to_string(package().join("tests/chart/released-deployment.yaml")).unwrap();
+    let text = fs::read_to_string(repo_root().join("tests/chart/released-deployment.yaml")).unwrap();
     let released: Value = serde_yaml::from_str(&text).unwrap();
     for (set, image) in
         [("image.tag=0.1.0", "quorate:0.1.0"), ("image.tag=own,work.wrapping=0.1", "quorate:own")]
@@ -46,9 +46,9 @@ fn the_former_wrapping_comes_with_a_warning_and_the_released_strategy() {
 #[test]
 fn reused_values_get_trials_and_take_a_probe() {
     let folder = tempfile::tempdir().unwrap();
-    copied(&chart(), folder.path());
+    copy_dir(&chart(), folder.path());
     let reused = folder.path().join("quorate");
-    fs::copy(package().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
+    fs::copy(repo_root().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
     let release = WorkRelease::new(&json!({"work": {"livenessProbe": {"tcpSocket": {"port": 80}}}}));
     for helm in HELMS {
         let all = objects(&release.rendered_by(helm, &reused).unwrap());
@@ -88,7 +88,7 @@ fn the_notes_name_the_wrapping_for_a_digest_of_0_2_0_and_warn_of_its_injector() 
 
 /// Version 0.3.0 accepted this, and the pods run if the image is new enough.
 #[test]
-fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
+fn legacy_wrapping_forwards_newer_option_with_warning() {
     let work = json!({"wrapping": "0.1", "options": ["--on-exit=restart"]});
     let release = WorkRelease::new(&json!({"image": {"tag": "own"}, "work": work}));
     assert_eq!(release.options(), ["--on-exit=restart"]);

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::harness::{
-    BUNDLED_VOTERS, HELMS, assert_restricted, chart, copied, in_the_box, object, objects, package, pods,
-    rendered, rendered_with, tool, validate, values, values_files,
+    BUNDLED_VOTERS, HELMS, assert_restricted, chart, copy_dir, object, objects, pods,
+    render_with_bundled_voters, rendered, rendered_with, repo_root, tool, validate, values, values_files,
 };
 
 #[test]
 fn both_helms_lint_it_strictly() {
     for helm in HELMS {
         for values in values_files() {
-            said(tool(helm).args(["lint", "--strict"]).arg(chart()).arg("--values").arg(&values));
+            stdout_of(tool(helm).args(["lint", "--strict"]).arg(chart()).arg("--values").arg(&values));
         }
     }
 }
@@ -132,10 +132,10 @@ fn each_gate_brings_the_rights_of_its_file_in_deploy_rbac() {
         ("events", "events"),
         ("leaseMirror", "mirror"),
     ] {
-        let all = in_the_box("helm-4", &["--set", &format!("gates.{gate}.enabled=true")]);
+        let all = render_with_bundled_voters("helm-4", &["--set", &format!("gates.{gate}.enabled=true")]);
         let binding = object(&all, "RoleBinding", "");
         assert_eq!(binding["subjects"][0]["name"], object(&all, "ServiceAccount", "")["metadata"]["name"]);
-        let file = std::fs::read_to_string(package().join(format!("deploy/rbac/{file}.yaml"))).unwrap();
+        let file = std::fs::read_to_string(repo_root().join(format!("deploy/rbac/{file}.yaml"))).unwrap();
         assert_eq!(rights(&all), rights(&objects(&file)), "{gate}");
     }
 }
@@ -143,7 +143,7 @@ fn each_gate_brings_the_rights_of_its_file_in_deploy_rbac() {
 #[test]
 fn the_leaders_service_follows_the_strongest_way() {
     let selector = |more: &[&str]| {
-        let all = in_the_box("helm-4", more);
+        let all = render_with_bundled_voters("helm-4", more);
         object(&all, "Service", "-leader")["spec"].clone()
     };
     let label = ["--set", "gates.podLabel.enabled=true"];
@@ -165,7 +165,7 @@ fn without_a_gate_nothing_has_a_right_in_the_cluster() {
 
 #[test]
 fn readiness_of_the_leader_alone_rolls_without_waiting_and_has_no_budget() {
-    let all = in_the_box("helm-4", &["--set", "readiness=leader"]);
+    let all = render_with_bundled_voters("helm-4", &["--set", "readiness=leader"]);
     let candidates = object(&all, "Deployment", "");
     assert_eq!(candidates["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
     // What Kubernetes takes as none: else the Deployment would have failed after ten minutes, and Argo CD would say so for ever.
@@ -204,8 +204,8 @@ fn pods_are_spread_over_hosts_also_where_nodes_have_no_zone() {
         if is_required {
             assert_eq!((hosts, &pod["affinity"]), (Some(&json!("DoNotSchedule")), &Value::Null), "{kind}");
         } else {
-            assert_eq!((hosts, preferred(pod).len()), (None, 1), "{kind}");
-            assert_other_hosts(&preferred(pod)[0], component);
+            assert_eq!((hosts, preferred_anti_affinity(pod).len()), (None, 1), "{kind}");
+            assert_host_anti_affinity(&preferred_anti_affinity(pod)[0], component);
         }
     }
 }
@@ -231,18 +231,18 @@ fn a_preference_for_other_hosts_joins_an_affinity_of_ones_own() {
         assert_eq!(with("none")["affinity"], own);
         let pod = with("ScheduleAnyway");
         assert_eq!(pod["affinity"]["nodeAffinity"], own["nodeAffinity"]);
-        let [first, second] = preferred(&pod) else { panic!("{pod}") };
+        let [first, second] = preferred_anti_affinity(&pod) else { panic!("{pod}") };
         assert_eq!(*first, own["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"][0]);
-        assert_other_hosts(second, "candidate");
+        assert_host_anti_affinity(second, "candidate");
     }
 }
 
 /// What the Pod prefers to be apart from.
-fn preferred(pod: &Value) -> &[Value] {
+fn preferred_anti_affinity(pod: &Value) -> &[Value] {
     pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"].as_array().unwrap()
 }
 
-fn assert_other_hosts(preferred: &Value, component: &str) {
+fn assert_host_anti_affinity(preferred: &Value, component: &str) {
     assert_eq!(preferred["weight"], 100, "{preferred}");
     let term = &preferred["podAffinityTerm"];
     assert_eq!(term["topologyKey"], "kubernetes.io/hostname", "{preferred}");
@@ -266,7 +266,7 @@ fn voters_let_in_their_own_candidates_and_whom_they_are_told_to() {
 /// If a namespace allows nothing by default, a Pod without a policy reaches no voter.
 #[test]
 fn the_check_may_reach_what_candidates_reach() {
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     let selector = &object(&all, "NetworkPolicy", "release-quorate")["spec"]["podSelector"];
     let component = &selector["matchExpressions"][0];
     assert_eq!(
@@ -287,7 +287,7 @@ fn the_check_may_reach_what_candidates_reach() {
 /// Helm 3 reads the log of the check after it has ended.
 #[test]
 fn the_pod_of_the_check_stays_until_the_next_one() {
-    let all = in_the_box("helm-3", &[]);
+    let all = render_with_bundled_voters("helm-3", &[]);
     let annotations = &object(&all, "Pod", "-check")["metadata"]["annotations"];
     assert_eq!(annotations["helm.sh/hook-delete-policy"], "before-hook-creation");
 }
@@ -295,7 +295,7 @@ fn the_pod_of_the_check_stays_until_the_next_one() {
 #[test]
 fn the_grace_period_fits_the_drain() {
     let grace = |more: &str| {
-        let all = in_the_box("helm-4", &["--set", more]);
+        let all = render_with_bundled_voters("helm-4", &["--set", more]);
         object(&all, "Deployment", "")["spec"]["template"]["spec"]["terminationGracePeriodSeconds"]
             .as_u64()
             .unwrap()
@@ -310,9 +310,9 @@ fn the_grace_period_fits_the_drain() {
 #[test]
 fn an_upgrade_of_the_chart_alone_leaves_the_voters_be() {
     let copy = tempfile::tempdir().unwrap();
-    copied(&chart(), copy.path());
+    copy_dir(&chart(), copy.path());
     let chart = copy.path().join("quorate");
-    let before = in_the_box("helm-4", &[]);
+    let before = render_with_bundled_voters("helm-4", &[]);
     let text = std::fs::read_to_string(chart.join("Chart.yaml")).unwrap();
     std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.5.0", "ersion: 9.9.9")).unwrap();
     let after = objects(&super::harness::template("helm-4", &chart, &BUNDLED_VOTERS).unwrap());

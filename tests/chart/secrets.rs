@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, chart, in_the_box, object, objects, template};
+use super::harness::{HELMS, chart, object, objects, render_with_bundled_voters, template};
 use super::injected::{self, injected};
-use super::upgrades::parent;
+use super::upgrades::write_parent_chart;
 
 fn mounted_secret(pod: &Value) -> &str {
     let mut volumes = pod["spec"]["volumes"].as_array().unwrap().iter();
@@ -21,14 +21,16 @@ fn secret_of_voters(all: &[Value]) -> &str {
 #[test]
 fn following_a_refusal_keeps_the_secret_that_workloads_mount() {
     let name = "--set=fullnameOverride=own";
-    let workload = injected::template(&injected(&in_the_box("helm-4", &[name]), &[]));
+    let workload = injected::template(&injected(&render_with_bundled_voters("helm-4", &[name]), &[]));
     for cause in ["--set=bundledVoters.enabled=auto", "--set=bundledVoters.enabled=true,renderedOnly=true"] {
         let advice = template("helm-4", &chart(), &[name, cause, "--set=namespaces={shop}"]).unwrap_err();
         assert!(advice.contains("keep its present Secret"), "{advice}");
         assert!(advice.contains("copies in shop with helm.sh/resource-policy=keep"), "{advice}");
         let value = advice.split(' ').find(|word| word.starts_with("bundledVoters.existingSecret=")).unwrap();
-        let after =
-            in_the_box("helm-4", &[name, "--set=renderedOnly=true", "--set", value.trim_end_matches('.')]);
+        let after = render_with_bundled_voters(
+            "helm-4",
+            &[name, "--set=renderedOnly=true", "--set", value.trim_end_matches('.')],
+        );
         assert_eq!(secret_of_voters(&after), mounted_secret(&workload));
     }
 }
@@ -45,7 +47,7 @@ fn only_older_images_are_said_to_need_both_keys() {
 fn warning(helm: &str, installed: &[Value], values: &Value) -> String {
     let folder = tempfile::tempdir().unwrap();
     let call = r#"include "quorate.replacedSecrets" (list .Subcharts.quorate .Values.installed)"#;
-    parent(folder.path(), &format!("kind: Notes\nwarning: {{{{ {call} | toJson }}}}\n"));
+    write_parent_chart(folder.path(), &format!("kind: Notes\nwarning: {{{{ {call} | toJson }}}}\n"));
     let data = &object(installed, "ConfigMap", "-injected")["data"];
     let arguments = [format!("--set-json=installed={data}"), format!("--set-json=quorate={values}")];
     let all = objects(&template(helm, folder.path(), &arguments).unwrap());
@@ -54,7 +56,9 @@ fn warning(helm: &str, installed: &[Value], values: &Value) -> String {
 
 #[test]
 fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
-    let release = |secret| in_the_box("helm-4", &[&format!("--set=bundledVoters.existingSecret={secret}")]);
+    let release = |secret| {
+        render_with_bundled_voters("helm-4", &[&format!("--set=bundledVoters.existingSecret={secret}")])
+    };
     for (before, after) in [("", "own"), ("own", "other"), ("own", "")] {
         let installed = release(before);
         let values = json!({"bundledVoters": {"existingSecret": after}, "injector": {"enabled": true}});
@@ -66,8 +70,9 @@ fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, injected(&installed, &[])).unwrap();
         let arguments = warning.split(" | ").find_map(|command| command.strip_prefix("quorate ")).unwrap();
-        let again =
-            said(Command::new(env!("CARGO_BIN_EXE_quorate")).args(arguments.split(' ')).arg(file.path()));
+        let again = stdout_of(
+            Command::new(env!("CARGO_BIN_EXE_quorate")).args(arguments.split(' ')).arg(file.path()),
+        );
         assert_eq!(mounted_secret(&injected::template(&again)), secret_of_voters(&release(after)));
     }
 }
@@ -76,7 +81,8 @@ fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
 fn an_upgrade_that_keeps_the_secret_has_no_warning() {
     for helm in HELMS {
         for (before, after) in [("", "release-quorate-voters"), ("own", "own")] {
-            let installed = in_the_box(helm, &[&format!("--set=bundledVoters.existingSecret={before}")]);
+            let installed =
+                render_with_bundled_voters(helm, &[&format!("--set=bundledVoters.existingSecret={before}")]);
             assert_eq!(warning(helm, &installed, &json!({"bundledVoters": {"existingSecret": after}})), "");
         }
     }

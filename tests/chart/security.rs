@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use super::harness::{HELMS, object};
-use super::platforms::with;
+use super::platforms::render_validated;
 
 /// The candidates' Pod with these values and bundled voters.
 fn pod(helm: &str, mut values: Value) -> Value {
     values["bundledVoters"] = json!({"enabled": true});
-    object(&with(helm, &values), "Deployment", "")["spec"]["template"]["spec"].clone()
+    object(&render_validated(helm, &values), "Deployment", "")["spec"]["template"]["spec"].clone()
 }
 
 /// A wrapped container with this security context, and these ports.
@@ -17,7 +17,7 @@ fn work(context: &Value, ports: &Value) -> Value {
     json!({"image": image, "command": ["orders"], "securityContext": context, "ports": ports})
 }
 
-/// The schemas of Kubernetes, which `with` asks, know no such field.
+/// The schemas of Kubernetes, which `render_validated` asks, know no such field.
 #[test]
 fn enabled_is_a_switch_and_no_field_of_a_context() {
     for helm in HELMS {

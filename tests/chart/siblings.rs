@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::harness::{HELMS, chart, copied, library, object, objects, template};
+use super::harness::{HELMS, chart, copy_dir, library_chart, object, objects, template};
 
 const VOTERS: &str =
     "{voters: [{name: a, url: 'redis://a'}, {name: b, url: 'redis://b'}, {name: c, url: 'redis://c'}]}";
@@ -30,7 +30,7 @@ fn dependency(chart: &Path, alias: &str) -> String {
 /// A parent that has this chart twice, as `orders` and as `billing`.
 fn parent(chart: &Path, template: &str) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    copied(chart, &folder.path().join("charts"));
+    copy_dir(chart, &folder.path().join("charts"));
     let dependencies = ["orders", "billing"].map(|alias| dependency(chart, alias)).join(", ");
     write(
         folder.path(),
@@ -49,7 +49,7 @@ fn grandparent(chart: &Path, template: &str) -> TempDir {
     let named = children.map(|name| format!("{{name: {name}, version: 1.0.0}}")).join(", ");
     write(folder.path(), "grandparent", &named, "", "");
     for child in children.map(|name| folder.path().join("charts").join(name)) {
-        copied(chart, &child.join("charts"));
+        copy_dir(chart, &child.join("charts"));
         let name = child.file_name().unwrap().to_str().unwrap();
         write(&child, name, &dependency(chart, "quorate"), &format!("quorate: {VOTERS}\n"), template);
     }
@@ -57,7 +57,7 @@ fn grandparent(chart: &Path, template: &str) -> TempDir {
 }
 
 /// What is said where this is refused; nothing if it renders.
-fn refused(helm: &str, parent: &TempDir, more: &str) -> Option<String> {
+fn render_error(helm: &str, parent: &TempDir, more: &str) -> Option<String> {
     template(helm, parent.path(), &["--set", more]).err()
 }
 
@@ -66,18 +66,18 @@ fn two_that_would_share_an_election_by_default_are_refused() {
     let both = "{{ include \"quorate-sidecar.configMap\" .Subcharts.orders }}\n---\n\
                 {{ include \"quorate-sidecar.configMap\" .Subcharts.billing }}\n";
     for helm in HELMS {
-        for (chart, template) in [(chart(), ""), (library(), both)] {
+        for (chart, template) in [(chart(), ""), (library_chart(), both)] {
             let parent = parent(&chart, template);
-            let reported = refused(helm, &parent, "").unwrap();
+            let reported = render_error(helm, &parent, "").unwrap();
             for words in ["both elect space-release", "orders.election and billing.election"] {
                 assert!(reported.contains(words), "{reported}");
             }
             for apart in ["orders.election=orders", "billing.keyPrefix=billing"] {
-                assert_eq!(refused(helm, &parent, apart), None, "{helm} {apart}");
+                assert_eq!(render_error(helm, &parent, apart), None, "{helm} {apart}");
             }
         }
         // Without candidates it may be there for its voters alone.
-        assert_eq!(refused(helm, &parent(&chart(), ""), "orders.replicas=0"), None);
+        assert_eq!(render_error(helm, &parent(&chart(), ""), "orders.replicas=0"), None);
     }
 }
 
@@ -87,20 +87,20 @@ fn two_that_would_make_the_same_objects_are_refused() {
     let own = "{{ include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n\
                {{- $_ := include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n";
     for helm in HELMS {
-        for (chart, template) in [(chart(), ""), (library(), own)] {
+        for (chart, template) in [(chart(), ""), (library_chart(), own)] {
             let parent = grandparent(&chart, template);
-            let name = if chart == library() { "fullnameOverride" } else { "nameOverride" };
+            let name = if chart == library_chart() { "fullnameOverride" } else { "nameOverride" };
             for election in ["", "orders.quorate.election=orders"] {
-                let reported = refused(helm, &parent, election).unwrap();
+                let reported = render_error(helm, &parent, election).unwrap();
                 for words in ["both make the objects release-quorate", &format!("set quorate.{name}")] {
                     assert!(reported.contains(words), "{reported}");
                 }
             }
             let apart = format!("orders.quorate.election=orders,orders.quorate.{name}=orders");
-            assert_eq!(refused(helm, &parent, &apart), None);
+            assert_eq!(render_error(helm, &parent, &apart), None);
             // Helm 3 installs no object twice, and two of some have passwords that differ.
             let equal = "orders.quorate.election=shop,billing.quorate.election=shop";
-            assert!(refused(helm, &parent, equal).unwrap().contains("both make the objects"));
+            assert!(render_error(helm, &parent, equal).unwrap().contains("both make the objects"));
         }
     }
 }
@@ -127,9 +127,9 @@ fn an_alias_in_camel_case_makes_valid_names() {
              initContainers: {{{{- include \"quorate-sidecar.container\" {scope} | nindent 4 }}}}\n  \
              volumes: {{{{- include \"quorate-sidecar.volumes\" {scope} | nindent 4 }}}}\n"
         );
-        for (chart, template_of_parent) in [(chart(), ""), (library(), &pod)] {
+        for (chart, template_of_parent) in [(chart(), ""), (library_chart(), &pod)] {
             let folder = tempfile::tempdir().unwrap();
-            copied(&chart, &folder.path().join("charts"));
+            copy_dir(&chart, &folder.path().join("charts"));
             let values = format!("{alias}: {VOTERS}\n");
             write(folder.path(), "parent", &dependency(&chart, alias), &values, template_of_parent);
             let all = objects(&template::<&str>("helm-4", folder.path(), &[]).unwrap());

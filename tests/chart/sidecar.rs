@@ -3,35 +3,35 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::alerts::assert_tested;
-use super::configuration::{assert_mounted, assert_taken};
+use super::alerts::assert_standard_cases;
+use super::configuration::{assert_config_accepted, assert_mounted};
 use super::harness::{
-    HELMS, assert_restricted, containers, copied, library, object, objects, package, pods, template, tool,
-    validate,
+    HELMS, assert_restricted, containers, copy_dir, library_chart, object, objects, pods, repo_root,
+    template, tool, validate,
 };
-use super::platforms::with;
+use super::platforms::render_validated;
 
 /// Example and library as they lie in the repository, with the dependency fetched as a user does it.
-pub struct Consumer {
+pub struct ParentChart {
     folder: TempDir,
 }
 
-impl Consumer {
+impl ParentChart {
     pub fn new(helm: &str) -> Self {
         Self::changed(helm, |_| {})
     }
 
     fn changed(helm: &str, change: impl FnOnce(&Path)) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        copied(&library(), &folder.path().join("charts"));
-        copied(&package().join("deploy/examples/sidecar-chart"), &folder.path().join("deploy/examples"));
+        copy_dir(&library_chart(), &folder.path().join("charts"));
+        copy_dir(&repo_root().join("deploy/examples/sidecar-chart"), &folder.path().join("deploy/examples"));
         let consumer = Self { folder };
         change(&consumer.chart());
-        said(tool(helm).args(["dependency", "update"]).arg(consumer.chart()));
+        stdout_of(tool(helm).args(["dependency", "update"]).arg(consumer.chart()));
         consumer
     }
 
@@ -43,7 +43,7 @@ impl Consumer {
         template(helm, &self.chart(), more).unwrap()
     }
 
-    pub fn refused(&self, helm: &str, more: &[&str]) -> String {
+    pub fn render_error(&self, helm: &str, more: &[&str]) -> String {
         template(helm, &self.chart(), more).unwrap_err()
     }
 }
@@ -51,9 +51,9 @@ impl Consumer {
 #[test]
 fn the_example_is_linted_valid_restricted_and_the_same_in_both_helms() {
     let texts = HELMS.map(|helm| {
-        let consumer = Consumer::new(helm);
-        for chart in [consumer.chart(), library()] {
-            said(tool(helm).args(["lint", "--strict"]).arg(&chart));
+        let consumer = ParentChart::new(helm);
+        for chart in [consumer.chart(), library_chart()] {
+            stdout_of(tool(helm).args(["lint", "--strict"]).arg(&chart));
         }
         let text = consumer.rendered(helm, &[]);
         validate(&text, &[]).unwrap();
@@ -81,7 +81,7 @@ fn the_example_is_linted_valid_restricted_and_the_same_in_both_helms() {
 
 #[test]
 fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
-    let all = objects(&Consumer::new("helm-4").rendered(
+    let all = objects(&ParentChart::new("helm-4").rendered(
         "helm-4",
         &[
             "--set",
@@ -97,7 +97,7 @@ fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
     let sidecar = &pod["initContainers"][1];
     assert_eq!((&sidecar["restartPolicy"], &sidecar["args"][0]), (&json!("Always"), &json!("run")));
     let text = object(&all, "ConfigMap", "-quorate")["data"]["quorate.yaml"].as_str().unwrap();
-    assert_taken("sidecar", text);
+    assert_config_accepted("sidecar", text);
     assert_mounted(text, sidecar, pod);
     assert!(text.contains("statusFile: /run/quorate/status"), "{text}");
     for container in containers(pod) {
@@ -114,7 +114,7 @@ fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
 /// The names are in a file that candidates read again, so other names leave the Pods as they are.
 #[test]
 fn several_elections_may_change_without_a_restart() {
-    let consumer = Consumer::new("helm-4");
+    let consumer = ParentChart::new("helm-4");
     let [all, changed] = [r#"["shard-{0..3}","reports"]"#, r#"["shard-{0..7}"]"#].map(|names| {
         let elections = format!("quorate.elections={names}");
         objects(&consumer.rendered("helm-4", &["--set-json", &elections]))
@@ -123,7 +123,7 @@ fn several_elections_may_change_without_a_restart() {
     let pods = |all| &object(all, "Deployment", "")["spec"]["template"];
     let text = data(&all)["quorate.yaml"].as_str().unwrap();
     let pod = &pods(&all)["spec"];
-    assert_taken("several elections", text);
+    assert_config_accepted("several elections", text);
     assert_mounted(text, &pod["initContainers"][1], pod);
     assert!(text.contains("electionFile: /etc/quorate/elections\n"), "{text}");
     assert_eq!(data(&all)["elections"], "shard-{0..3}\nreports");
@@ -134,17 +134,17 @@ fn several_elections_may_change_without_a_restart() {
 /// With the values of the README, for both charts, and the Pods of the example.
 #[test]
 fn bundled_voters_let_it_in() {
-    let readme = fs::read_to_string(library().join("README.md")).unwrap();
+    let readme = fs::read_to_string(library_chart().join("README.md")).unwrap();
     let section = readme.split_once("\n## Bundled voters\n").unwrap().1;
     let mut blocks = section.split("```yaml\n").skip(1).map(|block| block.split_once("```").unwrap().0);
     let mut block = || serde_yaml::from_str::<Value>(blocks.next().unwrap()).unwrap();
-    let voters = with("helm-4", &block());
+    let voters = render_validated("helm-4", &block());
     let sidecar = block();
     assert_eq!(object(&voters, "Deployment", "")["spec"]["replicas"], 0);
     let rules = &object(&voters, "NetworkPolicy", "-voters")["spec"]["ingress"];
     let wanted = rules[1]["from"][0]["podSelector"]["matchLabels"].as_object().unwrap();
     let values = format!("quorate={}", sidecar["quorate"]);
-    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &["--set-json", &values]));
+    let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &["--set-json", &values]));
     let labels = &object(&all, "Deployment", "")["spec"]["template"]["metadata"]["labels"];
     assert!(!wanted.is_empty() && wanted.iter().all(|(key, value)| labels[key] == *value), "{wanted:?}");
 
@@ -167,8 +167,8 @@ fn bundled_voters_let_it_in() {
 #[test]
 fn its_alerts_are_the_chart_s() {
     let arguments = ["--set", "monitoring=true", "--set", "quorate.election=l", "--namespace=n"];
-    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &arguments));
-    assert_tested(&object(&all, "PrometheusRule", "-quorate")["spec"]);
+    let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &arguments));
+    assert_standard_cases(&object(&all, "PrometheusRule", "-quorate")["spec"]);
     let port = &object(&all, "PodMonitor", "")["spec"]["podMetricsEndpoints"][0]["port"];
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
     assert_eq!(port, &pod["initContainers"][1]["ports"][0]["name"]);
@@ -177,30 +177,30 @@ fn its_alerts_are_the_chart_s() {
 #[test]
 fn values_that_would_hurt_are_refused() {
     for helm in HELMS {
-        let consumer = Consumer::new(helm);
-        let refused = |more: &str| consumer.refused(helm, &["--set-json", more]);
-        let reported = refused("quorate.voters=[]");
+        let consumer = ParentChart::new(helm);
+        let render_error = |more: &str| consumer.render_error(helm, &["--set-json", more]);
+        let reported = render_error("quorate.voters=[]");
         assert!(
             reported.contains("name 3, 5, 7 or 9 independent Redis servers in quorate.voters"),
             "{reported}"
         );
         let one = r#"{"name":"a","url":"redis://a"}"#;
-        let reported = refused(&format!("quorate.voters=[{one},{one},{one}]"));
+        let reported = render_error(&format!("quorate.voters=[{one},{one},{one}]"));
         assert!(reported.contains("two voters have the name a"), "{reported}");
-        let reported = refused(r#"quorate.electoin="x""#);
+        let reported = render_error(r#"quorate.electoin="x""#);
         assert!(reported.contains("electoin"), "{reported}");
-        let reported = refused(r#"quorate.timing.drainTimeout="30s""#);
+        let reported = render_error(r#"quorate.timing.drainTimeout="30s""#);
         assert!(reported.contains("drainTimeout"), "the worker drains, not the sidecar: {reported}");
-        let reported = refused(r#"quorate.extraArgs=["--voter=d=redis://d"]"#);
+        let reported = render_error(r#"quorate.extraArgs=["--voter=d=redis://d"]"#);
         assert!(reported.contains("extraArgs has --voter"), "{reported}");
-        let reported = refused(r#"quorate.health={"image": "", "http": "http://127.0.0.1"}"#);
+        let reported = render_error(r#"quorate.health={"image": "", "http": "http://127.0.0.1"}"#);
         assert!(reported.contains("image") && reported.contains("http"), "{reported}");
-        let reported = refused(r#"quorate.timing.ttl="20m""#);
+        let reported = render_error(r#"quorate.timing.ttl="20m""#);
         assert!(reported.contains("timing.ttl=20m must be from 1s to 10m"), "{reported}");
-        let reported = refused(r#"quorate.timing.stopGrace="6s""#);
+        let reported = render_error(r#"quorate.timing.stopGrace="6s""#);
         assert!(reported.contains("timing.stopGrace=6s must be from 0ms to 5s"), "{reported}");
-        assert!(refused(r#"quorate.health.interval="0s""#).contains("interval"));
-        let long = refused(&format!(r#"quorate.election="{}""#, "s".repeat(201)));
+        assert!(render_error(r#"quorate.health.interval="0s""#).contains("interval"));
+        let long = render_error(&format!(r#"quorate.election="{}""#, "s".repeat(201)));
         assert!(long.contains("longer than 200 bytes: set quorate.election"), "{long}");
     }
 }
@@ -213,7 +213,7 @@ fn an_upgrade_that_would_make_two_leaders_is_refused() {
                  {{ include \"quorate-sidecar.guardChange\" (list $.Subcharts.quorate .) }}{{ end }}\n";
     for helm in HELMS {
         let consumer =
-            Consumer::changed(helm, |chart| fs::write(chart.join("templates/guard.yaml"), guard).unwrap());
+            ParentChart::changed(helm, |chart| fs::write(chart.join("templates/guard.yaml"), guard).unwrap());
         let before = objects(&consumer.rendered(helm, &[]));
         let notes = &object(&before, "ConfigMap", "-quorate")["metadata"]["annotations"];
         let installed = format!("installed={notes}");
@@ -228,7 +228,7 @@ fn an_upgrade_that_would_make_two_leaders_is_refused() {
             (r#"quorate.election="other""#.into(), "is quorate/orders and would become quorate/other"),
             (r#"quorate.timing.ttl="21s""#.into(), "the TTL is 10000 ms and would become 21000 ms"),
         ] {
-            let reported = consumer.refused(helm, &[&same[..], &["--set-json", &more]].concat());
+            let reported = consumer.render_error(helm, &[&same[..], &["--set-json", &more]].concat());
             assert!(reported.contains(words), "{reported}");
         }
     }
@@ -245,7 +245,7 @@ fn global_values_and_a_condition_are_taken() {
     };
     for helm in HELMS {
         let arguments = ["--set", "global.imageRegistry.host=mirror", "--set", "quorate.enabled=true"];
-        let all = objects(&Consumer::changed(helm, change).rendered(helm, &arguments));
+        let all = objects(&ParentChart::changed(helm, change).rendered(helm, &arguments));
         assert_eq!(all.len(), 3, "{helm}");
     }
 }
@@ -279,7 +279,7 @@ fn two_of_them_share_a_pod() {
         change("templates/quorate.yaml", &|text| both(&text));
         change("templates/deployment.yaml", &|text| both(&text).replace("---\n", ""));
     };
-    let text = Consumer::changed("helm-4", second).rendered("helm-4", &[]);
+    let text = ParentChart::changed("helm-4", second).rendered("helm-4", &[]);
     validate(&text, &[]).unwrap();
     let all = objects(&text);
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];

@@ -7,24 +7,24 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use super::examples::Running;
+use super::examples::ChildGuard;
 use super::harness::{HELMS, object, objects, validate};
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 fn example(helm: &str, values: &Value) -> Vec<Value> {
-    let text = Consumer::new(helm).rendered(helm, &["--set-json", &format!("quorate={values}")]);
+    let text = ParentChart::new(helm).rendered(helm, &["--set-json", &format!("quorate={values}")]);
     validate(&text, &[]).unwrap();
     objects(&text)
 }
 
-fn first_containers(all: &[Value]) -> &[Value] {
+fn init_containers(all: &[Value]) -> &[Value] {
     object(all, "Deployment", "")["spec"]["template"]["spec"]["initContainers"].as_array().unwrap()
 }
 
 /// The arguments and the configuration of the example, with real voters. The test writes the worker's file.
 #[test]
 fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
-    let voters = Voters::experienced(3, Duration::from_secs(2));
+    let voters = Voters::warmed_up(3, Duration::from_secs(2));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
@@ -38,9 +38,9 @@ fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
         .unwrap();
     let own = |word: &Value| word.as_str().unwrap().replace("/run/orders", folder.path().to_str().unwrap());
     let mut sidecar = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    sidecar.args(first_containers(&all)[1]["args"].as_array().unwrap().iter().map(own));
+    sidecar.args(init_containers(&all)[1]["args"].as_array().unwrap().iter().map(own));
     sidecar.env("QUORATE_CONFIG", configuration).env("QUORATE_HTTP_LISTEN", "127.0.0.1:0");
-    let _sidecar = Running(sidecar.stderr(Stdio::null()).spawn().unwrap());
+    let _sidecar = ChildGuard(sidecar.stderr(Stdio::null()).spawn().unwrap());
     let is_led = || voters.servers[0].command(&["EXISTS", "quorate:{orders}:lease"]).unwrap() == "1";
     for _ in 0..2 {
         eventually("it leads for a worker that lives", || {
@@ -55,7 +55,7 @@ fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
 fn a_url_is_checked_from_quorate_s_own_image() {
     let health = json!({"command": "", "http": "http://127.0.0.1:8080/$(A)", "timeout": "1s", "failures": 5});
     let all = example("helm-3", &json!({"health": health, "extraArgs": ["--log-level=debug"]}));
-    let [sidecar] = first_containers(&all) else { panic!("nothing has to be installed") };
+    let [sidecar] = init_containers(&all) else { panic!("nothing has to be installed") };
     assert_eq!(sidecar["image"], "quorate:0.5.0");
     let url = "--health-http=http://127.0.0.1:8080/$$(A)";
     assert_eq!(
@@ -64,7 +64,7 @@ fn a_url_is_checked_from_quorate_s_own_image() {
     );
 
     let all = example("helm-4", &json!({"health": {"command": ""}}));
-    assert_eq!(first_containers(&all)[0]["args"], json!(["run"]), "as it was released");
+    assert_eq!(init_containers(&all)[0]["args"], json!(["run"]), "as it was released");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn readiness_of_the_leader_alone_comes_with_a_rollout_that_ends() {
         let workers = &object(&all, "Deployment", "")["spec"];
         assert_eq!(workers["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
         assert_eq!(workers["progressDeadlineSeconds"], i32::MAX);
-        let probe = &first_containers(&all)[1]["readinessProbe"];
+        let probe = &init_containers(&all)[1]["readinessProbe"];
         assert_eq!((&probe["periodSeconds"], &probe["timeoutSeconds"]), (&json!(1), &json!(4)));
         assert!(all.iter().all(|one| one["kind"] != "PodDisruptionBudget"));
     }

@@ -16,10 +16,13 @@ fn injected(container: &Value) -> (Value, String) {
     let mut inject = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let output = inject.args(["inject", "--release=leader"]).arg(file.path()).output().unwrap();
     let object: Value = serde_json::from_slice(&output.stdout).unwrap();
-    (added(&object["spec"]["template"]["spec"]["containers"][0]), String::from_utf8(output.stderr).unwrap())
+    (
+        added_capabilities(&object["spec"]["template"]["spec"]["containers"][0]),
+        String::from_utf8(output.stderr).unwrap(),
+    )
 }
 
-fn added(container: &Value) -> Value {
+fn added_capabilities(container: &Value) -> Value {
     container["securityContext"]["capabilities"]["add"].clone()
 }
 
@@ -44,7 +47,7 @@ fn kill_is_added_if_it_is_needed_and_helps_or_a_warning_has_the_remedy() {
         let release =
             WorkRelease::new(&json!({"work": work, "securityContext": off, "podSecurityContext": off}));
         work["name"] = "work".into();
-        for (added, said) in [(added(&release.container()), release.notes()), injected(&work)] {
+        for (added, said) in [(added_capabilities(&release.container()), release.notes()), injected(&work)] {
             assert_eq!(added, list(expected), "{work}");
             assert!(
                 said.contains(remedy) && said.contains("no stop signal") != remedy.is_empty(),
@@ -58,7 +61,7 @@ fn kill_is_added_if_it_is_needed_and_helps_or_a_warning_has_the_remedy() {
 fn only_the_work_gets_kill_over_the_restricted_context() {
     let context = json!({"runAsUser": 0, "runAsGroup": 1_000_660_000, "capabilities": {"add": ["SETUID"]}});
     let pod = &WorkRelease::new(&json!({"securityContext": context})).deployment()["template"]["spec"];
-    assert_eq!(added(&pod["containers"][0]), json!(["SETUID", "KILL"]));
+    assert_eq!(added_capabilities(&pod["containers"][0]), json!(["SETUID", "KILL"]));
     assert_eq!(pod["containers"][0]["securityContext"]["runAsGroup"], context["runAsGroup"]);
-    assert_eq!(added(&pod["initContainers"][0]), json!(["SETUID"]));
+    assert_eq!(added_capabilities(&pod["initContainers"][0]), json!(["SETUID"]));
 }

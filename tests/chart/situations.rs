@@ -14,22 +14,22 @@ use quorate_testkit::manual::page;
 use quorate_testkit::process::outcome;
 use serde_json::{Value, json};
 
-use self::service::{Setup, Way};
-use self::timeline::{Place, Timeline};
-use super::alerts::{series, spec};
-use super::harness::{object, objects, package, tool};
+use self::service::{RunMode, Setup};
+use self::timeline::{TargetLabels, Timeline};
+use super::alerts::{rule_spec, series};
+use super::harness::{object, objects, repo_root, tool};
 use super::hosts;
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 /// How many cells run at a time. Most of them wait for a lease to expire.
-const LANES: usize = 10;
+const PARALLEL_CELLS: usize = 10;
 /// The columns of the table.
-const WAYS: [(&str, Way); 5] = [
-    ("`run`", Way::Run),
-    ("`exec`", Way::Exec),
-    ("a set", Way::Set),
-    ("`exec --limit`", Way::Slots),
-    ("`agent`", Way::Agent),
+const RUN_MODES: [(&str, RunMode); 5] = [
+    ("`run`", RunMode::Run),
+    ("`exec`", RunMode::Exec),
+    ("a set", RunMode::Set),
+    ("`exec --limit`", RunMode::Slots),
+    ("`agent`", RunMode::Agent),
 ];
 
 /// In these rows, `QuorateLeaseChurn` may fire for candidates before 0.5.0.
@@ -37,7 +37,7 @@ const ROLLOUTS: [&str; 2] = ["You deploy twice, and restart everything.", "Kuber
 
 struct Cell {
     situation: String,
-    way: Way,
+    mode: RunMode,
     /// Each alert, and the minutes within which it fires.
     alerts: Vec<(String, usize)>,
     may_count_rollout: bool,
@@ -50,13 +50,13 @@ fn cells() -> Vec<Cell> {
     let mut rows = lines
         .take_while(|line| line.starts_with('|'))
         .map(|line| line.trim_matches('|').split('|').map(str::trim).collect::<Vec<_>>());
-    assert_eq!(rows.next().unwrap()[1..], WAYS.map(|(title, _)| title));
+    assert_eq!(rows.next().unwrap()[1..], RUN_MODES.map(|(title, _)| title));
     let mut cells = Vec::new();
     for row in rows.skip(1) {
-        assert_eq!(row.len(), 1 + WAYS.len(), "{row:?}");
-        for (text, (_, way)) in row[1..].iter().zip(WAYS).filter(|(text, _)| **text != "–") {
+        assert_eq!(row.len(), 1 + RUN_MODES.len(), "{row:?}");
+        for (text, (_, mode)) in row[1..].iter().zip(RUN_MODES).filter(|(text, _)| **text != "–") {
             let alerts = text.split(", ").filter(|part| *part != "none").map(alert).collect();
-            cells.push(Cell { situation: row[0].to_owned(), way, alerts, may_count_rollout: false });
+            cells.push(Cell { situation: row[0].to_owned(), mode, alerts, may_count_rollout: false });
         }
     }
     cells
@@ -68,17 +68,17 @@ fn alert(text: &str) -> (String, usize) {
 }
 
 /// The rules that watch each way in Kubernetes. The charts do not offer `exec --limit`.
-fn chart_rules() -> Vec<(Way, Place, Value)> {
+fn chart_rules() -> Vec<(RunMode, TargetLabels, Value)> {
     let own = "--set=election=orders,prometheusRule.injected=true";
     let agent = ["--set=quorate.mode=agent,quorate.health.command=,monitoring=true"];
-    let sidecar = objects(&Consumer::new("helm-4").rendered("helm-4", &agent));
-    let injected = spec(&["--set=replicas=0,prometheusRule.injected=auto"]);
+    let sidecar = objects(&ParentChart::new("helm-4").rendered("helm-4", &agent));
+    let injected = rule_spec(&["--set=replicas=0,prometheusRule.injected=auto"]);
     vec![
-        (Way::Run, Place::Release, spec(&[own])),
-        (Way::Exec, Place::Injected, injected.clone()),
-        (Way::Agent, Place::Injected, injected),
-        (Way::Set, Place::Release, spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
-        (Way::Agent, Place::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
+        (RunMode::Run, TargetLabels::Release, rule_spec(&[own])),
+        (RunMode::Exec, TargetLabels::Injected, injected.clone()),
+        (RunMode::Agent, TargetLabels::Injected, injected),
+        (RunMode::Set, TargetLabels::Release, rule_spec(&[own, r#"--set-json=elections=["work-{0..1}"]"#])),
+        (RunMode::Agent, TargetLabels::Release, object(&sidecar, "PrometheusRule", "")["spec"].clone()),
     ]
 }
 
@@ -132,7 +132,7 @@ fn checks(cell: &Cell, timeline: &Timeline) -> Vec<Value> {
     in_time.chain(whole).collect()
 }
 
-fn evaluate(cell: &Cell, timeline: &Timeline, place: Place, rules: &Value) -> Result<String, String> {
+fn evaluate(cell: &Cell, timeline: &Timeline, place: TargetLabels, rules: &Value) -> Result<String, String> {
     let mut names = series(&rules.to_string().replace("\\n", " "));
     // On a busy machine renewals are slow, and the alerts about that would rightly fire.
     names.retain(|name| !name.starts_with("quorate_renew_"));
@@ -156,7 +156,7 @@ fn each_cell_of_the_table_holds_for_the_metrics_of_real_processes() {
 #[test]
 #[ignore = "takes long"]
 fn each_cell_of_the_table_holds_for_processes_of_0_4_0() {
-    let built = Command::new(package().join("scripts/released.sh")).arg("a3c748b4").output().unwrap();
+    let built = Command::new(repo_root().join("scripts/released.sh")).arg("a3c748b4").output().unwrap();
     if built.status.code() == Some(3) {
         quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));
         return;
@@ -167,20 +167,21 @@ fn each_cell_of_the_table_holds_for_processes_of_0_4_0() {
 
 fn assert_table(released: Option<&'static Path>) {
     let mut rules = chart_rules();
-    rules.extend(WAYS.map(|(_, way)| (way, Place::Hosts, hosts::rules())));
+    rules.extend(RUN_MODES.map(|(_, mode)| (mode, TargetLabels::Hosts, hosts::rules())));
     let errors = |mut cell: Cell| {
         cell.may_count_rollout = released.is_some() && ROLLOUTS.contains(&cell.situation.as_str());
-        let timeline = stories::play(&cell.situation, Setup { way: cell.way, released });
-        let errors = rules.iter().filter(|(way, ..)| *way == cell.way).filter_map(|(way, place, rules)| {
-            let error = evaluate(&cell, &timeline, *place, rules).err()?;
-            Some(format!("{} ({way:?}, {place:?}): {error}", cell.situation))
-        });
+        let timeline = stories::play(&cell.situation, Setup { mode: cell.mode, released });
+        let errors =
+            rules.iter().filter(|(mode, ..)| *mode == cell.mode).filter_map(|(mode, place, rules)| {
+                let error = evaluate(&cell, &timeline, *place, rules).err()?;
+                Some(format!("{} ({mode:?}, {place:?}): {error}", cell.situation))
+            });
         errors.collect::<String>()
     };
     let queue = Mutex::new(cells().into_iter());
     let lane = || iter::from_fn(|| queue.lock().unwrap().next()).map(errors).collect::<String>();
     thread::scope(|scope| {
-        let lanes: Vec<_> = (0..LANES).map(|_| scope.spawn(lane)).collect();
+        let lanes: Vec<_> = (0..PARALLEL_CELLS).map(|_| scope.spawn(lane)).collect();
         let report = |lane: thread::ScopedJoinHandle<'_, String>| {
             lane.join().unwrap_or_else(|_| "A situation did not come about: see above.\n".to_owned())
         };

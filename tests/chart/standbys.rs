@@ -4,7 +4,7 @@ use quorate_testkit::candidate::eventually;
 use serde_json::{Value, json};
 
 use super::alerts::assert_cases;
-use super::monitoring::{Monitoring, shipped};
+use super::monitoring::{Monitoring, shipped_manifest};
 
 /// For each kind, the series of kube-state-metrics for its wanted, updated and available pods.
 const KINDS: [(&str, [&str; 3]); 3] = [
@@ -69,7 +69,7 @@ fn only_healthy_standbys_and_their_complete_workloads_are_excused() {
         cases.push(case(kind, &[("updated", "1x20")], [true, false]));
     }
     let cases = json!({"rule_files": ["rules.yaml"], "tests": cases});
-    assert_cases(&cases.to_string(), &shipped("standbys.yaml")["spec"]);
+    assert_cases(&cases.to_string(), &shipped_manifest("standbys.yaml")["spec"]);
 }
 
 #[test]

@@ -31,7 +31,7 @@ const TIMINGS: [&[(&str, &str)]; 22] = [
 ];
 
 /// What a candidate says of them; nothing if it takes them.
-fn refused(timing: &[(&str, &str)]) -> Option<String> {
+fn candidate_error(timing: &[(&str, &str)]) -> Option<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.env_clear().env("QUORATE_ELECTION", "orders").env("QUORATE_IDENTITY", "a");
     command.env("QUORATE_VOTERS", "a=redis://a,b=redis://b,c=redis://c");
@@ -48,7 +48,7 @@ fn refused(timing: &[(&str, &str)]) -> Option<String> {
 fn the_chart_and_the_candidates_take_the_same_timings() {
     let mut taken = 0;
     for (number, timing) in TIMINGS.into_iter().enumerate() {
-        let reported = refused(timing);
+        let reported = candidate_error(timing);
         let values: Vec<_> = timing.iter().map(|(key, value)| format!("timing.{key}={value}")).collect();
         let values = values.join(",");
         let arguments = [BUNDLED_VOTERS[0], BUNDLED_VOTERS[1], "--set", &values];

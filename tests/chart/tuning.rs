@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use super::harness::{BUNDLED_VOTERS, HELMS, chart, object, tool};
-use super::platforms::with;
+use super::platforms::render_validated;
 
 fn bundled(helm: &str, mut values: Value) -> Vec<Value> {
     values["bundledVoters"]["enabled"] = true.into();
-    with(helm, &values)
+    render_validated(helm, &values)
 }
 
 fn candidates(helm: &str, values: Value) -> Value {
@@ -109,7 +109,7 @@ fn the_notes_lead_to_the_next_step_and_warn() {
     let notes = |set: &str| {
         let mut helm = tool("helm-4");
         helm.args(["install", "leader", "--dry-run=client", "--set", set]).arg(chart()).args(BUNDLED_VOTERS);
-        let text = quorate_testkit::process::said(&mut helm);
+        let text = quorate_testkit::process::stdout_of(&mut helm);
         text.split_once("\nNOTES:\n").unwrap().1.to_owned()
     };
     let alone = notes("replicas=0");

@@ -7,10 +7,12 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, chart, copied, in_the_box, object, objects, package, template, values_files};
+use super::harness::{
+    HELMS, chart, copy_dir, object, objects, render_with_bundled_voters, repo_root, template, values_files,
+};
 
 /// A chart that depends on ours and does this besides.
-pub fn parent(folder: &Path, besides: &str) {
+pub fn write_parent_chart(folder: &Path, extra_template: &str) {
     let write = |name: &str, text: &str| {
         let path = folder.join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -22,15 +24,15 @@ pub fn parent(folder: &Path, besides: &str) {
          dependencies: [{name: quorate, version: \">=0.5.0\", condition: quorate.enabled}]\n",
     );
     write("values.yaml", "global: {team: orders}\nquorate:\n  bundledVoters: {enabled: true}\n");
-    write("templates/besides.yaml", besides);
-    copied(&chart(), &folder.join("charts"));
+    write("templates/besides.yaml", extra_template);
+    copy_dir(&chart(), &folder.join("charts"));
 }
 
 #[test]
 fn it_serves_as_a_dependency_and_can_be_switched_off() {
     for helm in HELMS {
         let folder = tempfile::tempdir().unwrap();
-        parent(folder.path(), "");
+        write_parent_chart(folder.path(), "");
         let all = objects(&template::<&str>(helm, folder.path(), &[]).unwrap());
         assert_eq!(object(&all, "Deployment", "")["metadata"]["name"], "release-quorate");
         let without = template(helm, folder.path(), &["--set", "quorate.enabled=false"]).unwrap();
@@ -39,17 +41,17 @@ fn it_serves_as_a_dependency_and_can_be_switched_off() {
 }
 
 /// What an upgrade to these values is told where the chart was installed with those.
-pub fn refused(installed: &[&str], more: &[&str]) -> Option<String> {
+pub fn upgrade_error(installed: &[&str], more: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
-    parent(folder.path(), "");
+    write_parent_chart(folder.path(), "");
     let before = template("helm-4", folder.path(), installed).unwrap();
-    refused_after(notes(&objects(&before)), more)
+    upgrade_error_with_annotations(notes(&objects(&before)), more)
 }
 
 /// The same where the installed release left these annotations.
-fn refused_after(notes: &Value, more: &[&str]) -> Option<String> {
+fn upgrade_error_with_annotations(notes: &Value, more: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
-    parent(
+    write_parent_chart(
         folder.path(),
         "{{- with .Values.installed }}{{ include \"quorate.guardChange\" (list $.Subcharts.quorate .) }}{{ end }}\n",
     );
@@ -63,7 +65,7 @@ fn notes(all: &[Value]) -> &Value {
     &map["metadata"]["annotations"]
 }
 
-const OTHERS: [&str; 4] = [
+const EXTERNAL_VOTERS: [&str; 4] = [
     "--set",
     "quorate.bundledVoters.enabled=false",
     "--set-json",
@@ -72,33 +74,33 @@ const OTHERS: [&str; 4] = [
 
 #[test]
 fn other_voters_are_refused_unless_everything_was_stopped() {
-    assert_eq!(refused(&[], &[]), None);
-    assert_eq!(refused(&OTHERS, &OTHERS), None);
-    let reported = refused(&OTHERS, &[]).unwrap();
+    assert_eq!(upgrade_error(&[], &[]), None);
+    assert_eq!(upgrade_error(&EXTERNAL_VOTERS, &EXTERNAL_VOTERS), None);
+    let reported = upgrade_error(&EXTERNAL_VOTERS, &[]).unwrap();
     for word in ["a=redis://a", "voter-0=", "quorate reset", "votersChanged=iStoppedEverything"] {
         assert!(reported.contains(word), "{reported}");
     }
-    assert_eq!(refused(&OTHERS, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
+    assert_eq!(upgrade_error(&EXTERNAL_VOTERS, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
 }
 
 #[test]
 fn other_trust_is_refused_unless_everything_was_stopped() {
     let data = ["--set", "quorate.trustServers=data"];
-    assert!(refused(&[], &data).unwrap().contains("trustServers is none and would become data"));
-    assert!(refused(&data, &[]).unwrap().contains("trustServers is data and would become none"));
-    assert_eq!(refused(&data, &data), None);
-    assert_eq!(refused(&data, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
+    assert!(upgrade_error(&[], &data).unwrap().contains("trustServers is none and would become data"));
+    assert!(upgrade_error(&data, &[]).unwrap().contains("trustServers is data and would become none"));
+    assert_eq!(upgrade_error(&data, &data), None);
+    assert_eq!(upgrade_error(&data, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
 }
 
 #[test]
 fn another_name_is_refused_unless_everything_was_stopped() {
     for more in ["quorate.election=other", "quorate.keyPrefix=other"] {
-        let reported = refused(&[], &["--set", more]).unwrap();
+        let reported = upgrade_error(&[], &["--set", more]).unwrap();
         for word in ["quorate/space-release", "other", "side by side", "votersChanged=iStoppedEverything"] {
             assert!(reported.contains(word), "{reported}");
         }
         let stopped = ["--set", more, "--set", "quorate.votersChanged=iStoppedEverything"];
-        assert_eq!(refused(&[], &stopped), None);
+        assert_eq!(upgrade_error(&[], &stopped), None);
     }
 }
 
@@ -106,7 +108,7 @@ fn another_name_is_refused_unless_everything_was_stopped() {
 fn a_ttl_changes_by_at_most_a_factor_of_two() {
     for (before, is_taken) in [(10_000, true), (5_000, true), (20_000, true), (4_999, false), (20_001, false)]
     {
-        let reported = refused(&["--set", &format!("quorate.timing.ttl={before}ms")], &[]);
+        let reported = upgrade_error(&["--set", &format!("quorate.timing.ttl={before}ms")], &[]);
         assert_eq!(reported.is_none(), is_taken, "{before}: {reported:?}");
         assert!(reported.is_none_or(
             |reported| reported.contains("factor of two") && reported.contains(&before.to_string())
@@ -121,23 +123,23 @@ fn objects_of_another_release_are_named_and_not_compared() {
         json!({"meta.helm.sh/release-name": release, "quorate.dev/election": "quorate/space-orders",
             "quorate.dev/voters": "a=redis://a"})
     };
-    let reported = refused_after(&notes("orders"), &[]).unwrap();
+    let reported = upgrade_error_with_annotations(&notes("orders"), &[]).unwrap();
     for words in ["the objects release-quorate belong to the release orders", "set fullnameOverride"] {
         assert!(reported.contains(words), "{reported}");
     }
-    assert!(refused_after(&notes("release"), &[]).unwrap().contains("quorate reset"));
+    assert!(upgrade_error_with_annotations(&notes("release"), &[]).unwrap().contains("quorate reset"));
 }
 
 /// Earlier charts accepted a ttl that no candidate accepts.
 #[test]
 fn a_ttl_that_never_worked_can_be_corrected_and_stopped_candidates_take_any() {
     for never in ["500", "1200000"] {
-        assert_eq!(refused_after(&json!({"quorate.dev/ttl-ms": never}), &[]), None);
+        assert_eq!(upgrade_error_with_annotations(&json!({"quorate.dev/ttl-ms": never}), &[]), None);
     }
     let far = ["--set", "quorate.timing.ttl=5m"];
-    assert!(refused(&[], &far).unwrap().contains("votersChanged=iStoppedEverything"));
+    assert!(upgrade_error(&[], &far).unwrap().contains("votersChanged=iStoppedEverything"));
     let stopped = [&far[..], &["--set", "quorate.votersChanged=iStoppedEverything"]].concat();
-    assert_eq!(refused(&[], &stopped), None);
+    assert_eq!(upgrade_error(&[], &stopped), None);
 }
 
 /// The same of a URL. With the charts of today nobody can install it.
@@ -145,14 +147,19 @@ fn a_ttl_that_never_worked_can_be_corrected_and_stopped_candidates_take_any() {
 fn a_url_that_never_worked_can_be_corrected() {
     for never in ["redis://a:99999", "redis://a/x", "redis://a b"] {
         let voters = format!("a={never} b=redis://b c=redis://c");
-        assert_eq!(refused_after(&json!({"quorate.dev/voters": voters}), &OTHERS), None, "{never}");
+        assert_eq!(
+            upgrade_error_with_annotations(&json!({"quorate.dev/voters": voters}), &EXTERNAL_VOTERS),
+            None,
+            "{never}"
+        );
     }
     for voters in [
         "a=redis://elsewhere:6380 b=redis://b c=redis://c",
         "a=redis://a:99999 b=redis://elsewhere c=redis://c",
         "a=redis://a b=redis://b x=redis://c:99999",
     ] {
-        let refusal = refused_after(&json!({"quorate.dev/voters": voters}), &OTHERS).unwrap();
+        let refusal =
+            upgrade_error_with_annotations(&json!({"quorate.dev/voters": voters}), &EXTERNAL_VOTERS).unwrap();
         assert!(refusal.contains("could both elect a leader"), "{refusal}");
     }
 }
@@ -161,9 +168,9 @@ fn a_url_that_never_worked_can_be_corrected() {
 #[test]
 fn values_of_the_released_chart_are_enough() {
     let folder = tempfile::tempdir().unwrap();
-    copied(&chart(), folder.path());
+    copy_dir(&chart(), folder.path());
     let own = folder.path().join("quorate");
-    fs::copy(package().join("tests/chart/released-values.yaml"), own.join("values.yaml")).unwrap();
+    fs::copy(repo_root().join("tests/chart/released-values.yaml"), own.join("values.yaml")).unwrap();
     for helm in HELMS {
         for values in values_files() {
             // It is about the new ones.
@@ -184,7 +191,7 @@ fn values_of_the_released_chart_are_enough() {
 /// Kubernetes refuses a change of these, and then the whole upgrade.
 #[test]
 fn what_cannot_be_changed_is_what_the_released_chart_made() {
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     let selector = |component: &str| {
         json!({"matchLabels": {"app.kubernetes.io/name": "quorate", "app.kubernetes.io/instance": "release",
             "app.kubernetes.io/component": component}})
@@ -208,7 +215,7 @@ fn rotated(helm: &str, there: &str, wanted: &str) -> [String; 3] {
         "kind: Secret\nrotation: {{{{ include \"quorate.laterRotation\" {arguments} | quote }}}}\n\
          {{{{ include \"quorate.voterPasswords\" {arguments} }}}}\n"
     );
-    parent(folder.path(), &call);
+    write_parent_chart(folder.path(), &call);
     let all = objects(&template::<&str>(helm, folder.path(), &[]).unwrap());
     let secret = all.iter().find(|one| one["rotation"].is_string()).unwrap();
     ["rotation", "password", "previousPassword"].map(|key| secret[key].as_str().unwrap().to_owned())
@@ -243,7 +250,7 @@ fn a_larger_number_rotates_the_password_and_no_other_does() {
 /// Releases that were installed before have these names and this form.
 #[test]
 fn the_installed_release_tells_its_voters_and_its_ttl() {
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     let voter = |number: u8| {
         let host = format!("release-quorate-voter-{number}.release-quorate-voters.space.svc");
         format!("voter-{number}=redis://{host}:6379")

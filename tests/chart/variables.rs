@@ -3,11 +3,11 @@
 use std::process::Command;
 
 use quorate_config::keys::{KEYS, environment_name};
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::harness::{in_the_box, object, objects};
-use super::sidecar::Consumer;
+use super::harness::{object, objects, render_with_bundled_voters};
+use super::sidecar::ParentChart;
 use super::work_release::{WorkRelease, variable};
 
 fn container(options: &[&str]) -> Value {
@@ -40,7 +40,7 @@ fn the_program_reads_the_same_configuration_from_the_variables_as_from_the_flags
         let variables = container["env"].as_array().unwrap().iter();
         let variables = variables.filter_map(|one| Some((one["name"].as_str()?, one["value"].as_str()?)));
         // Comments name the source of each value.
-        let parsed = |command: &mut Command| serde_yaml::from_str::<Value>(&said(command)).unwrap();
+        let parsed = |command: &mut Command| serde_yaml::from_str::<Value>(&stdout_of(command)).unwrap();
         assert_eq!(parsed(print().envs(variables)), parsed(print().args(&flags)));
     }
 }
@@ -57,8 +57,9 @@ fn a_flag_replaces_a_variable_unless_it_refers_to_it() {
 
 #[test]
 fn extra_arguments_of_both_charts_become_variables() {
-    let standalone = in_the_box("helm-4", &["--set=extraArgs={--cluster,east}"]);
-    let sidecar = Consumer::new("helm-4").rendered("helm-4", &["--set=quorate.extraArgs={--cluster,east}"]);
+    let standalone = render_with_bundled_voters("helm-4", &["--set=extraArgs={--cluster,east}"]);
+    let sidecar =
+        ParentChart::new("helm-4").rendered("helm-4", &["--set=quorate.extraArgs={--cluster,east}"]);
     for (all, place) in [(standalone, "/containers/0"), (objects(&sidecar), "/initContainers/1")] {
         let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
         assert_eq!(variable(pod.pointer(place).unwrap(), "QUORATE_CLUSTER")["value"], "east");

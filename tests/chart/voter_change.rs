@@ -4,14 +4,15 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::configuration::{assert_mounted, assert_taken};
+use super::configuration::{assert_config_accepted, assert_mounted};
 use super::harness::{
-    HELMS, assert_restricted, chart, containers, in_the_box, object, objects, template, validate, values,
+    HELMS, assert_restricted, chart, containers, object, objects, render_with_bundled_voters, template,
+    validate, values,
 };
-use super::sidecar::Consumer;
-use super::upgrades::{parent, refused};
+use super::sidecar::ParentChart;
+use super::upgrades::{upgrade_error, write_parent_chart};
 
-fn own(names: &str) -> Value {
+fn external_voters(names: &str) -> Value {
     names.chars().map(|name| json!({"name": name, "url": format!("redis://{name}:7000")})).collect()
 }
 
@@ -21,7 +22,7 @@ fn render(helm: &str, values: &Value, more: &[&str]) -> Result<String, String> {
     template(helm, &chart(), &[more, &["--values", file.path().to_str().unwrap()]].concat())
 }
 
-fn with(values: &Value) -> Vec<Value> {
+fn render_objects(values: &Value) -> Vec<Value> {
     objects(&render("helm-4", values, &[]).unwrap())
 }
 
@@ -41,7 +42,7 @@ fn bundled(from: u8, to: u8) -> Value {
 #[test]
 fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
     let auth = json!({"existingSecret": "mine"});
-    let mut secured = own("xbc");
+    let mut secured = external_voters("xbc");
     secured[0]["auth"] = json!({"existingSecret": "of-x"});
     secured[0]["url"] = json!("rediss://x");
     secured[0]["tls"] = json!({"existingSecret": "tls-of-x"});
@@ -49,12 +50,16 @@ fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
         (bundled(3, 5), "0 1 2", "0 1 2 3 4"),
         (bundled(5, 3), "0 1 2 3 4", "0 1 2"),
         (
-            json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc"), "auth": auth}),
+            json!({"bundledVoters": {"formerReplicas": 3}, "voters": external_voters("abc"), "auth": auth}),
             "0 1 2",
             "a b c",
         ),
-        (json!({"bundledVoters": {"enabled": true}, "formerVoters": own("a"), "auth": auth}), "a", "0 1 2"),
-        (json!({"formerVoters": secured, "voters": own("bcd"), "auth": auth}), "b c x", "b c d"),
+        (
+            json!({"bundledVoters": {"enabled": true}, "formerVoters": external_voters("a"), "auth": auth}),
+            "a",
+            "0 1 2",
+        ),
+        (json!({"formerVoters": secured, "voters": external_voters("bcd"), "auth": auth}), "b c x", "b c d"),
     ] {
         let text = render(HELMS[0], &values, &[]).unwrap();
         validate(&text, &[]).unwrap();
@@ -64,7 +69,7 @@ fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
             assert_eq!((&*names(&read["formerVoters"]), &*names(&read["voters"])), (from, to));
         }
         let text = configuration(&all, "release-quorate");
-        assert_taken(from, text);
+        assert_config_accepted(from, text);
         for kind in ["Deployment", "Job"] {
             let pod = &object(&all, kind, "")["spec"]["template"]["spec"];
             assert_mounted(text, &pod["containers"][0], pod);
@@ -75,10 +80,10 @@ fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
 
 #[test]
 fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
-    let to_own = json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc")});
+    let to_own = json!({"bundledVoters": {"formerReplicas": 3}, "voters": external_voters("abc")});
     for (values, before, pods) in [(bundled(3, 5), 3, 5), (bundled(5, 3), 5, 5), (to_own, 3, 3)] {
-        let before = with(&bundled(0, before));
-        let during = with(&values);
+        let before = render_objects(&bundled(0, before));
+        let during = render_objects(&values);
         let [earlier, now] = [&before, &during].map(|all| &object(all, "StatefulSet", "")["spec"]);
         assert_eq!((&now["replicas"], &now["template"]), (&json!(pods), &earlier["template"]));
         for one in &before {
@@ -91,7 +96,8 @@ fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
 
 #[test]
 fn bundled_and_own_voters_each_get_their_own_password_and_are_both_reached() {
-    let all = with(&json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc"),
+    let all =
+        render_objects(&json!({"bundledVoters": {"formerReplicas": 3}, "voters": external_voters("abc"),
         "auth": {"existingSecret": "mine"}}));
     let read: Value = serde_yaml::from_str(configuration(&all, "release-quorate")).unwrap();
     assert_eq!(read["auth"], json!({"passwordFile": "/etc/quorate-secrets/auth/password"}));
@@ -117,13 +123,13 @@ fn bundled_and_own_voters_each_get_their_own_password_and_are_both_reached() {
 #[test]
 fn the_hooks_run_their_commands_only_when_asked() {
     let arguments = |values: &Value| {
-        let all = with(values);
+        let all = render_objects(values);
         let job = all.iter().find(|one| one["kind"] == "Job")?;
         assert_eq!(job["metadata"]["annotations"]["helm.sh/hook"], "post-install,post-upgrade");
         Some(job["spec"]["template"]["spec"]["containers"][0]["args"].clone())
     };
     assert_eq!(arguments(&bundled(0, 3)), None);
-    let mut change = json!({"formerVoters": own("abc"), "voters": own("abd")});
+    let mut change = json!({"formerVoters": external_voters("abc"), "voters": external_voters("abd")});
     assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=4m"])));
     change["voterChange"] = json!({"gone": ["c"], "timeout": "20m"});
     assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=20m", "--gone=c"])));
@@ -131,14 +137,13 @@ fn the_hooks_run_their_commands_only_when_asked() {
     assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=4m", "--max-ttl=30s"])));
     change["voterChange"] = json!({"hook": false});
     assert_eq!(arguments(&change), None);
-    let reset =
-        json!({"voters": own("abd"), "replicas": 0, "resetVoters": true, "voterChange": {"gone": ["c"]}});
+    let reset = json!({"voters": external_voters("abd"), "replicas": 0, "resetVoters": true, "voterChange": {"gone": ["c"]}});
     assert_eq!(arguments(&reset), Some(json!(["reset", "--yes", "--gone=c"])));
 }
 
 #[test]
 fn the_hook_has_credentials_of_the_extra_values_but_no_volume_that_a_candidate_may_hold() {
-    let change = json!({"formerVoters": own("xyz"),
+    let change = json!({"formerVoters": external_voters("xyz"),
         "extraVolumes": [{"name": "vault", "csi": {"driver": "vault"}}, {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
         "extraVolumeMounts": [{"name": "vault", "mountPath": "/vault"}, {"name": "data", "mountPath": "/data"}]});
     let text = render("helm-4", &change, &["--values", values("own-voters").to_str().unwrap()]).unwrap();
@@ -156,19 +161,28 @@ fn lists_and_hooks_that_cannot_work_are_refused() {
     let renamed = json!([{"name": "x", "url": "redis://a:7000"}]);
     let copied = json!([{"name": "x", "url": "redis://release-quorate-voter-0.release-quorate-voters:6379"}]);
     for (mut values, words) in [
-        (json!({"formerVoters": own("cab")}), "nothing to change"),
-        (json!({"formerVoters": own("ab")}), "dead servers too"),
+        (json!({"formerVoters": external_voters("cab")}), "nothing to change"),
+        (json!({"formerVoters": external_voters("ab")}), "dead servers too"),
         (json!({"formerVoters": moved}), "give the new server a new name"),
         (json!({"formerVoters": renamed}), "would vote twice"),
         (json!({"formerVoters": copied}), "set bundledVoters.formerReplicas"),
-        (json!({"formerVoters": own("a"), "bundledVoters": {"formerReplicas": 3}}), "are both given"),
-        (json!({"formerVoters": own("abd"), "voterChange": {"gone": ["a"]}}), "voterChange.gone has a"),
-        (json!({"formerVoters": own("a"), "voterChange": {"stage": "finished"}}), "clear it"),
+        (
+            json!({"formerVoters": external_voters("a"), "bundledVoters": {"formerReplicas": 3}}),
+            "are both given",
+        ),
+        (
+            json!({"formerVoters": external_voters("abd"), "voterChange": {"gone": ["a"]}}),
+            "voterChange.gone has a",
+        ),
+        (json!({"formerVoters": external_voters("a"), "voterChange": {"stage": "finished"}}), "clear it"),
         (json!({"resetVoters": true}), "set replicas=0"),
-        (json!({"resetVoters": true, "replicas": 0, "formerVoters": own("a")}), "nothing to change from"),
+        (
+            json!({"resetVoters": true, "replicas": 0, "formerVoters": external_voters("a")}),
+            "nothing to change from",
+        ),
         (json!({"renderedOnly": true, "bundledVoters": {"formerReplicas": 3}}), "would get new passwords"),
     ] {
-        values["voters"] = own("abc");
+        values["voters"] = external_voters("abc");
         let refusal = render("helm-4", &values, &[]).unwrap_err();
         assert!(refusal.contains(words), "{values}: {refusal}");
     }
@@ -197,7 +211,7 @@ fn an_upgrade_takes_only_the_next_step_of_a_change() {
         (&changing, set(0, 3, "prepared"), None),
         (&changing, set(5, 3, "prepared"), Some("before you begin another")),
     ] {
-        let refusal = refused(&[installed], &[&wanted]);
+        let refusal = upgrade_error(&[installed], &[&wanted]);
         assert_eq!(refusal.is_some(), words.is_some(), "{wanted}: {refusal:?}");
         assert!(refusal.as_ref().zip(words).is_none_or(|(it, words)| it.contains(words)), "{refusal:?}");
     }
@@ -207,7 +221,10 @@ fn an_upgrade_takes_only_the_next_step_of_a_change() {
 #[test]
 fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods_are_gone() {
     let folder = tempfile::tempdir().unwrap();
-    parent(folder.path(), "{{ include \"quorate.guardSeen\" (list .Subcharts.quorate .Values.seen) }}\n");
+    write_parent_chart(
+        folder.path(),
+        "{{ include \"quorate.guardSeen\" (list .Subcharts.quorate .Values.seen) }}\n",
+    );
     let before = "2026-01-01T09:00:00Z";
     let at = "2026-01-01T10:00:00Z";
     let after = "2026-01-01T11:00:00Z";
@@ -224,7 +241,7 @@ fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods
         assert!(refusal(&unfinished, pod(at, &json!({}))).unwrap().contains("has not finished"));
     }
     assert_eq!(refusal(&done, pod(before, &json!({"quorate.dev/release": "another"}))), None);
-    let all = in_the_box("helm-4", &[]);
+    let all = render_with_bundled_voters("helm-4", &[]);
     let candidate = &object(&all, "Deployment", "")["spec"]["template"]["metadata"]["labels"];
     for labels in [&json!({"quorate.dev/release": "release"}), candidate] {
         assert!(refusal(&done, pod(before, labels)).unwrap().contains("only the former voters: billing-1"));
@@ -237,26 +254,29 @@ fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods
 fn without_a_cluster_the_immutable_map_takes_the_installed_list_as_former_and_the_new_one_when_told() {
     let fixed = |mut values: Value| {
         values["renderedOnly"] = json!(true);
-        let map = with(&values).into_iter().find(|one| one["immutable"] == true).unwrap();
+        let map = render_objects(&values).into_iter().find(|one| one["immutable"] == true).unwrap();
         (map["metadata"]["name"].clone(), map["data"].clone())
     };
-    let installed = fixed(json!({"voters": own("abc")}));
-    assert_eq!(fixed(json!({"formerVoters": own("abc"), "voters": own("def")})), installed);
-    let untold = fixed(json!({"voters": own("def")}));
+    let installed = fixed(json!({"voters": external_voters("abc")}));
+    assert_eq!(
+        fixed(json!({"formerVoters": external_voters("abc"), "voters": external_voters("def")})),
+        installed
+    );
+    let untold = fixed(json!({"voters": external_voters("def")}));
     assert!(untold.0 == installed.0 && untold.1 != installed.1);
-    let reported = fixed(json!({"voters": own("def"), "voterChange": {"stage": "finished"}}));
+    let reported = fixed(json!({"voters": external_voters("def"), "voterChange": {"stage": "finished"}}));
     assert!(reported.0 != installed.0 && reported.1 == untold.1);
 }
 
 #[test]
 fn the_library_chart_takes_both_lists() {
-    let mut former = own("x");
+    let mut former = external_voters("x");
     former[0]["auth"] = json!({"existingSecret": "of-x"});
     let former = format!("--set-json=quorate.formerVoters={former}");
-    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &[&former]));
+    let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &[&former]));
     let text = configuration(&all, "");
     assert_eq!(names(&serde_yaml::from_str::<Value>(text).unwrap()["formerVoters"]), "x");
-    assert_taken("the library", text);
+    assert_config_accepted("the library", text);
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
     assert_mounted(text, containers(pod).find(|it| it["name"] == "quorate").unwrap(), pod);
 }
@@ -270,11 +290,12 @@ fn both_charts_have_a_hook_for_rollbacks_only_if_helm_installs_them() {
         objects(text).into_iter().filter(is_hook).count()
     };
     for helm in HELMS {
-        let of_chart = |more: &[&str]| render(helm, &json!({"voters": own("abc")}), more).unwrap();
+        let of_chart =
+            |more: &[&str]| render(helm, &json!({"voters": external_voters("abc")}), more).unwrap();
         validate(&of_chart(&[ON_A_CLUSTER]), &[]).unwrap();
         assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER])), 1);
         assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER, "--set=renderedOnly=true"])), 0);
         assert_eq!(hooks(&of_chart(&[])), 0);
-        assert_eq!(hooks(&Consumer::new(helm).rendered(helm, &[ON_A_CLUSTER])), 1);
+        assert_eq!(hooks(&ParentChart::new(helm).rendered(helm, &[ON_A_CLUSTER])), 1);
     }
 }

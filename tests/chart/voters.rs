@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Launch, NOWHERE, eventually, throughout};
+use quorate_testkit::candidate::{Launch, UNREACHABLE_VOTERS, eventually, throughout};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::examples::Running;
-use super::harness::{chart, in_the_box, object};
+use super::examples::ChildGuard;
+use super::harness::{chart, object, render_with_bundled_voters};
 
 /// Long enough to see that voters are joining, on a busy machine.
 const TTL: Duration = Duration::from_secs(5);
@@ -22,10 +22,10 @@ const TTL: Duration = Duration::from_secs(5);
 const SERVERS: [Version; 3] = [Version::Redis62, Version::Redis70, Version::Valkey81];
 
 /// What a key of the Secret holds, if the key exists.
-type Key<'a> = Option<&'a [u8]>;
+type SecretValue<'a> = Option<&'a [u8]>;
 
 /// A voter as its Pod starts it.
-struct Boxed {
+struct BundledVoter {
     folder: TempDir,
     port: u16,
     _reserved: ReservedPort,
@@ -33,7 +33,7 @@ struct Boxed {
     program: &'static str,
 }
 
-impl Boxed {
+impl BundledVoter {
     fn start(version: Version) -> Self {
         Self::start_on("", version)
     }
@@ -45,11 +45,11 @@ impl Boxed {
     }
 
     /// With these keys in the Secret. Does not wait for the server.
-    fn launch(version: Version, password: Key, previous: Key) -> Self {
+    fn launch(version: Version, password: SecretValue, previous: SecretValue) -> Self {
         Self::launch_on("", version, password, previous)
     }
 
-    fn launch_on(node: &str, version: Version, password: Key, previous: Key) -> Self {
+    fn launch_on(node: &str, version: Version, password: SecretValue, previous: SecretValue) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let program = if version == Version::Valkey81 { "valkey" } else { "redis" };
         let programs = folder.path().join("bin");
@@ -94,7 +94,7 @@ impl Boxed {
     }
 
     /// Waits until a candidate that mounts the same Secret has logged in.
-    fn is_reached_by_a_candidate(&self) {
+    fn wait_for_candidate_login(&self) {
         let file = |key: &str| self.folder.path().join(key).display().to_string();
         let own = format!("redis://127.0.0.1:{}", self.port);
         let agent = Launch::new("candidate", [("a", own)], TTL)
@@ -125,7 +125,7 @@ impl Boxed {
     }
 }
 
-impl Drop for Boxed {
+impl Drop for BundledVoter {
     fn drop(&mut self) {
         let _ = self.server.kill();
         let _ = self.server.wait();
@@ -168,7 +168,7 @@ fn which(program: &str) -> std::path::PathBuf {
 #[test]
 fn users_have_their_rights_and_no_other() {
     for version in SERVERS {
-        let voter = Boxed::start(version);
+        let voter = BundledVoter::start(version);
         // A backup or a replica would make the voter count as having lost its data.
         for user in ["quorate", "probe"] {
             assert!(
@@ -202,9 +202,9 @@ fn users_have_their_rights_and_no_other() {
 
 #[test]
 fn a_previous_password_that_is_empty_or_missing_counts_as_absent() {
-    let nothing: [Key; 5] = [None, Some(b""), Some(b"\n"), Some(b"\r\n"), Some(b"\xEF\xBB\xBF")];
+    let nothing: [SecretValue; 5] = [None, Some(b""), Some(b"\n"), Some(b"\r\n"), Some(b"\xEF\xBB\xBF")];
     for (version, previous) in SERVERS.into_iter().flat_map(|version| nothing.map(|key| (version, key))) {
-        let mut voter = Boxed::launch(version, Some(b"sesame"), previous);
+        let mut voter = BundledVoter::launch(version, Some(b"sesame"), previous);
         assert!(voter.has_started(), "{version:?} {previous:?}: {}", voter.log());
         for user in ["quorate", "probe"] {
             assert!(voter.accepts(user, "sesame"), "{version:?} {previous:?}: {user}");
@@ -214,7 +214,7 @@ fn a_previous_password_that_is_empty_or_missing_counts_as_absent() {
         }
         assert_eq!(voter.may_vote(0), (true, String::new()));
         if previous.is_some() {
-            voter.is_reached_by_a_candidate();
+            voter.wait_for_candidate_login();
         }
     }
 }
@@ -237,7 +237,7 @@ fn voter_probe_and_candidate_read_the_same_password() {
     for (version, (content, password)) in
         SERVERS.into_iter().flat_map(|version| cases.map(|case| (version, case)))
     {
-        let mut voter = Boxed::launch(version, Some(content.as_bytes()), Some(b"abra cadabra\r\n"));
+        let mut voter = BundledVoter::launch(version, Some(content.as_bytes()), Some(b"abra cadabra\r\n"));
         assert!(voter.has_started(), "{version:?} {content:?}: {}", voter.log());
         assert!(voter.accepts("quorate", "abra cadabra"), "{version:?}");
         for user in ["quorate", "probe"] {
@@ -251,15 +251,15 @@ fn voter_probe_and_candidate_read_the_same_password() {
         fs::write(voter.folder.path().join("previousPassword"), content).unwrap();
         fs::write(voter.folder.path().join("password"), "next").unwrap();
         assert_eq!(voter.may_vote(0), (true, String::new()), "{version:?} {content:?}");
-        voter.is_reached_by_a_candidate();
+        voter.wait_for_candidate_login();
         assert!(!voter.log().contains("sesame") && !voter.log().contains("cadabra"), "{}", voter.log());
     }
 }
 
 #[test]
 fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
-    let refused = |password: Key, previous: Key, reason: &str| {
-        let mut voter = Boxed::launch(Version::Valkey81, password, previous);
+    let refused = |password: SecretValue, previous: SecretValue, reason: &str| {
+        let mut voter = BundledVoter::launch(Version::Valkey81, password, previous);
         assert!(!voter.has_started(), "{password:?} {previous:?}");
         let log = voter.log();
         assert!(
@@ -268,7 +268,7 @@ fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
         );
         assert_eq!(voter.server.wait().unwrap().code(), Some(1));
     };
-    let nothing: [Key; 4] = [None, Some(b""), Some(b"\n"), Some(b"\r\n")];
+    let nothing: [SecretValue; 4] = [None, Some(b""), Some(b"\n"), Some(b"\r\n")];
     for password in nothing {
         refused(password, Some(b"sesame"), "the key password of the Secret is empty or missing");
     }
@@ -297,7 +297,7 @@ fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
 fn a_voter_is_ready_when_it_may_vote() {
     /// New voters are joining for so long: enough for six probes on a busy machine.
     const TTL: Duration = Duration::from_secs(15);
-    let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(Boxed::start);
+    let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(BundledVoter::start);
     for voter in &voters {
         let (ready, reported) = voter.may_vote(3600);
         assert!(!ready && reported.contains("no data yet"), "{reported}");
@@ -318,13 +318,13 @@ fn a_voter_is_ready_when_it_may_vote() {
     );
     eventually("it leads", || agent.leads());
     eventually("all three may vote", || voters.iter().all(|voter| voter.may_vote(3600).0));
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     assert!(voters.iter().all(|voter| voter.may_vote(3600).0), "nobody needs to run for that");
 }
 
 #[test]
 fn an_election_that_was_given_up_keeps_no_voter_unready() {
-    let voter = Boxed::start(Version::Redis70);
+    let voter = BundledVoter::start(Version::Redis70);
     let write = |fields: &[&str]| voter.cli("quorate", "sesame", &[&["hset"], fields].concat());
     let began = |seconds_ago: u64| {
         let time = voter.cli("quorate", "sesame", &["time"]);
@@ -344,9 +344,9 @@ fn an_election_that_was_given_up_keeps_no_voter_unready() {
 /// third is Ready.
 #[test]
 fn a_voter_that_no_quorum_can_let_in_does_not_stay_unready() {
-    let voter = Boxed::start(Version::Redis70);
+    let voter = BundledVoter::start(Version::Redis70);
     let own = format!("redis://quorate:sesame@127.0.0.1:{}", voter.port);
-    let urls = [("a", own.as_str()), NOWHERE[1], NOWHERE[2]];
+    let urls = [("a", own.as_str()), UNREACHABLE_VOTERS[1], UNREACHABLE_VOTERS[2]];
     let _agent = Launch::new("candidate", urls, TTL).start();
     eventually("it has begun to join", || voter.may_vote(3600).1.contains("no floor yet"));
     eventually("it is given up", || voter.may_vote(1).0);
@@ -354,11 +354,11 @@ fn a_voter_that_no_quorum_can_let_in_does_not_stay_unready() {
 }
 
 /// A candidate's connection, as a voter sees it.
-fn listener(voter: &Boxed) -> Running {
+fn start_subscriber(voter: &BundledVoter) -> ChildGuard {
     let arguments = ["--user", "quorate", "--pass", "sesame", "--no-auth-warning", "subscribe", "quorate:x"];
     let mut command = Command::new("redis-cli");
     command.args(["-p", &voter.port.to_string()]).args(arguments).stdout(std::process::Stdio::null());
-    let running = Running(command.spawn().unwrap());
+    let running = ChildGuard(command.spawn().unwrap());
     eventually("it listens", || {
         !voter.cli("probe", "sesame", &["info", "stats"]).contains("pubsub_channels:0")
     });
@@ -367,12 +367,12 @@ fn listener(voter: &Boxed) -> Running {
 
 #[test]
 fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_others() {
-    let [used, hanging] = [(); 2].map(|()| Boxed::start(Version::Redis70));
+    let [used, hanging] = [(); 2].map(|()| BundledVoter::start(Version::Redis70));
     let pid = nix::unistd::Pid::from_raw(hanging.server.id().try_into().unwrap());
     nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGSTOP).unwrap();
     let store =
         |list| used.cli("quorate", "sesame", &["hset", "quorate:memory", ":voter", "a", ":voters", list]);
-    let probe = |new: &Boxed, ports: &[u16]| {
+    let probe = |new: &BundledVoter, ports: &[u16]| {
         let addresses: Vec<_> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let mut probe = script(&new.folder, new.port, new.program, "voter-may-vote.sh");
         probe
@@ -382,20 +382,20 @@ fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_o
         let output = probe.output().unwrap();
         (output.status.success(), String::from_utf8(output.stdout).unwrap())
     };
-    let as_third = |new: &Boxed| probe(new, &[used.port, hanging.port, new.port]);
-    let candidate = listener(&used);
-    let new = Boxed::start(Version::Valkey81);
+    let as_third = |new: &BundledVoter| probe(new, &[used.port, hanging.port, new.port]);
+    let candidate = start_subscriber(&used);
+    let new = BundledVoter::start(Version::Valkey81);
     store("1 a,b,c");
     let (is_ready, said) = as_third(&new);
     assert!(!is_ready && said.contains("candidates use a"), "{said}");
-    let (is_ready, said) = probe(&Boxed::start(Version::Redis70), &[hanging.port]);
+    let (is_ready, said) = probe(&BundledVoter::start(Version::Redis70), &[hanging.port]);
     assert!(!is_ready && said.contains("check the cluster's DNS"), "{said}");
-    let unheard = Boxed::start(Version::Redis70);
+    let unheard = BundledVoter::start(Version::Redis70);
     let (is_ready, said) = probe(&unheard, &[hanging.port, hanging.port, unheard.port]);
     assert!(!is_ready, "silence does not show that no candidate runs: {said}");
     for retired in ["3 a", "3 x,y,z"] {
         store(retired);
-        let other = Boxed::start(Version::Redis62);
+        let other = BundledVoter::start(Version::Redis62);
         eventually("a retired voter is ready", || as_third(&other).0);
     }
     store("1 a,b,c");
@@ -403,13 +403,13 @@ fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_o
     eventually("nobody misses it", || as_third(&new).0);
 }
 
-fn write(voter: &Boxed, fields: &[&str]) {
+fn write(voter: &BundledVoter, fields: &[&str]) {
     voter.cli("quorate", "sesame", &[&["hset", "quorate:memory"], fields].concat());
 }
 
 /// Three voters that may vote.
-fn members() -> [Boxed; 3] {
-    let voters = SERVERS.map(Boxed::start);
+fn start_joined_voters() -> [BundledVoter; 3] {
+    let voters = SERVERS.map(BundledVoter::start);
     for voter in &voters {
         let time = voter.cli("quorate", "sesame", &["time"]);
         let instance = format!("00 {}000000 run", time.lines().next().unwrap());
@@ -421,7 +421,7 @@ fn members() -> [Boxed; 3] {
 /// Starting processes is most of the CPU time of a probe, which runs every 2 s.
 #[test]
 fn the_probe_of_a_member_runs_one_client_and_one_checksum() {
-    for voter in members() {
+    for voter in start_joined_voters() {
         let client = format!("{}-cli", voter.program);
         // The probe finds no other program.
         let only = voter.folder.path().join("only");
@@ -446,31 +446,34 @@ fn the_probe_of_a_member_runs_one_client_and_one_checksum() {
     }
 }
 
-fn stop_hook(voters: &[Boxed; 3], number: usize, timeout: u64) -> Running {
+fn stop_hook(voters: &[BundledVoter; 3], number: usize, timeout: u64) -> ChildGuard {
     let addresses = voters.each_ref().map(|voter| format!("127.0.0.1:{}", voter.port));
-    let Boxed { folder, port, program, .. } = &voters[number];
+    let BundledVoter { folder, port, program, .. } = &voters[number];
     let mut hook = script(folder, *port, program, "voter-before-stop.sh");
     hook.env("VOTERS", addresses.join(" ")).env("SELF", &addresses[number]);
     hook.env("FORGOTTEN_AFTER", "3600").env("PATIENCE", timeout.to_string());
-    Running(hook.spawn().unwrap())
+    ChildGuard(hook.spawn().unwrap())
 }
 
-fn is_over(hook: &mut Running) -> bool {
+fn has_succeeded(hook: &mut ChildGuard) -> bool {
     hook.0.try_wait().unwrap().is_some_and(|status| status.success())
 }
 
 #[test]
 fn voters_that_are_evicted_together_go_one_after_the_other() {
-    let voters = members();
-    let _listeners = voters.each_ref().map(listener);
+    let voters = start_joined_voters();
+    let _listeners = voters.each_ref().map(start_subscriber);
     let mut hooks: Vec<_> = (0..3).map(|number| (number, stop_hook(&voters, number, 600))).collect();
     while !hooks.is_empty() {
-        eventually("one may go", || hooks.iter_mut().any(|(_, hook)| is_over(hook)));
-        let first = hooks.iter_mut().position(|(_, hook)| is_over(hook)).unwrap();
+        eventually("one may go", || hooks.iter_mut().any(|(_, hook)| has_succeeded(hook)));
+        let first = hooks.iter_mut().position(|(_, hook)| has_succeeded(hook)).unwrap();
         let (gone, _) = hooks.remove(first);
         // Its server still responds, as it does until the kubelet sends the signal.
         throughout(Duration::from_secs(5), || {
-            assert!(!hooks.iter_mut().any(|(_, hook)| is_over(hook)), "another one goes with voter {gone}");
+            assert!(
+                !hooks.iter_mut().any(|(_, hook)| has_succeeded(hook)),
+                "another one goes with voter {gone}"
+            );
         });
         // As its successor shows it, once that has rejoined.
         voters[gone].cli("quorate", "sesame", &["del", "quorate:stopping"]);
@@ -482,8 +485,8 @@ fn status_check_and_a_metric_say_when_the_loss_of_one_node_would_end_the_quorum(
     for (nodes, shared) in
         [(["n1", "n2.example", "n2.example"], Some("n2.example")), (["n1", "n2", "n3"], None)]
     {
-        let voters = [0, 1, 2].map(|number| Boxed::start_on(nodes[number], SERVERS[number]));
-        let url = |voter: &Boxed| format!("redis://quorate:sesame@127.0.0.1:{}", voter.port);
+        let voters = [0, 1, 2].map(|number| BundledVoter::start_on(nodes[number], SERVERS[number]));
+        let url = |voter: &BundledVoter| format!("redis://quorate:sesame@127.0.0.1:{}", voter.port);
         let urls = || ["a", "b", "c"].into_iter().zip(voters.iter().map(url));
         let printed = |words: &[&str]| {
             let mut command = Command::new(quorate_testkit::program());
@@ -513,7 +516,7 @@ fn status_check_and_a_metric_say_when_the_loss_of_one_node_would_end_the_quorum(
 #[test]
 fn voters_demand_separate_nodes_only_on_request() {
     let required = |more: &[&str]| {
-        let all = in_the_box("helm-4", more);
+        let all = render_with_bundled_voters("helm-4", more);
         let affinity = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["affinity"];
         affinity["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].clone()
     };
@@ -528,25 +531,25 @@ fn voters_demand_separate_nodes_only_on_request() {
 
 #[test]
 fn a_voter_stops_when_the_others_can_do_without_it() {
-    let voters = members();
+    let voters = start_joined_voters();
     let stop = |timeout| stop_hook(&voters, 0, timeout);
-    let listener = listener(&voters[0]);
+    let listener = start_subscriber(&voters[0]);
     let mut hook = stop(60);
-    eventually("both others may vote", || is_over(&mut hook));
+    eventually("both others may vote", || has_succeeded(&mut hook));
 
     write(&voters[1], &[":waited", "0"]);
     let mut hook = stop(60);
     std::thread::sleep(Duration::from_secs(3));
-    assert!(!is_over(&mut hook), "one of the others is rejoining");
+    assert!(!has_succeeded(&mut hook), "one of the others is rejoining");
     write(&voters[1], &[":waited", "700000"]);
-    eventually("it has rejoined", || is_over(&mut hook));
+    eventually("it has rejoined", || has_succeeded(&mut hook));
 
     write(&voters[1], &[":waited", "0"]);
     let mut hook = stop(2);
-    eventually("it has waited for long enough", || is_over(&mut hook));
+    eventually("it has waited for long enough", || has_succeeded(&mut hook));
     let mut hook = stop(60);
     drop(listener);
-    eventually("no candidate runs", || is_over(&mut hook));
+    eventually("no candidate runs", || has_succeeded(&mut hook));
 }
 
 /// An update by the `StatefulSet` asks for the next voter whatever the state of those with lower numbers.
@@ -555,7 +558,7 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
     for (ttl, timeout) in [("10s", 114), ("5m", 704)] {
         let ttl = format!("timing.ttl={ttl}");
         let more = ["--set", &ttl, "--set", "bundledVoters.replicas=5"];
-        let all = in_the_box("helm-4", &more);
+        let all = render_with_bundled_voters("helm-4", &more);
         let pod = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"];
         let voter = &pod["containers"][0];
         let environment = voter["env"].as_array().unwrap();
@@ -592,8 +595,8 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
 
 #[test]
 fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
-    let voter = Boxed::start(Version::Redis70);
-    let _listener = listener(&voter);
+    let voter = BundledVoter::start(Version::Redis70);
+    let _listener = start_subscriber(&voter);
     let time = voter.cli("quorate", "sesame", &["time"]);
     // Begun in an hour, so that the server's clock decides nothing.
     let seconds: u64 = time.lines().next().unwrap().parse().unwrap();
@@ -620,7 +623,7 @@ fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
 /// An upgrade brings the new scripts to running pods, too.
 #[test]
 fn a_server_of_an_earlier_chart_is_asked_with_the_previous_password() {
-    let voter = Boxed::start(Version::Redis70);
+    let voter = BundledVoter::start(Version::Redis70);
     fs::remove_file(voter.folder.path().join("pod-login")).unwrap();
     fs::write(voter.folder.path().join("previousPassword"), "sesame").unwrap();
     fs::write(voter.folder.path().join("password"), "open").unwrap();
@@ -636,7 +639,7 @@ fn a_server_of_an_earlier_chart_is_asked_with_the_previous_password() {
 fn the_probe_waits_longer_than_a_ttl() {
     for (ttl, seconds) in [("2s", 4), ("10s", 12), ("30s", 32), ("5m", 307)] {
         let ttl = format!("timing.ttl={ttl}");
-        let all = in_the_box("helm-4", &["--set", &ttl]);
+        let all = render_with_bundled_voters("helm-4", &["--set", &ttl]);
         let container = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["containers"][0];
         let is_it = |one: &&Value| one["name"] == "FORGOTTEN_AFTER";
         let reported = container["env"].as_array().unwrap().iter().find(is_it).unwrap();

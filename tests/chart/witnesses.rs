@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::configuration::{assert_mounted, assert_taken};
+use super::configuration::{assert_config_accepted, assert_mounted};
 use super::harness::{HELMS, chart, object, objects, template, validate};
 use super::injected;
-use super::sidecar::Consumer;
+use super::sidecar::ParentChart;
 
 const SENTINELS: &str = "rediss+sentinel://s1,s2:26380,s3/shop/2";
 
@@ -21,13 +21,13 @@ fn values() -> Value {
     })
 }
 
-fn of_chart(helm: &str, values: &Value) -> Result<String, String> {
+fn render_chart(helm: &str, values: &Value) -> Result<String, String> {
     let each = values.as_object().unwrap().iter().map(|(key, value)| format!("--set-json={key}={value}"));
     template(helm, &chart(), &each.collect::<Vec<_>>())
 }
 
 /// Kubernetes renews the files of a Secret only if its whole volume is mounted.
-fn assert_follows(secret: &str, file: &Value, container: &Value, pod: &Value) {
+fn assert_whole_secret_mounted(secret: &str, file: &Value, container: &Value, pod: &Value) {
     let (directory, _) = file.as_str().unwrap().rsplit_once('/').unwrap();
     let mount =
         container["volumeMounts"].as_array().unwrap().iter().find(|it| it["mountPath"] == directory).unwrap();
@@ -38,10 +38,11 @@ fn assert_follows(secret: &str, file: &Value, container: &Value, pod: &Value) {
 
 #[test]
 fn candidates_get_the_urls_the_trust_and_passwords_that_follow_their_secrets() {
-    let text = of_chart("helm-3", &values()).unwrap();
+    let text = render_chart("helm-3", &values()).unwrap();
     validate(&text, &[]).unwrap();
     let own = objects(&text);
-    let beside = Consumer::new("helm-4").rendered("helm-4", &[&format!("--set-json=quorate={}", values())]);
+    let beside =
+        ParentChart::new("helm-4").rendered("helm-4", &[&format!("--set-json=quorate={}", values())]);
     let beside = objects(&beside);
     let pod_of = |all: &[Value]| object(all, "Deployment", "")["spec"]["template"]["spec"].clone();
     let of_injected = injected::template(&injected::injected(&own, &[]))["spec"].clone();
@@ -58,10 +59,18 @@ fn candidates_get_the_urls_the_trust_and_passwords_that_follow_their_secrets() {
             (&config["trustServers"], &config["voters"][0]["url"]),
             (&json!("data"), &json!(SENTINELS))
         );
-        assert_follows("tokens", &config["auth"]["passwordFile"], container, &pod);
-        assert_follows("of-sentinels", &config["voters"][0]["auth"]["sentinelPasswordFile"], container, &pod);
+        assert_whole_secret_mounted("tokens", &config["auth"]["passwordFile"], container, &pod);
+        assert_whole_secret_mounted(
+            "of-sentinels",
+            &config["voters"][0]["auth"]["sentinelPasswordFile"],
+            container,
+            &pod,
+        );
         config["election"] = "orders".into();
-        assert_taken(&map["metadata"]["name"].to_string(), &serde_yaml::to_string(&config).unwrap());
+        assert_config_accepted(
+            &map["metadata"]["name"].to_string(),
+            &serde_yaml::to_string(&config).unwrap(),
+        );
     }
 }
 
@@ -71,7 +80,7 @@ fn the_network_policy_admits_every_port_of_the_urls_and_those_that_are_announced
     for (announced, wanted) in [(None, 6379), (Some(6380), 6380)] {
         values["networkPolicy"] =
             announced.map_or(json!({"enabled": true}), |port| json!({"announcedPorts": [port]}));
-        let all = objects(&of_chart("helm-4", &values).unwrap());
+        let all = objects(&render_chart("helm-4", &values).unwrap());
         let rule = &object(&all, "NetworkPolicy", "")["spec"]["egress"][1]["ports"];
         let ports: Vec<_> = rule.as_array().unwrap().iter().map(|port| &port["port"]).collect();
         assert_eq!(ports, [26379, 26380, wanted, 7001, 7002, 7003]);
@@ -91,10 +100,10 @@ fn one_voter_twice_and_a_login_in_the_url_are_refused() {
     {
         let mut values = values();
         values["voters"][1]["url"] = url.into();
-        let error = of_chart(HELMS[number % 2], &values).unwrap_err();
+        let error = render_chart(HELMS[number % 2], &values).unwrap_err();
         assert!(error.contains(expected) && !error.contains("sesame"), "{error}");
     }
     let mut values = values();
     values["voters"][0]["url"] = "redis://a".into();
-    assert!(of_chart("helm-4", &values).unwrap_err().contains("has sentinelAuth and no Sentinels"));
+    assert!(render_chart("helm-4", &values).unwrap_err().contains("has sentinelAuth and no Sentinels"));
 }

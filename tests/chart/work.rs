@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use super::examples::Running;
+use super::examples::ChildGuard;
 use super::harness::{HELMS, chart, object, objects, validate};
 use super::work_release::{WorkRelease, option, options, variable};
 
@@ -214,7 +214,7 @@ fn the_volume_of_the_program_does_not_keep_its_node() {
 /// The rendered command line, expanded as by the kubelet, with real voters.
 #[test]
 fn the_program_runs_the_rendered_probes_and_hooks() {
-    let voters = Voters::experienced(3, Duration::from_mins(1));
+    let voters = Voters::warmed_up(3, Duration::from_mins(1));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
         voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
@@ -248,7 +248,7 @@ fn the_program_runs_the_rendered_probes_and_hooks() {
         .env("QUORATE_CONFIG", configuration)
         .stderr(Stdio::null());
     program.envs([("POD_NAME", "release-quorate-0"), ("QUORATE_HTTP_LISTEN", "127.0.0.1:0")]);
-    let mut running = Running(program.spawn().unwrap());
+    let mut running = ChildGuard(program.spawn().unwrap());
     let has_run = |name: &str| folder.path().join(name).exists();
     eventually("probes and postStart have run", || {
         ["postStart", "startup", "liveness", "readiness"].into_iter().all(has_run)

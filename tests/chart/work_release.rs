@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
@@ -51,7 +51,7 @@ impl WorkRelease {
 
     pub fn notes(&self) -> String {
         let install = ["install", "release", "--dry-run=client", "--namespace=space", "--values"];
-        let text = said(tool("helm-4").args(install).arg(self.values.path()).arg(chart()));
+        let text = stdout_of(tool("helm-4").args(install).arg(self.values.path()).arg(chart()));
         text.split_once("\nNOTES:\n").unwrap().1.to_owned()
     }
 }

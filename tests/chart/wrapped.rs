@@ -5,18 +5,18 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Voters, eventually, has_lease};
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::examples::Running;
-use super::harness::{in_the_box, object, objects, rendered_with, values};
+use super::examples::ChildGuard;
+use super::harness::{object, objects, render_with_bundled_voters, rendered_with, values};
 
 /// So long that no lease expires during a test.
 const TTL: Duration = Duration::from_mins(1);
 const WRAPPED: &str = "mode=exec,work.image.repository=orders,work.image.tag=v1,work.command={orders,--all}";
 
 fn wrapped(more: &[&str]) -> Vec<Value> {
-    in_the_box("helm-4", &[&["--set", WRAPPED], more].concat())
+    render_with_bundled_voters("helm-4", &[&["--set", WRAPPED], more].concat())
 }
 
 fn pod(all: &[Value]) -> Value {
@@ -65,7 +65,7 @@ fn the_command_runs_under_the_program_that_was_brought() {
 /// A volume over the image's own file would hide the program from the one that copies it.
 #[test]
 fn the_program_is_brought_to_another_place_than_its_own() {
-    let dockerfile = std::fs::read_to_string(super::harness::package().join("deploy/Dockerfile")).unwrap();
+    let dockerfile = std::fs::read_to_string(super::harness::repo_root().join("deploy/Dockerfile")).unwrap();
     assert!(dockerfile.contains("ENTRYPOINT [\"/quorate\"]"));
     let place = pod(&wrapped(&[]))["initContainers"][0]["args"][1].clone();
     assert!(!place.as_str().unwrap().starts_with("/quorate"), "{place}");
@@ -80,7 +80,7 @@ fn work_reaches_what_it_likes_unless_it_is_told_what() {
     assert_eq!(limited["policyTypes"], json!(["Ingress", "Egress"]));
     let egress = limited["egress"].as_array().unwrap();
     assert_eq!(egress.len(), 3, "DNS, the voters, and what it was told: {egress:?}");
-    let standalone = in_the_box("helm-4", &[]);
+    let standalone = render_with_bundled_voters("helm-4", &[]);
     let standalone = &object(&standalone, "NetworkPolicy", "quorate")["spec"];
     assert_eq!(standalone["policyTypes"], json!(["Ingress", "Egress"]));
 }
@@ -99,7 +99,7 @@ fn the_leader_s_service_leads_to_the_ports_of_the_work() {
 /// The installer's arguments and the work's command line, with real voters: the command runs, and ends with its Pod.
 #[test]
 fn what_is_rendered_runs_the_work() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let seen = folder.path().join("seen");
     let urls = voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url}));
@@ -124,7 +124,7 @@ fn what_is_rendered_runs_the_work() {
             |word: &Value| word.as_str().unwrap().replace("/opt/quorate", folder.path().to_str().unwrap());
         list.as_array().unwrap().iter().map(own).collect::<Vec<_>>()
     };
-    said(Command::new(env!("CARGO_BIN_EXE_quorate")).args(words(&pod["initContainers"][0]["args"])));
+    stdout_of(Command::new(env!("CARGO_BIN_EXE_quorate")).args(words(&pod["initContainers"][0]["args"])));
     let command = words(&pod["containers"][0]["command"]);
     let running = Command::new(&command[0])
         .args(&command[1..])
@@ -134,7 +134,7 @@ fn what_is_rendered_runs_the_work() {
         .stderr(std::process::Stdio::null())
         .spawn()
         .unwrap();
-    let mut running = Running(running);
+    let mut running = ChildGuard(running);
     eventually("the work runs", || fs::read_to_string(&seen).is_ok_and(|seen| seen.starts_with("orders 1")));
     running.terminate();
     eventually("it has ended", || running.0.try_wait().unwrap().is_some());

@@ -9,10 +9,10 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData, ServerOptions};
-use quorate_testkit::candidate::{LETTERS, Launch, Voters, eventually};
-use quorate_testkit::mock::{Mock, like_redis};
+use quorate_testkit::candidate::{Launch, VOTER_NAMES, Voters, eventually};
+use quorate_testkit::mock::{Mock, default_redis_reply};
 use quorate_testkit::process::quorate;
-use quorate_testkit::{FORMER_RIGHTS, RIGHTS, Version, back_up, start};
+use quorate_testkit::{ACL_RULES, LEGACY_ACL_RULES, Version, back_up, start};
 use serde_json::Value;
 
 const TTL: Duration = Duration::from_secs(10);
@@ -20,34 +20,33 @@ const MEMORY: &str = "quorate:memory";
 const LEASE: &str = "quorate:{orders}:lease";
 
 fn command(urls: &[String], more: &[&str]) -> Command {
-    let mut command = quorate(&["check", "--election=orders"], LETTERS.iter().zip(urls));
+    let mut command = quorate(&["check", "--election=orders"], VOTER_NAMES.iter().zip(urls));
     // The longest timeout that the timing allows: the machine may be busy.
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(more);
     command
 }
 
-fn said(urls: &[String], more: &[&str]) -> (String, Option<i32>) {
+fn check_text(urls: &[String], more: &[&str]) -> (String, Option<i32>) {
     let output = command(urls, more).output().unwrap();
     assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
     (String::from_utf8(output.stdout).unwrap(), output.status.code())
 }
 
 fn json(urls: &[String], more: &[&str]) -> (Value, Option<i32>) {
-    let (text, code) = said(urls, &[&["-o", "json"], more].concat());
+    let (text, code) = check_text(urls, &[&["-o", "json"], more].concat());
     (serde_json::from_str(&text).unwrap(), code)
 }
 
-/// With one voter.
-fn alone(url: &str, more: &[&str]) -> (Value, Option<i32>) {
+fn check_single_voter(url: &str, more: &[&str]) -> (Value, Option<i32>) {
     json(&[url.to_owned()], &[&["--allow-single-voter"], more].concat())
 }
 
-/// Severity and words of what is found about a voter (or none) under a topic.
-fn found(verdict: &Value, voter: Option<&str>, topic: &str) -> (String, String) {
-    let findings = verdict["findings"].as_array().unwrap();
-    let is_it = |finding: &&Value| finding["topic"] == topic && finding["voter"].as_str() == voter;
+/// Returns the severity and the text of the first finding for this voter and topic.
+fn find_finding(report: &Value, voter: Option<&str>, topic: &str) -> (String, String) {
+    let findings = report["findings"].as_array().unwrap();
+    let is_match = |finding: &&Value| finding["topic"] == topic && finding["voter"].as_str() == voter;
     let finding =
-        findings.iter().find(is_it).unwrap_or_else(|| panic!("no {topic} of {voter:?} in {verdict:#}"));
+        findings.iter().find(is_match).unwrap_or_else(|| panic!("no {topic} of {voter:?} in {report:#}"));
     for said in ["what", "why", "remedy"] {
         assert!(finding[said].as_str().unwrap().len() > 10, "{finding}");
     }
@@ -55,18 +54,18 @@ fn found(verdict: &Value, voter: Option<&str>, topic: &str) -> (String, String) 
     (text("severity"), text("what") + " | " + &text("remedy"))
 }
 
-fn is_found(verdict: &Value, voter: &str, topic: &str, severity: &str, words: &str) {
-    let (grade, said) = found(verdict, Some(voter), topic);
+fn assert_finding(report: &Value, voter: &str, topic: &str, severity: &str, words: &str) {
+    let (grade, said) = find_finding(report, Some(voter), topic);
     assert!(grade == severity && said.contains(words), "{voter} {topic}: {grade}, {said}");
 }
 
-/// The three kinds of servers, under three names of this machine.
-struct Trio {
+/// One server of each version, each under a different address of this machine.
+struct ThreeVoters {
     servers: Vec<LocalServer>,
     urls: Vec<String>,
 }
 
-impl Trio {
+impl ThreeVoters {
     fn with(options: impl Fn(Version) -> ServerOptions) -> Self {
         let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
         let servers: Vec<_> = versions.into_iter().map(|version| start(options(version))).collect();
@@ -81,7 +80,7 @@ impl Trio {
     }
 
     /// How often anything was written, and what is there.
-    fn traces(&self) -> Vec<String> {
+    fn write_snapshot(&self) -> Vec<String> {
         let of = |server: &LocalServer| {
             let info = server.command(&["INFO", "persistence"]).unwrap();
             let changes = info.lines().find(|line| line.starts_with("rdb_changes_since_last_save"));
@@ -95,13 +94,14 @@ impl Trio {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
-    let trio =
-        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
-    let mut urls = trio.urls.clone();
+    let fixture = ThreeVoters::with(|version| {
+        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+    });
+    let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
     urls[1] = urls[1].replace("://", "://quorate:secret@");
-    let before = trio.traces();
-    let (text, code) = said(&urls, &["--strict"]);
+    let before = fixture.write_snapshot();
+    let (text, code) = check_text(&urls, &["--strict"]);
     for part in [
         "3 of 3 answer, quorum 2",
         "empty",
@@ -119,23 +119,23 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
         assert!(text.contains(part), "no {part:?} in:\n{text}");
     }
     assert_eq!((code, text.contains('\x1b')), (Some(0), false), "{text}");
-    assert_eq!(trio.traces(), before);
+    assert_eq!(fixture.write_snapshot(), before);
 }
 
 #[test]
 fn next_to_a_leader_it_shows_who_is_seen_and_disturbs_nobody() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = Launch::new("leader", voters.urls(), TTL).environment("QUORATE_CLUSTER", "eu").start();
     eventually("all three held", || leader.holds(3));
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
-    let (verdict, code) = json(&urls, &[]);
-    assert_eq!((&verdict["state"], code), (&"leading".into(), Some(0)), "{verdict:#}");
+    let (report, code) = json(&urls, &[]);
+    assert_eq!((&report["state"], code), (&"leading".into(), Some(0)), "{report:#}");
     assert_eq!(
-        (&verdict["leader"]["identity"], &verdict["leader"]["cluster"]),
+        (&report["leader"]["identity"], &report["leader"]["cluster"]),
         (&"leader".into(), &"eu".into())
     );
-    assert_eq!(verdict["seen"][0]["voters"], serde_json::json!(["a", "b", "c"]));
-    let a = &verdict["voter"][0];
+    assert_eq!(report["seen"][0]["voters"], serde_json::json!(["a", "b", "c"]));
+    let a = &report["voter"][0];
     assert_eq!(
         (&a["electorate"], &a["state"], &a["listening"]),
         (&"1 a,b,c".into(), &"member".into(), &1.into())
@@ -144,53 +144,53 @@ fn next_to_a_leader_it_shows_who_is_seen_and_disturbs_nobody() {
         assert!(a[number].is_number(), "{a}");
     }
     // Three names of one machine.
-    assert_eq!(found(&verdict, None, "domain").0, "warning");
-    assert_eq!(said(&urls, &["--strict"]).1, Some(1), "warnings count");
-    let (text, _) = said(&urls, &[]);
+    assert_eq!(find_finding(&report, None, "domain").0, "warning");
+    assert_eq!(check_text(&urls, &["--strict"]).1, Some(1), "warnings count");
+    let (text, _) = check_text(&urls, &[]);
     assert!(text.contains("seen      leader (eu, ") && text.contains("at a, b, c"), "{text}");
 
     // A candidate of another ttl would be inert.
-    let (verdict, code) = json(&urls, &["--ttl", "30s"]);
-    assert_eq!((found(&verdict, None, "ttl").0.as_str(), code), ("failure", Some(1)));
-    assert_eq!((leader.leads(), leader.end().0), (true, Some(0)));
+    let (report, code) = json(&urls, &["--ttl", "30s"]);
+    assert_eq!((find_finding(&report, None, "ttl").0.as_str(), code), ("failure", Some(1)));
+    assert_eq!((leader.leads(), leader.terminate().0), (true, Some(0)));
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
-    let trio = Trio::new();
-    let [one, two, three] = trio.servers.as_slice() else { panic!("three servers") };
+    let fixture = ThreeVoters::new();
+    let [one, two, three] = fixture.servers.as_slice() else { panic!("three servers") };
     one.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
     one.command(&["SET", LEASE, "redlock"]).unwrap();
     two.command(&["CONFIG", "SET", "maxmemory-policy", "volatile-ttl"]).unwrap();
     two.command(&["SET", LEASE, "redlock", "PX", "600000"]).unwrap();
     three.command(&["HSET", MEMORY, ":format", "2", ":voters", "1 a,b,d", ":voter", "c"]).unwrap();
-    let (verdict, code) = json(&trio.urls, &[]);
-    is_found(&verdict, "a", "eviction", "failure", "allkeys-lru");
-    is_found(&verdict, "a", "standing", "note", "no data");
-    is_found(&verdict, "b", "eviction", "warning", "volatile-ttl");
-    is_found(&verdict, "c", "electorate", "failure", "1 a,b,d");
-    is_found(&verdict, "c", "electorate", "failure", "a `keyPrefix` of their own");
-    is_found(&verdict, "c", "electorate", "failure", "quorate reset");
-    assert_eq!((found(&verdict, None, "quorum").0.as_str(), code), ("warning", Some(1)));
+    let (report, code) = json(&fixture.urls, &[]);
+    assert_finding(&report, "a", "eviction", "failure", "allkeys-lru");
+    assert_finding(&report, "a", "standing", "note", "no data");
+    assert_finding(&report, "b", "eviction", "warning", "volatile-ttl");
+    assert_finding(&report, "c", "electorate", "failure", "1 a,b,d");
+    assert_finding(&report, "c", "electorate", "failure", "a `keyPrefix` of their own");
+    assert_finding(&report, "c", "electorate", "failure", "quorate reset");
+    assert_eq!((find_finding(&report, None, "quorum").0.as_str(), code), ("warning", Some(1)));
 
     three.command(&["HSET", MEMORY, ":format", "3"]).unwrap();
-    let (verdict, _) = json(&trio.urls, &[]);
-    is_found(&verdict, "c", "electorate", "failure", "format there: 3, here: 2");
+    let (report, _) = json(&fixture.urls, &[]);
+    assert_finding(&report, "c", "electorate", "failure", "format there: 3, here: 2");
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
-    let trio = Trio::new();
+    let fixture = ThreeVoters::new();
     let record = |election: &str, voters: &str| {
         let key = format!("quorate:{{{election}}}:record");
         let fields = ["HSET", &key, "format", "1", "electorate", voters, "voter", "a", "standing", "member"];
-        trio.servers[0].command(&fields).unwrap();
+        fixture.servers[0].command(&fields).unwrap();
     };
     record("same", "1 a,b,c");
     assert!(
-        json(&trio.urls, &[]).0["findings"]
+        json(&fixture.urls, &[]).0["findings"]
             .as_array()
             .unwrap()
             .iter()
@@ -202,47 +202,47 @@ fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
     // Records stay for ever, so one that nobody holds is not a failure: without a lease key, with another client's, or released.
     let lease = |election: &str, value: &str| {
         let key = format!("quorate:{{{election}}}:lease");
-        trio.servers[0].command(&["SET", &key, value, "PX", "600000"]).unwrap();
+        fixture.servers[0].command(&["SET", &key, value, "PX", "600000"]).unwrap();
     };
     let ballot = "quorate:1:00000000000000000000000000000001";
     lease("stock-1", "redlock");
     lease("stock-2", ballot);
-    trio.servers[0].command(&["HSET", "quorate:{stock-2}:record", "released", "1"]).unwrap();
-    let (verdict, code) = json(&trio.urls, &[]);
-    is_found(&verdict, "a", "electorate", "note", listed);
-    assert_eq!(code, Some(0), "{verdict:#}");
+    fixture.servers[0].command(&["HSET", "quorate:{stock-2}:record", "released", "1"]).unwrap();
+    let (report, code) = json(&fixture.urls, &[]);
+    assert_finding(&report, "a", "electorate", "note", listed);
+    assert_eq!(code, Some(0), "{report:#}");
 
     (3..=7).for_each(|number| lease(&format!("stock-{number}"), ballot));
     record("stock-8", "1 a,x,y");
     lease("stock-8", ballot);
-    let (verdict, code) = json(&trio.urls, &[]);
+    let (report, code) = json(&fixture.urls, &[]);
     let held = "have other voters, 1 a,x,y: stock-3, stock-4, stock-5, stock-6, stock-7 and 1 more";
-    is_found(&verdict, "a", "electorate", "failure", held);
+    assert_finding(&report, "a", "electorate", "failure", held);
     let remedy = "stop all candidates of one list, give them a `keyPrefix` of their own";
-    is_found(&verdict, "a", "electorate", "failure", remedy);
-    let findings = verdict["findings"].as_array().unwrap();
+    assert_finding(&report, "a", "electorate", "failure", remedy);
+    let findings = report["findings"].as_array().unwrap();
     let is_rest = |one: &Value| {
         one["severity"] == "note" && one["what"].as_str().unwrap().ends_with(": stock-1, stock-2")
     };
-    assert!(findings.iter().any(is_rest), "{verdict:#}");
+    assert!(findings.iter().any(is_rest), "{report:#}");
     assert_eq!(code, Some(1));
 }
 
 #[test]
 fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     voters.servers[0].command(&["SET", LEASE, "redlock"]).unwrap();
     voters.servers[1].command(&["SET", LEASE, "redlock", "PX", "600000"]).unwrap();
     voters.servers[2].command(&["HSET", MEMORY, ":waited", "0"]).unwrap();
-    let (verdict, code) = json(&urls, &[]);
-    is_found(&verdict, "a", "foreignKey", "failure", "has no TTL");
-    is_found(&verdict, "b", "foreignKey", "warning", "ms more");
-    is_found(&verdict, "c", "standing", "warning", "lost its data");
+    let (report, code) = json(&urls, &[]);
+    assert_finding(&report, "a", "foreignKey", "failure", "has no TTL");
+    assert_finding(&report, "b", "foreignKey", "warning", "ms more");
+    assert_finding(&report, "c", "standing", "warning", "lost its data");
     assert_eq!(code, Some(1));
     voters.servers[2].restart(RestartData::Empty).unwrap();
     // Others have data, so it is not new as at a first start.
-    is_found(
+    assert_finding(
         &json(&urls, &[]).0,
         "c",
         "standing",
@@ -254,12 +254,12 @@ fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
 #[test]
 #[ignore = "slow"]
 fn a_young_memory_is_checked_for_the_configured_ttl() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     let standing = |fields: &[&str], ttl: &str| {
         voters.servers[2].command(&[&["HSET", MEMORY], fields].concat()).unwrap();
-        let (verdict, _) = json(&urls, &["--ttl", ttl]);
-        let mut findings = verdict["findings"].as_array().unwrap().iter();
+        let (report, _) = json(&urls, &["--ttl", ttl]);
+        let mut findings = report["findings"].as_array().unwrap().iter();
         findings.find(|one| one["topic"] == "standing").map(Value::to_string).unwrap_or_default()
     };
     let says = |finding: String, words: [&str; 2]| {
@@ -277,9 +277,10 @@ fn a_young_memory_is_checked_for_the_configured_ttl() {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
-    let trio =
-        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
-    let mut urls = trio.urls.clone();
+    let fixture = ThreeVoters::with(|version| {
+        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+    });
+    let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
     let lead = |server: &LocalServer, election: &str| {
         let record = format!("quorate:{{{election}}}:record");
@@ -287,45 +288,51 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
         server.command(&["HSET", &record, "format", "1", "electorate", "1 a,b,c", "released", "0"]).unwrap();
         server.command(&["SET", &lease, "quorate:00000000000000000000000000000001", "PX", "600000"]).unwrap();
     };
-    lead(&trio.servers[0], "orders");
+    lead(&fixture.servers[0], "orders");
     // A later program runs other elections of the prefix, and keeps one record of format 1 with a note in the memory.
-    lead(&trio.servers[1], "billing");
-    lead(&trio.servers[2], "billing");
-    trio.servers[1].command(&["HSET", MEMORY, ":floor", "7"]).unwrap();
-    trio.servers[2].command(&["HSET", MEMORY, ":floor", "7", "=billing", "9 0 7 20000 - "]).unwrap();
-    let (verdict, code) = json(&urls, &[]);
-    is_found(
-        &verdict,
+    lead(&fixture.servers[1], "billing");
+    lead(&fixture.servers[2], "billing");
+    fixture.servers[1].command(&["HSET", MEMORY, ":floor", "7"]).unwrap();
+    fixture.servers[2].command(&["HSET", MEMORY, ":floor", "7", "=billing", "9 0 7 20000 - "]).unwrap();
+    let (report, code) = json(&urls, &[]);
+    assert_finding(
+        &report,
         "a",
         "format",
         "failure",
         "(version 0.1.0-pre1) holds orders | stop all such programs before",
     );
-    is_found(&verdict, "b", "format", "failure", "holds billing");
-    is_found(&verdict, "c", "format", "note", "billing | nothing, if no program of version 0.1.0-pre1 runs");
+    assert_finding(&report, "b", "format", "failure", "holds billing");
+    assert_finding(
+        &report,
+        "c",
+        "format",
+        "note",
+        "billing | nothing, if no program of version 0.1.0-pre1 runs",
+    );
     assert_eq!(code, Some(1));
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn servers_that_are_not_an_independent_voters_are_found() {
-    let trio = Trio::new();
-    let mut urls = trio.urls.clone();
-    urls[2] = format!("unix://{}?db=1", trio.servers[0].socket().display());
-    let (verdict, code) = json(&urls, &[]);
-    is_found(&verdict, "a", "distinct", "failure", "same server as c");
-    is_found(&verdict, "c", "distinct", "failure", "same server as a");
+    let fixture = ThreeVoters::new();
+    let mut urls = fixture.urls.clone();
+    urls[2] = format!("unix://{}?db=1", fixture.servers[0].socket().display());
+    let (report, code) = json(&urls, &[]);
+    assert_finding(&report, "a", "distinct", "failure", "same server as c");
+    assert_finding(&report, "c", "distinct", "failure", "same server as a");
     assert_eq!(code, Some(1), "where nobody has voted yet, two of them still answer");
 
-    trio.servers[1].replicate(Some(&trio.servers[0])).unwrap();
+    fixture.servers[1].replicate(Some(&fixture.servers[0])).unwrap();
     let linked =
-        || trio.servers[1].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up");
+        || fixture.servers[1].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up");
     eventually("the replica has its history", linked);
-    let (verdict, _) = json(&trio.urls, &[]);
-    is_found(&verdict, "b", "role", "failure", "a replica of 127.0.0.1");
-    is_found(&verdict, "b", "distinct", "failure", "the same replication history as a");
-    is_found(
-        &verdict,
+    let (report, _) = json(&fixture.urls, &[]);
+    assert_finding(&report, "b", "role", "failure", "a replica of 127.0.0.1");
+    assert_finding(&report, "b", "distinct", "failure", "the same replication history as a");
+    assert_finding(
+        &report,
         "a",
         "role",
         "warning",
@@ -337,36 +344,38 @@ fn servers_that_are_not_an_independent_voters_are_found() {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn a_server_that_takes_a_backup_for_a_loss_of_data_is_found() {
-    let trio = Trio::with(|version| version.options().line("repl-backlog-ttl 1"));
-    let (verdict, _) = json(&trio.urls, &[]);
-    is_found(&verdict, "b", "role", "note", "repl-backlog-ttl is 1 s | CONFIG SET repl-backlog-ttl 0");
-    is_found(
-        &verdict,
+    let fixture = ThreeVoters::with(|version| version.options().line("repl-backlog-ttl 1"));
+    let (report, _) = json(&fixture.urls, &[]);
+    assert_finding(&report, "b", "role", "note", "repl-backlog-ttl is 1 s | CONFIG SET repl-backlog-ttl 0");
+    assert_finding(
+        &report,
         "c",
         "role",
         "note",
         "only the first backup or replica after a start of the server counts as a loss",
     );
-    trio.servers.iter().for_each(back_up);
+    fixture.servers.iter().for_each(back_up);
     let has_ended = |server: &LocalServer| {
         server.command(&["INFO", "replication"]).unwrap().contains("repl_backlog_active:0")
     };
-    eventually("the backlogs have ended", || trio.servers.iter().all(has_ended));
-    let (verdict, code) = json(&trio.urls, &["--strict"]);
-    is_found(&verdict, "a", "role", "warning", "has ended after a backup");
-    is_found(&verdict, "b", "role", "warning", "has had a backup or a replica");
+    eventually("the backlogs have ended", || fixture.servers.iter().all(has_ended));
+    let (report, code) = json(&fixture.urls, &["--strict"]);
+    assert_finding(&report, "a", "role", "warning", "has ended after a backup");
+    assert_finding(&report, "b", "role", "warning", "has had a backup or a replica");
     assert_eq!(code, Some(1));
 }
 
 #[test]
 fn a_server_that_cannot_vote_is_found_by_its_name() {
-    let dragonfly = Mock::new(|_, words| like_redis(words, &[("dragonfly_version", "df-v1.31.0")], ""));
+    let dragonfly =
+        Mock::new(|_, words| default_redis_reply(words, &[("dragonfly_version", "df-v1.31.0")], ""));
     let error = "-ERR This Redis command is not allowed from script script: 5a, on @user_script:15.\r\n";
-    let enterprise = Mock::new(|_, words| like_redis(words, &[], "").or_else(|| Some(error.to_owned())));
-    let (verdict, code) = json(&[dragonfly.url(), enterprise.url(), Version::Redis70.start().url()], &[]);
-    is_found(&verdict, "a", "version", "failure", "Dragonfly df-v1.31.0");
-    is_found(
-        &verdict,
+    let enterprise =
+        Mock::new(|_, words| default_redis_reply(words, &[], "").or_else(|| Some(error.to_owned())));
+    let (report, code) = json(&[dragonfly.url(), enterprise.url(), Version::Redis70.start().url()], &[]);
+    assert_finding(&report, "a", "version", "failure", "Dragonfly df-v1.31.0");
+    assert_finding(
+        &report,
         "b",
         "version",
         "failure",
@@ -378,50 +387,50 @@ fn a_server_that_cannot_vote_is_found_by_its_name() {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is_69() {
-    let mut trio = Trio::new();
-    let rights = RIGHTS.replace("+hset ", "").replace("+subscribe ", "");
-    trio.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
-    trio.servers[1]
+    let mut fixture = ThreeVoters::new();
+    let rights = ACL_RULES.replace("+hset ", "").replace("+subscribe ", "");
+    fixture.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
+    fixture.servers[1]
         .command(
             &[&["ACL", "SETUSER", "modest", "on", ">modest"][..], &rights.split(' ').collect::<Vec<_>>()]
                 .concat(),
         )
         .unwrap();
-    let mut urls = trio.urls.clone();
+    let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://:wr0ngone@");
     urls[1] = urls[1].replace("://", "://modest:modest@");
-    let (verdict, code) = json(&urls, &[]);
-    is_found(&verdict, "a", "connection", "failure", "WRONGPASS");
-    assert!(!verdict.to_string().contains("cannot be reached"), "it answers: {verdict:#}");
-    is_found(&verdict, "b", "rights", "failure", "lacks +hset | ACL SETUSER modest +hset;");
-    is_found(&verdict, "b", "hints", "warning", "do not arrive");
-    is_found(&verdict, "b", "hints", "warning", "ACL SETUSER modest &quorate:* +subscribe");
+    let (report, code) = json(&urls, &[]);
+    assert_finding(&report, "a", "connection", "failure", "WRONGPASS");
+    assert!(!report.to_string().contains("cannot be reached"), "it answers: {report:#}");
+    assert_finding(&report, "b", "rights", "failure", "lacks +hset | ACL SETUSER modest +hset;");
+    assert_finding(&report, "b", "hints", "warning", "do not arrive");
+    assert_finding(&report, "b", "hints", "warning", "ACL SETUSER modest &quorate:* +subscribe");
     assert_eq!(code, Some(1));
-    assert!(!verdict.to_string().contains("wr0ngone") && !verdict.to_string().contains("tops3cret"));
+    assert!(!report.to_string().contains("wr0ngone") && !report.to_string().contains("tops3cret"));
     // The scripts go on without it.
-    trio.servers[1].command(&["ACL", "SETUSER", "modest", "+hset", "+subscribe", "-publish"]).unwrap();
-    let (verdict, _) = json(&urls, &[]);
-    is_found(&verdict, "b", "hints", "warning", "lacks +publish | ACL SETUSER modest +publish;");
-    assert_eq!(verdict["failures"], 1, "that of a: {verdict:#}");
-    trio.servers[2].kill();
-    let (verdict, code) = json(&urls, &[]);
-    is_found(&verdict, "c", "connection", "failure", "nothing listens");
-    assert_eq!((found(&verdict, None, "quorum").0.as_str(), code), ("failure", Some(69)));
+    fixture.servers[1].command(&["ACL", "SETUSER", "modest", "+hset", "+subscribe", "-publish"]).unwrap();
+    let (report, _) = json(&urls, &[]);
+    assert_finding(&report, "b", "hints", "warning", "lacks +publish | ACL SETUSER modest +publish;");
+    assert_eq!(report["failures"], 1, "that of a: {report:#}");
+    fixture.servers[2].kill();
+    let (report, code) = json(&urls, &[]);
+    assert_finding(&report, "c", "connection", "failure", "nothing listens");
+    assert_eq!((find_finding(&report, None, "quorum").0.as_str(), code), ("failure", Some(69)));
 }
 
 #[test]
 fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let mut urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     let slow =
         quorate_testkit::forwarder::Forwarder::slow(voters.servers[1].port(), Duration::from_millis(60));
     urls[1] = slow.url();
     let mut command = command(&urls, &["-o", "json"]);
     let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "100ms").output().unwrap();
-    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
-    is_found(&verdict, "b", "roundTrip", "failure", "timing.voterTimeout is 100ms");
-    is_found(&verdict, "b", "connection", "warning", "connecting takes");
-    assert!(verdict["voter"][1]["roundTripMs"].as_f64().unwrap() >= 120.0, "{verdict:#}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_finding(&report, "b", "roundTrip", "failure", "timing.voterTimeout is 100ms");
+    assert_finding(&report, "b", "connection", "warning", "connecting takes");
+    assert!(report["voter"][1]["roundTripMs"].as_f64().unwrap() >= 120.0, "{report:#}");
 }
 
 #[test]
@@ -430,23 +439,24 @@ fn a_full_server_that_would_not_vote_is_found() {
     let full = start(Version::Redis62.options().line("maxmemory 1"));
     let others = [Version::Redis70.start(), Version::Valkey81.start()];
     let urls = [full.url(), others[0].url(), others[1].url()];
-    let (verdict, code) = json(&urls, &[]);
-    is_found(&verdict, "a", "writes", "failure", "OOM");
-    is_found(&verdict, "a", "memory", "warning", "90 %");
+    let (report, code) = json(&urls, &[]);
+    assert_finding(&report, "a", "writes", "failure", "OOM");
+    assert_finding(&report, "a", "memory", "warning", "90 %");
     assert_eq!(code, Some(1));
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
-    let trio =
-        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
-    for server in &trio.servers[..2] {
+    let fixture = ThreeVoters::with(|version| {
+        version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
+    });
+    for server in &fixture.servers[..2] {
         server.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
     }
-    let mut urls = trio.urls.clone();
+    let mut urls = fixture.urls.clone();
     urls[0] = urls[0].replace("://", "://quorate:secret@");
-    let (text, code) = said(&urls, &[]);
+    let (text, code) = check_text(&urls, &[]);
     assert_eq!((text.matches("\nfailure ").count(), code), (1, Some(1)), "{text}");
     assert!(text.contains("failure  a, b: maxmemory-policy is allkeys-lru\n"), "{text}");
     assert!(text.ends_with("\n1 failure, no warning\n"), "{text}");
@@ -456,10 +466,10 @@ fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
 
 #[test]
 fn swapped_urls_are_distinguished_from_another_list_of_voters() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let urls = [1, 0, 2].map(|server| voters.servers[server].url());
-    let (verdict, _) = json(&urls, &[]);
-    let (severity, said) = found(&verdict, Some("a"), "electorate");
+    let (report, _) = json(&urls, &[]);
+    let (severity, said) = find_finding(&report, Some("a"), "electorate");
     assert!(
         severity == "failure" && said.contains("Crossed addresses") && !said.contains("keyPrefix"),
         "{said}"
@@ -472,13 +482,15 @@ fn check_and_status_name_a_long_ttl_that_slows_restarts_of_voters() {
     let urls = [server.url()];
     let launch = Launch::new("slow", [("a", server.url())], Duration::from_mins(5));
     let _slow = launch.election("export").flag("--allow-single-voter", "true").start();
-    eventually("the voter knows the ttl", || quorate_testkit::candidate::field(&server, ":told") == "300000");
-    let (severity, text) = found(&alone(&urls[0], &[]).0, None, "ttl");
+    eventually("the voter knows the ttl", || {
+        quorate_testkit::candidate::memory_field(&server, ":told") == "300000"
+    });
+    let (severity, text) = find_finding(&check_single_voter(&urls[0], &[]).0, None, "ttl");
     assert!(severity == "note" && text.contains("a TTL of 5m | give long TTLs a keyPrefix"), "{text}");
     for (words, is_named) in
         [("--election=orders", true), ("--all", true), ("--election=orders --ttl=3m", false)]
     {
-        let mut status = quorate(&["status", "--allow-single-voter"], LETTERS.iter().zip(&urls));
+        let mut status = quorate(&["status", "--allow-single-voter"], VOTER_NAMES.iter().zip(&urls));
         let output =
             status.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(words.split(' ')).output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();

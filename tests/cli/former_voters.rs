@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, field};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, memory_field};
 use quorate_testkit::process::quorate;
 use serde_json::{Value, json};
 
@@ -23,7 +23,7 @@ struct Servers(Voters);
 
 impl Servers {
     fn new() -> Self {
-        let mut voters = Voters::experienced(3, TTL);
+        let mut voters = Voters::warmed_up(3, TTL);
         voters.servers.extend(Voters::new(2).servers);
         Self(voters)
     }
@@ -66,7 +66,7 @@ impl Servers {
     }
 
     /// Sets `:voters` by hand, so that a stage lasts as long as the test needs it.
-    fn mark(&self, names: &str, value: &str) {
+    fn set_stored_list(&self, names: &str, value: &str) {
         for (server, (name, _)) in self.0.servers.iter().zip(self.0.urls()) {
             if names.contains(name) {
                 server.command(&["HSET", MEMORY, ":voters", value]).unwrap();
@@ -74,12 +74,12 @@ impl Servers {
         }
     }
 
-    fn remember(&self) -> usize {
+    fn count_with_data(&self) -> usize {
         self.0.servers.iter().filter(|server| server.command(&["EXISTS", MEMORY]).unwrap() == "1").count()
     }
 }
 
-fn says(text: &str, all: &[&str]) {
+fn assert_contains_all(text: &str, all: &[&str]) {
     for part in all {
         assert!(text.contains(part), "no {part:?} in:\n{text}");
     }
@@ -91,9 +91,15 @@ fn status_and_check_lead_through_a_change() {
     let mut servers = Servers::new();
     let old = servers.candidate("old", OLD);
     eventually("it leads", || old.holds(3));
-    says(&servers.run(&["check"], NEW).1, &["give a,b,c as `formerVoters` and run `quorate change-voters`"]);
+    assert_contains_all(
+        &servers.run(&["check"], NEW).1,
+        &["give a,b,c as `formerVoters` and run `quorate change-voters`"],
+    );
     let (_, status) = servers.run(&["status"], BOTH);
-    says(&status, &["from a,b,c to c,d,e: prepared", "3 of 3 can vote, quorum 2", "a (retiring)", "d (new)"]);
+    assert_contains_all(
+        &status,
+        &["from a,b,c to c,d,e: prepared", "3 of 3 can vote, quorum 2", "a (retiring)", "d (new)"],
+    );
     let standby = servers.candidate("new", BOTH);
     eventually("check names the old one, and it alone", || {
         let found = servers.findings();
@@ -101,7 +107,7 @@ fn status_and_check_lead_through_a_change() {
             .iter()
             .all(|who| found.contains(&format!("warning - {who} without both lists: old restart")))
     });
-    assert_eq!(old.end().0, Some(0));
+    assert_eq!(old.terminate().0, Some(0));
     eventually("the warnings end", || standby.leads() && !servers.findings().contains("warning"));
     eventually("all may vote", || {
         let status = servers.json("status", BOTH);
@@ -113,7 +119,7 @@ fn status_and_check_lead_through_a_change() {
         server.command(&["HSET", MEMORY, ":waited", "86400000"]).unwrap();
     }
 
-    servers.mark("abcde", JOINT);
+    servers.set_stored_list("abcde", JOINT);
     eventually("both lists hold the leader", || servers.json("status", BOTH)["votersHeld"] == 5);
     let status = servers.json("status", BOTH);
     assert_eq!(
@@ -121,27 +127,36 @@ fn status_and_check_lead_through_a_change() {
         json!({"stage": "joint", "from": ["a", "b", "c"], "to": ["c", "d", "e"]})
     );
     assert_eq!((&status["voters"], &status["margin"]["mayFail"]), (&json!(5), &json!(1)));
-    says(&servers.findings(), &["warning - the change from a,b,c to c,d,e is under way"]);
-    says(&servers.run(&["status"], OLD).1, &["give c,d,e as `voters` and a,b,c as `formerVoters`"]);
-    assert_eq!(standby.end().0, Some(0));
+    assert_contains_all(&servers.findings(), &["warning - the change from a,b,c to c,d,e is under way"]);
+    assert_contains_all(
+        &servers.run(&["status"], OLD).1,
+        &["give c,d,e as `voters` and a,b,c as `formerVoters`"],
+    );
+    assert_eq!(standby.terminate().0, Some(0));
     servers.0.stop(0..2);
     let (code, status) = servers.run(&["status"], BOTH);
-    says(&status, &["3 of 5 voters answer, and 2 of a,b,c plus 2 of c,d,e are needed"]);
+    assert_contains_all(&status, &["3 of 5 voters answer, and 2 of a,b,c plus 2 of c,d,e are needed"]);
     assert_eq!(code, Some(69));
     servers.0.resume(0..2);
 
-    servers.mark("abcd", FINISHED);
-    says(&servers.findings(), &["has finished, but that cannot be seen at e keep `formerVoters`"]);
-    servers.mark("e", FINISHED);
-    servers.mark("b", "1 a,b,c");
+    servers.set_stored_list("abcd", FINISHED);
+    assert_contains_all(
+        &servers.findings(),
+        &["has finished, but that cannot be seen at e keep `formerVoters`"],
+    );
+    servers.set_stored_list("e", FINISHED);
+    servers.set_stored_list("b", "1 a,b,c");
     let found = servers.findings();
-    says(
+    assert_contains_all(
         &found,
         &["warning a is retired, but still runs", "failure b is retired", "access to a, b, then remove"],
     );
     servers.0.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let (code, checked) = servers.run(&["check"], BOTH);
-    says(&checked, &["3 of 3 answer, quorum 2", "`formerVoters` can be removed", "no failure"]);
+    assert_contains_all(
+        &checked,
+        &["3 of 3 answer, quorum 2", "`formerVoters` can be removed", "no failure"],
+    );
     assert_eq!(code, Some(0));
     let status = servers.json("status", BOTH);
     let retired = &status["voter"][3];
@@ -158,9 +173,9 @@ fn prepared() -> Servers {
     let servers = Servers::new();
     let candidate = servers.candidate("first", BOTH);
     eventually("all have a floor", || {
-        servers.0.servers.iter().all(|server| !field(server, ":floor").is_empty())
+        servers.0.servers.iter().all(|server| !memory_field(server, ":floor").is_empty())
     });
-    assert_eq!(candidate.end().0, Some(0));
+    assert_eq!(candidate.terminate().0, Some(0));
     for server in &servers.0.servers {
         let has_no_listener = || server.command(&["PUBSUB", "CHANNELS"]).unwrap().is_empty();
         eventually("its connection is closed", has_no_listener);
@@ -172,45 +187,45 @@ fn prepared() -> Servers {
 #[ignore = "slow"]
 fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
     let mut servers = prepared();
-    servers.mark("abcde", JOINT);
+    servers.set_stored_list("abcde", JOINT);
     for (lists, hidden) in
         [(OLD, "may still hold a lease at d and e"), (NEW, "may still hold a lease at a and b")]
     {
-        let (code, said) = servers.run(&["reset", "--yes"], lists);
-        says(&said, &[hidden, "Reset with both lists (voters c,d,e; formerVoters a,b,c)"]);
-        assert_eq!((code, servers.remember()), (Some(1), 5));
+        let (code, printed) = servers.run(&["reset", "--yes"], lists);
+        assert_contains_all(&printed, &[hidden, "Reset with both lists (voters c,d,e; formerVoters a,b,c)"]);
+        assert_eq!((code, servers.count_with_data()), (Some(1), 5));
     }
     servers.0.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
-    let (code, said) = servers.run(&["reset", "--yes", "--gone=a", "--gone=b"], BOTH);
-    says(&said, &["1 of 3 former voters can be read", "remove formerVoters"]);
+    let (code, printed) = servers.run(&["reset", "--yes", "--gone=a", "--gone=b"], BOTH);
+    assert_contains_all(&printed, &["1 of 3 former voters can be read", "remove formerVoters"]);
     assert_eq!(code, Some(69));
     servers.0.servers[..2].iter_mut().for_each(|server| server.restart(RestartData::Empty).unwrap());
 
-    let (code, said) = servers.run(&["reset", "--yes"], BOTH);
-    says(&said, &["With formerVoters, a, b, c will then decide"]);
-    assert_eq!((code, servers.remember()), (Some(0), 0), "{said}");
+    let (code, printed) = servers.run(&["reset", "--yes"], BOTH);
+    assert_contains_all(&printed, &["With formerVoters, a, b, c will then decide"]);
+    assert_eq!((code, servers.count_with_data()), (Some(0), 0), "{printed}");
     let next = servers.candidate("next", BOTH);
     eventually("it leads", || next.leads());
     assert_eq!(servers.json("status", BOTH)["voterChange"]["stage"], "prepared");
 
     servers.0.servers[3..5].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
-    says(&servers.run(&["status"], BOTH).1, &["no majority of the new list answers"]);
+    assert_contains_all(&servers.run(&["status"], BOTH).1, &["no majority of the new list answers"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_reset_after_a_change_needs_the_new_list_alone() {
     let servers = prepared();
-    servers.mark("abcd", FINISHED);
-    servers.mark("e", JOINT);
-    let (code, said) = servers.run(&["reset", "--yes"], BOTH);
-    says(&said, &["the change to c, d and e has finished", "remove formerVoters"]);
-    assert_eq!((code, servers.remember()), (Some(1), 5));
-    says(&servers.run(&["reset", "--yes"], OLD).1, &["may still hold a lease at d and e"]);
+    servers.set_stored_list("abcd", FINISHED);
+    servers.set_stored_list("e", JOINT);
+    let (code, printed) = servers.run(&["reset", "--yes"], BOTH);
+    assert_contains_all(&printed, &["the change to c, d and e has finished", "remove formerVoters"]);
+    assert_eq!((code, servers.count_with_data()), (Some(1), 5));
+    assert_contains_all(&servers.run(&["reset", "--yes"], OLD).1, &["may still hold a lease at d and e"]);
 
-    let (code, said) = servers.run(&["reset", "--yes"], NEW);
-    assert_eq!((code, servers.remember()), (Some(0), 2), "{said}");
+    let (code, printed) = servers.run(&["reset", "--yes"], NEW);
+    assert_eq!((code, servers.count_with_data()), (Some(0), 2), "{printed}");
     let next = servers.candidate("next", NEW);
     eventually("it leads", || next.holds(3));
-    assert_eq!(field(&servers.0.servers[2], ":voters"), "1 c,d,e", "as earlier versions need it");
+    assert_eq!(memory_field(&servers.0.servers[2], ":voters"), "1 c,d,e", "as earlier versions need it");
 }

@@ -21,7 +21,7 @@ pub fn inject(input: &[u8], flags: &[&str]) -> Output {
         .unwrap()
 }
 
-pub fn reported(output: &Output) -> String {
+pub fn stderr_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -33,9 +33,9 @@ fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
         let flags = ["--release=leader", "--command", command, "--options", "--health-interval 1s --ttl=5s"];
         let output = inject(&utf16, &flags);
         assert!(
-            output.status.success() && reported(&output).contains("deployment/billing"),
+            output.status.success() && stderr_text(&output).contains("deployment/billing"),
             "{}",
-            reported(&output)
+            stderr_text(&output)
         );
         let object: Value = serde_json::from_slice(&output.stdout).unwrap();
         let words = object["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
@@ -70,7 +70,7 @@ fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
     let flags =
         ["--agent", "--trust-servers=data", "--secret=sentinel=theirs", &voters[0], &voters[1], &voters[2]];
     let output = inject(WORKLOAD.as_bytes(), &flags);
-    assert!(output.status.success(), "{}", reported(&output));
+    assert!(output.status.success(), "{}", stderr_text(&output));
     let object: Value = serde_json::from_slice(&output.stdout).unwrap();
 
     let folder = tempfile::tempdir().unwrap();
@@ -85,7 +85,7 @@ fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
     let output = agent.env_clear().envs(env).args(["agent", "--print-config"]).output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
     for wanted in urls.into_iter().chain(["trustServers: data", "sentinelPasswordFile", "0666"]) {
-        assert!(printed.contains(wanted), "{wanted}: {printed}{}", reported(&output));
+        assert!(printed.contains(wanted), "{wanted}: {printed}{}", stderr_text(&output));
     }
 }
 
@@ -102,7 +102,7 @@ fn a_lone_url_is_written_so_that_an_older_image_accepts_it() {
 
 #[test]
 fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
-    for (flags, code, said) in [
+    for (flags, code, expected_text) in [
         (&["--release=leader"][..], 1, "--command"),
         (&[], 2, "--release"),
         (&["--release=Leader"], 2, "lower-case letters"),
@@ -142,9 +142,12 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=leader", "--insecure-registry=registry/path"], 2, "without a path"),
     ] {
         let output = inject(format!("{{\"kind\": \"Service\"}}\n{WORKLOAD}").as_bytes(), flags);
-        let reported = reported(&output);
-        assert_eq!((output.status.code(), output.stdout.len()), (Some(code), 0), "{flags:?}: {reported}");
-        assert!(reported.contains(said) && !reported.contains("hunter2"), "{flags:?}: {reported}");
+        let stderr_text = stderr_text(&output);
+        assert_eq!((output.status.code(), output.stdout.len()), (Some(code), 0), "{flags:?}: {stderr_text}");
+        assert!(
+            stderr_text.contains(expected_text) && !stderr_text.contains("hunter2"),
+            "{flags:?}: {stderr_text}"
+        );
     }
 }
 
@@ -157,7 +160,7 @@ fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
         inject(WORKLOAD.replace(r#"{"port": 80}"#, request).as_bytes(), &flags),
         inject(WORKLOAD.as_bytes(), &[flags[0], flags[1], &option]),
     ] {
-        let message = reported(&output);
+        let message = stderr_text(&output);
         assert!(!output.status.success() && output.stdout.is_empty(), "{message}");
         assert!(message.contains("\"Authorization\"") && !message.contains("sesame"), "{message}");
     }
@@ -177,7 +180,7 @@ fn a_name_for_the_cluster_is_suggested_only_if_another_cluster_could_share_the_v
     ] {
         let [a, b, c] = ["a", "b", "c"].map(|name| format!("--voter={name}=redis://{name}{domain}:6379"));
         let output = inject(format!("---\n{manifest}").as_bytes(), &[&a, &b, &c, flag]);
-        let report = reported(&output);
+        let report = stderr_text(&output);
         assert!(output.status.success(), "{report}");
         assert_eq!(report.contains("--cluster NAME"), is_suggested, "{domain} {flag}: {report}");
     }

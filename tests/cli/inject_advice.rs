@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
-use super::inject::{inject, reported};
+use super::inject::{inject, stderr_text};
 
 fn deployment(name: &str, replicas: u8) -> Value {
     let work = json!({"name": name, "command": ["work"], "readinessProbe": {"tcpSocket": {"port": 80}}});
@@ -19,19 +19,19 @@ fn service(name: &str) -> Value {
 
 fn run(input: &Value, flags: &[&str]) -> Output {
     let output = inject(input.to_string().as_bytes(), &[&["--release=leader"], flags].concat());
-    assert!(output.status.success(), "{}", reported(&output));
+    assert!(output.status.success(), "{}", stderr_text(&output));
     output
 }
 
-fn advised(output: &Output) -> Option<String> {
-    reported(output).split_once("run this instead:\nquorate:").map(|(_, line)| line.trim().to_owned())
+fn suggested_command(output: &Output) -> Option<String> {
+    stderr_text(output).split_once("run this instead:\nquorate:").map(|(_, line)| line.trim().to_owned())
 }
 
 #[test]
 fn all_that_only_skips_takes_one_line() {
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "test"}]}});
-    let alone = reported(&run(&deployment("a", 2), &[]));
-    let among = reported(&run(&json!([deployment("a", 2), deployment("b", 1), pod]), &["--only=a"]));
+    let alone = stderr_text(&run(&deployment("a", 2), &[]));
+    let among = stderr_text(&run(&json!([deployment("a", 2), deployment("b", 1), pod]), &["--only=a"]));
     assert_eq!(among, format!("quorate: --only leaves 2 other objects with pods alone\n{alone}"));
 }
 
@@ -52,10 +52,10 @@ fn the_last_line_runs_in_a_shell_and_gives_each_workload_only_its_own_advice() {
     };
     let given = "quorate inject 'my app.json' --release=leader --traffic all --container a --options '--ttl 5s' --only a";
     for more in ["", "--only b"] {
-        let line = advised(&shell(&format!("{given} {more}"))).unwrap();
+        let line = suggested_command(&shell(&format!("{given} {more}"))).unwrap();
         let output = shell(&line);
-        let said = reported(&output);
-        assert!(output.status.success() && !said.contains("warning"), "{line}: {said}");
+        let printed = stderr_text(&output);
+        assert!(output.status.success() && !printed.contains("warning"), "{line}: {printed}");
         let objects: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap();
         let replicas: Vec<u64> = objects.iter().filter_map(|one| one["spec"]["replicas"].as_u64()).collect();
         assert_eq!(replicas, [2, 5, 1], "{line}");
@@ -68,7 +68,7 @@ fn the_last_line_runs_in_a_shell_and_gives_each_workload_only_its_own_advice() {
 #[test]
 fn the_last_line_keeps_its_values_in_bash() {
     for election in ["shard-{0..3}", "$(POD_NAMESPACE)/a", "it's"] {
-        let line = advised(&run(&deployment("a", 1), &["--election", election])).unwrap();
+        let line = suggested_command(&run(&deployment("a", 1), &["--election", election])).unwrap();
         let words = Command::new("bash").args(["-c", &format!("printf '<%s>' {line}")]).output().unwrap();
         assert!(
             String::from_utf8_lossy(&words.stdout).contains(&format!("<--election><{election}>")),
@@ -85,7 +85,7 @@ fn the_last_line_has_no_secret() {
         "--health-http=http://localhost/?hunter2",
         "--options=--health-cmd 'check hunter2'",
     ] {
-        let line = advised(&run(&deployment("a", 1), &[flag])).unwrap();
+        let line = suggested_command(&run(&deployment("a", 1), &[flag])).unwrap();
         assert!(line.ends_with("<as before> --replicas 2") && !line.contains("hunter2"), "{line}");
     }
 }
@@ -94,7 +94,7 @@ fn the_last_line_has_no_secret() {
 fn the_last_line_has_no_flag_that_would_be_refused_or_do_harm() {
     let served = json!([deployment("a", 2), service("a")]);
     for flag in ["--wrapping=0.1", "--mode=sidecar"] {
-        assert_eq!(advised(&run(&served, &[flag])), None, "{flag}");
+        assert_eq!(suggested_command(&run(&served, &[flag])), None, "{flag}");
     }
     let mut labelled = served.clone();
     labelled[0]["spec"]["template"]["metadata"]["labels"]["quorate.dev/role"] = "own".into();
@@ -103,11 +103,11 @@ fn the_last_line_has_no_flag_that_would_be_refused_or_do_harm() {
     let mut namesake = deployment("a", 5);
     namesake["metadata"]["namespace"] = "other".into();
     for input in [labelled, running, json!([deployment("a", 1), namesake])] {
-        assert_eq!(advised(&run(&input, &[])), None, "{input}");
+        assert_eq!(suggested_command(&run(&input, &[])), None, "{input}");
     }
     let injected = serde_json::from_slice(&run(&served, &["--readiness=leader"]).stdout).unwrap();
     assert_eq!(
-        advised(&run(&injected, &[])).unwrap(),
+        suggested_command(&run(&injected, &[])).unwrap(),
         "quorate inject --no-registry --release leader --reuse-values"
     );
 }
@@ -143,14 +143,14 @@ fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
     let output =
         run(&deployment("a", 2), &["--wrapping=0.1", "--image=quorate:own", "--options=--on-exit=restart"]);
     assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
-    assert!(reported(&output).contains("needs an image that knows it"), "{}", reported(&output));
+    assert!(stderr_text(&output).contains("needs an image that knows it"), "{}", stderr_text(&output));
 }
 
 #[test]
 fn workloads_on_the_host_network_are_warned_of_a_shared_port() {
     let mut both = json!([deployment("a", 2), deployment("b", 2)]);
     let warnings =
-        |input: &Value, flags: &[&str]| reported(&run(input, flags)).matches("its own --port").count();
+        |input: &Value, flags: &[&str]| stderr_text(&run(input, flags)).matches("its own --port").count();
     assert_eq!((warnings(&both, &[]), warnings(&both, &["--port=9800"])), (0, 0));
     for index in 0..2 {
         both[index]["spec"]["template"]["spec"]["hostNetwork"] = true.into();
@@ -159,7 +159,8 @@ fn workloads_on_the_host_network_are_warned_of_a_shared_port() {
         assert_eq!(warnings(&both, &[mode]), 2, "{mode}");
     }
     assert!(
-        reported(&run(&both, &["--port=9800"])).contains("deployment/a also has hostNetwork and port 9800")
+        stderr_text(&run(&both, &["--port=9800"]))
+            .contains("deployment/a also has hostNetwork and port 9800")
     );
     assert_eq!(warnings(&both, &["--port=9800", "--only=b"]), 0);
 }

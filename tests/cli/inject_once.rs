@@ -2,16 +2,16 @@
 
 use serde_json::{Value, json};
 
-use crate::inject::{inject, reported};
+use crate::inject::{inject, stderr_text};
 
 fn job(mut spec: Value) -> Value {
     spec["template"]["spec"]["containers"] = json!([{"name": "work", "command": ["work"]}]);
     json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": spec})
 }
 
-fn changed(object: &Value, flags: &[&str]) -> Result<Value, String> {
+fn try_inject(object: &Value, flags: &[&str]) -> Result<Value, String> {
     let output = inject(object.to_string().as_bytes(), flags);
-    serde_json::from_slice(&output.stdout).map_err(|_| reported(&output))
+    serde_json::from_slice(&output.stdout).map_err(|_| stderr_text(&output))
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn the_hold_takes_at_most_half_of_the_shorter_deadline() {
         let spec =
             json!({"activeDeadlineSeconds": of_job, "template": {"spec": {"activeDeadlineSeconds": of_pod}}});
         let text =
-            changed(&job(spec), &["--release=leader", "--once", "--options", option]).unwrap().to_string();
+            try_inject(&job(spec), &["--release=leader", "--once", "--options", option]).unwrap().to_string();
         assert_eq!(text.matches("--hold-at-least").count(), 1, "{text}");
         for expected in [&format!("--hold-at-least={hold}"), "--pid-namespace=auto", "[::]:9797"] {
             assert!(text.contains(expected), "{expected}: {text}");
@@ -38,14 +38,14 @@ fn the_hold_takes_at_most_half_of_the_shorter_deadline() {
 #[test]
 fn it_can_be_added_reused_and_removed() {
     let original = job(json!({}));
-    let plain = changed(&original, &["--release=leader"]).unwrap();
-    let mut once = changed(&original, &["--release=leader", "--once"]).unwrap();
+    let plain = try_inject(&original, &["--release=leader"]).unwrap();
+    let mut once = try_inject(&original, &["--release=leader", "--once"]).unwrap();
     for earlier in [&plain, &once] {
-        assert_eq!(changed(earlier, &["--reuse-values", "--once"]).unwrap(), once);
+        assert_eq!(try_inject(earlier, &["--reuse-values", "--once"]).unwrap(), once);
     }
-    assert_eq!(changed(&once, &["--remove"]).unwrap(), original);
+    assert_eq!(try_inject(&once, &["--remove"]).unwrap(), original);
     once["spec"]["activeDeadlineSeconds"] = 20.into();
-    assert!(changed(&once, &["--reuse-values"]).unwrap().to_string().contains("--hold-at-least=10s"));
+    assert!(try_inject(&once, &["--reuse-values"]).unwrap().to_string().contains("--hold-at-least=10s"));
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn what_could_not_run_once_is_refused() {
         (job(json!({})), "--wrapping=0.1", "0.3.0"),
         (job(json!({})), "--image=quorate:0.2.0", "0.3.0"),
     ] {
-        let refusal = changed(&object, &["--release=leader", "--once", flag]).unwrap_err();
+        let refusal = try_inject(&object, &["--release=leader", "--once", flag]).unwrap_err();
         assert!(refusal.contains(message), "{refusal}");
     }
 }
@@ -75,7 +75,7 @@ fn a_hold_must_end_before_the_next_run() {
     let with_hold = |schedule: &str, minutes: u32| {
         let object = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"},
             "spec": {"schedule": schedule, "jobTemplate": {"spec": job(json!({}))["spec"]}}});
-        changed(&object, &["--release=leader", "--once", &format!("--options=--hold-at-least {minutes}m")])
+        try_inject(&object, &["--release=leader", "--once", &format!("--options=--hold-at-least {minutes}m")])
     };
     for (schedule, minutes) in [
         ("*/5 * * * *", 5),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::inject::{inject, reported};
+use super::inject::{inject, stderr_text};
 
 const RELEASE: &str = "--release=leader";
 
@@ -15,8 +15,8 @@ fn workload(kind: &str, replicas: u16) -> Value {
 /// The manifest and the report.
 fn run(object: &Value, flags: &[&str]) -> (Value, String) {
     let output = inject(object.to_string().as_bytes(), flags);
-    assert!(output.status.success(), "{}", reported(&output));
-    (serde_json::from_slice(&output.stdout).unwrap(), reported(&output))
+    assert!(output.status.success(), "{}", stderr_text(&output));
+    (serde_json::from_slice(&output.stdout).unwrap(), stderr_text(&output))
 }
 
 /// A Deployment that had `replicas` when it was injected.

@@ -5,7 +5,7 @@ use proptest::sample::subsequence;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
-use super::inject::{inject, reported};
+use super::inject::{inject, stderr_text};
 
 const OWN_VOTERS: &str =
     "--voter=a=redis+sentinel://s1:1,s2:2,s3:3/shop|--voter=b=redis://b|--voter=c=redis://c|--secret=login";
@@ -20,8 +20,8 @@ fn workload(name: &str, kind: &str) -> Value {
 /// The result and the report. The flags are separated by `|`.
 fn injected(object: &Value, flags: &str) -> (Value, String) {
     let output = inject(object.to_string().as_bytes(), &flags.split('|').collect::<Vec<_>>());
-    assert!(output.status.success(), "{flags}: {}", reported(&output));
-    (serde_json::from_slice(&output.stdout).unwrap(), reported(&output))
+    assert!(output.status.success(), "{flags}: {}", stderr_text(&output));
+    (serde_json::from_slice(&output.stdout).unwrap(), stderr_text(&output))
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn given_flags_win_and_each_workload_keeps_its_own_settings() {
     );
 
     let new = workload("new", "Deployment");
-    let refusal = reported(&inject(new.to_string().as_bytes(), &["--reuse-values"]));
+    let refusal = stderr_text(&inject(new.to_string().as_bytes(), &["--reuse-values"]));
     assert!(
         refusal.contains("deployment/new: it has no injection") && refusal.contains("--release"),
         "{refusal}"
@@ -88,7 +88,11 @@ fn the_command_of_one_container_is_not_given_to_another() {
     let (once, _) =
         injected(&workload("billing", "Deployment"), "--release=leader|--container=work|--command=work");
     let output = inject(once.to_string().as_bytes(), &["--reuse-values", "--container=other"]);
-    assert!(!output.status.success() && reported(&output).contains("--command"), "{}", reported(&output));
+    assert!(
+        !output.status.success() && stderr_text(&output).contains("--command"),
+        "{}",
+        stderr_text(&output)
+    );
 }
 
 #[test]
@@ -143,7 +147,7 @@ fn a_health_probe_of_the_user_is_kept_and_needs_a_new_image() {
     assert!(once.to_string().contains("--probe-host=$(POD_IP)"), "{once}");
     assert_eq!(injected(&once, "--reuse-values").0, once);
     let older = inject(once.to_string().as_bytes(), &["--reuse-values", "--image=quorate:0.2.0"]);
-    assert!(reported(&older).contains("--health-probe needs Quorate 0.3.0"), "{older:?}");
+    assert!(stderr_text(&older).contains("--health-probe needs Quorate 0.3.0"), "{older:?}");
 }
 
 proptest! {

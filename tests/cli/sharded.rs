@@ -3,27 +3,29 @@
 use std::time::Duration;
 
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Launch, eventually, field, leader_and_standby, throughout, voter_timeout};
+use quorate_testkit::candidate::{
+    Launch, eventually, leader_and_standby, memory_field, throughout, voter_timeout,
+};
 use quorate_testkit::lease_client::Client;
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::onlookers::LeaderSampler;
 use quorate_testkit::process::quorate;
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
-use quorate_testkit::{RIGHTS, Version, start};
+use quorate_testkit::{ACL_RULES, Version, start};
 use serde_json::json;
 
 const TTL: Duration = Duration::from_secs(3);
 const LEASE: &str = "quorate:{quorate:memory}:(orders):lease";
 
 /// A server with the documented user, who may not call `INFO`, behind an endpoint.
-struct Service {
+struct ShardedVoter {
     server: LocalServer,
     endpoint: ShardedEndpoint,
     trust: &'static str,
 }
 
-impl Service {
+impl ShardedVoter {
     fn new(hashing: Hashing, trust: &'static str) -> Self {
-        let user = format!("user quorate on >secret {}", RIGHTS.replace("+info", "+eval"));
+        let user = format!("user quorate on >secret {}", ACL_RULES.replace("+info", "+eval"));
         let server = start(Version::Redis70.options().line(user));
         Self { endpoint: ShardedEndpoint::to(server.port(), hashing), server, trust }
     }
@@ -52,29 +54,29 @@ impl Service {
     }
 
     fn succeeds(&self, line: &[&str]) -> String {
-        let (code, said) = self.output("a", line);
-        assert!(code == Some(0) && !said.contains("CROSSSLOT"), "{line:?}: {said}");
-        said
+        let (code, printed) = self.output("a", line);
+        assert!(code == Some(0) && !printed.contains("CROSSSLOT"), "{line:?}: {printed}");
+        printed
     }
 
-    fn has(&self, key: &str) -> bool {
+    fn has_key(&self, key: &str) -> bool {
         self.server.command(&["EXISTS", key]).unwrap() == "1"
     }
 }
 
 #[test]
 fn elections_and_the_commands_of_operators_work() {
-    let service = Service::new(Hashing::LastTag, "data");
+    let service = ShardedVoter::new(Hashing::LastTag, "data");
     service.succeeds(&["check"]);
     let [leader, standby] = leader_and_standby(|identity| service.candidate(identity));
-    assert_eq!(field(&service.server, ":format"), "2-data-sharded");
-    eventually("the lease key is in the memory's slot", || service.has(LEASE));
+    assert_eq!(memory_field(&service.server, ":format"), "2-data-sharded");
+    eventually("the lease key is in the memory's slot", || service.has_key(LEASE));
     assert!(service.succeeds(&["status"]).contains("leader"));
     service.succeeds(&["check"]);
     eventually("the history names it", || service.succeeds(&["history"]).contains("leader"));
     service.succeeds(&["pause", "--for=1h"]);
     eventually("nobody leads", || !leader.leads() && !standby.leads());
-    assert_eq!(leader.end().0, Some(0));
+    assert_eq!(leader.terminate().0, Some(0));
     service.succeeds(&["resume"]);
     eventually("the standby leads", || standby.leads());
     standby.crash();
@@ -82,13 +84,13 @@ fn elections_and_the_commands_of_operators_work() {
     for key in
         ["quorate:memory", "quorate:memory:notes:history:singles", "quorate:memory:notes:wishes", LEASE]
     {
-        assert!(!service.has(key), "{key}");
+        assert!(!service.has_key(key), "{key}");
     }
 }
 
 #[test]
 fn locks_and_their_queues_work() {
-    let service = Service::new(Hashing::FirstTag, "data");
+    let service = ShardedVoter::new(Hashing::FirstTag, "data");
     let job = ["exec", "--acquire-timeout=20s", "--on-exit=exit", "--listen=127.0.0.1:0", "--", "true"];
     service.succeeds(&job);
     let agent = service.configured(Launch::agent("agent", [("a", service.url())], TTL)).start();
@@ -98,7 +100,7 @@ fn locks_and_their_queues_work() {
         let waiter = scope.spawn(|| service.succeeds(&job));
         eventually("the job waits in the queue", || {
             lease.keep(Duration::ZERO);
-            service.has(&LEASE.replace(":lease", ":queue"))
+            service.has_key(&LEASE.replace(":lease", ":queue"))
         });
         lease.delete();
         waiter.join().unwrap();
@@ -109,16 +111,16 @@ fn locks_and_their_queues_work() {
 #[ignore = "takes long"]
 fn the_voters_can_be_changed_from_one_service_to_another() {
     let [former, present] =
-        [Hashing::LastTag, Hashing::FirstTag].map(|hashing| Service::new(hashing, "data"));
+        [Hashing::LastTag, Hashing::FirstTag].map(|hashing| ShardedVoter::new(hashing, "data"));
     let former_voter = format!("a={}", former.url());
     let launch = present.configured(Launch::new("leader", [("b", present.url())], TTL));
     let leader = launch.flag("--former-voter", &former_voter).start();
     eventually("it leads", || leader.leads());
-    let (code, said) = present.output("b", &["change-voters", "--yes", "--former-voter", &former_voter]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = present.output("b", &["change-voters", "--yes", "--former-voter", &former_voter]);
+    assert_eq!(code, Some(0), "{printed}");
     drop(former);
-    eventually("it leads by the new voter", || leader.leads() && present.has(LEASE));
-    assert_eq!(field(&present.server, ":voters"), "3 b");
+    eventually("it leads by the new voter", || leader.leads() && present.has_key(LEASE));
+    assert_eq!(memory_field(&present.server, ":voters"), "3 b");
 }
 
 /// With `all` a lease key that is missing frees the name, and the holder's is in another slot now.
@@ -126,30 +128,30 @@ fn the_voters_can_be_changed_from_one_service_to_another() {
 #[ignore = "slow"]
 fn a_lease_outlasts_the_sharding_of_its_database() {
     for trust in ["data", "all"] {
-        let service = Service::new(Hashing::Off, trust);
+        let service = ShardedVoter::new(Hashing::Off, trust);
         // It reaches the server directly, so that only the memory tells it of the sharding.
         let direct = [("a", service.server.url())];
         let leader = service.configured(Launch::new("leader", direct, 2 * TTL)).start();
         eventually("it leads", || leader.leads());
         let standby = service.candidate("standby").start();
-        eventually("the standby sees it", || standby.sees("leader"));
+        eventually("the standby sees it", || standby.sees_leader("leader"));
         let term = leader.term();
-        let onlookers = Onlookers::watch(&[&leader, &standby]);
+        let sampler = LeaderSampler::watch(&[&leader, &standby]);
         service.endpoint.reshard(Hashing::LastTag);
-        eventually("the lease is renewed under the new key", || service.has(LEASE));
+        eventually("the lease is renewed under the new key", || service.has_key(LEASE));
         throughout(TTL / 10, || assert!(!standby.leads(), "{trust}"));
-        leader.still_leads(term);
-        onlookers.finish();
+        leader.assert_still_leads(term);
+        sampler.finish();
     }
 }
 
 #[test]
 fn a_hashing_policy_that_ignores_tags_is_named_as_the_cause() {
-    let service = Service::new(Hashing::WholeKey, "data");
+    let service = ShardedVoter::new(Hashing::WholeKey, "data");
     for command in ["check", "status"] {
-        let (code, said) = service.output("a", &[command]);
-        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(code != Some(0) && said.contains("standard hashing policy"), "{said}");
-        assert!(!said.contains("this is temporary"), "{said}");
+        let (code, printed) = service.output("a", &[command]);
+        let printed = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(code != Some(0) && printed.contains("standard hashing policy"), "{printed}");
+        assert!(!printed.contains("this is temporary"), "{printed}");
     }
 }

@@ -12,16 +12,16 @@ use quorate_testkit::{TEST_TIMEOUT, TTL, Version, eventually, observation, setti
 use serde_json::{Value, json};
 
 const VOTERS: [&str; 3] = ["a", "b", "c"];
-const WHO: &str =
+const HOLDER_INFO_JSON: &str =
     r#"{"identity":"orders-1","cluster":"eu","address":"10.1.2.3:9797","since":"2026-01-02T03:04:05.678Z"}"#;
 
 /// Three servers and an election on them.
-struct Trio {
+struct ThreeVoters {
     servers: Vec<LocalServer>,
     urls: Vec<String>,
 }
 
-impl Trio {
+impl ThreeVoters {
     fn new() -> Self {
         let servers: Vec<_> = VOTERS.iter().map(|_| Version::Redis70.start()).collect();
         let urls = servers.iter().map(LocalServer::url).collect();
@@ -29,19 +29,19 @@ impl Trio {
     }
 
     /// All are members and held by ballot 1, term 101.
-    async fn led() -> Self {
-        let trio = Self::new();
+    async fn with_leader() -> Self {
+        let fixture = Self::new();
         for index in 0..VOTERS.len() {
-            trio.take(index).await;
+            fixture.grant_lease(index).await;
         }
-        trio
+        fixture
     }
 
     async fn send_request(&self, index: usize, operation: Operation) -> VoterResponse {
         let scope = Scope::new("quorate", "orders", VOTERS, VOTERS[index]);
         let request = VoterRequest::from(operation);
         Voter::new(settings(&self.urls[index]))
-            .send_request(&scope, &request, WHO, TEST_TIMEOUT)
+            .send_request(&scope, &request, HOLDER_INFO_JSON, TEST_TIMEOUT)
             .await
             .response
     }
@@ -50,10 +50,10 @@ impl Trio {
         observation(self.send_request(index, Operation::observe(Some(1))).await)
     }
 
-    async fn take(&self, index: usize) {
+    async fn grant_lease(&self, index: usize) {
         let instance = self.propose(index).await.memory.instance;
         assert_eq!(
-            self.send_request(index, quorate_testkit::ripen(instance, 100, TTL)).await,
+            self.send_request(index, quorate_testkit::join_as_aged(instance, 100, TTL)).await,
             VoterResponse::Joined
         );
         let seen = self.propose(index).await.seen;
@@ -72,7 +72,7 @@ impl Trio {
         Process(self.command(&["--watch"]).args(more).stdout(Stdio::piped()).spawn().unwrap())
     }
 
-    fn reported(&self) -> (String, Option<i32>) {
+    fn status_text(&self) -> (String, Option<i32>) {
         let Output { status, stdout, stderr } = self.command(&[]).output().unwrap();
         assert!(stderr.is_empty(), "{}", String::from_utf8_lossy(&stderr));
         (String::from_utf8(stdout).unwrap(), status.code())
@@ -84,7 +84,7 @@ impl Trio {
     }
 
     /// Everything on every server, but for what is left of the keys' ttl.
-    fn everything(&self) -> Vec<String> {
+    fn dump_all_keys(&self) -> Vec<String> {
         let of = |server: &LocalServer| {
             let keys = server.command(&["KEYS", "*"]).unwrap();
             let mut keys: Vec<&str> = keys.lines().collect();
@@ -95,7 +95,7 @@ impl Trio {
     }
 }
 
-fn says(text: &str, all: &[&str]) {
+fn assert_contains_all(text: &str, all: &[&str]) {
     for part in all {
         assert!(text.contains(part), "no {part:?} in:\n{text}");
     }
@@ -103,44 +103,47 @@ fn says(text: &str, all: &[&str]) {
 
 #[test]
 fn before_the_first_election_it_says_so_and_writes_nothing() {
-    let trio = Trio::new();
-    let (text, code) = trio.reported();
-    says(
+    let fixture = ThreeVoters::new();
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
         &text,
         &["none yet", "3 of 3 answer, quorum 2", "a      empty", "safety     safest mode", "This is normal"],
     );
     assert!(!text.contains("too few") && !text.contains("a: "), "{text}");
-    let mut all = quorate(&["status", "--all"], VOTERS.iter().zip(&trio.urls));
-    let all = quorate_testkit::process::said(all.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
+    let mut all = quorate(&["status", "--all"], VOTERS.iter().zip(&fixture.urls));
+    let all = quorate_testkit::process::stdout_of(all.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
     assert!(all.contains("This is normal") && !all.contains("a: "), "{all}");
-    let (json, _) = trio.json();
+    let (json, _) = fixture.json();
     assert_eq!(json["voter"][0]["state"], "amnesia");
     assert_eq!(json["notes"][0], "a: stores nothing yet, or lost its data; a running candidate lets it join");
     assert_eq!(code, Some(0));
-    assert!(trio.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
+    assert!(fixture.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
 }
 
 #[tokio::test]
 async fn a_leader_is_reported_with_term_validity_and_margin_and_nothing_is_changed() {
-    let trio = Trio::led().await;
-    let before = trio.everything();
-    let (text, code) = trio.reported();
-    says(&text, &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"]);
-    says(
+    let fixture = ThreeVoters::with_leader().await;
+    let before = fixture.dump_all_keys();
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"],
+    );
+    assert_contains_all(
         &text,
         &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader's lease, 1 more than needed"],
     );
-    says(&text, &[&Version::Redis70.number()]);
+    assert_contains_all(&text, &[&Version::Redis70.number()]);
     assert!(!text.contains('\x1b'), "no colours where nobody can see them");
     assert_eq!(code, Some(0));
-    trio.json();
-    assert_eq!(trio.everything(), before);
+    fixture.json();
+    assert_eq!(fixture.dump_all_keys(), before);
 }
 
 #[tokio::test]
 async fn the_json_has_the_shape_of_slash_status() {
-    let trio = Trio::led().await;
-    let (mut found, _) = trio.json();
+    let fixture = ThreeVoters::with_leader().await;
+    let (mut found, _) = fixture.json();
     assert!(found["validityRemainingMs"].as_u64().unwrap() > 0);
     found["validityRemainingMs"] = json!(0);
     for voter in found["voter"].as_array_mut().unwrap() {
@@ -171,43 +174,55 @@ async fn the_json_has_the_shape_of_slash_status() {
 
 #[tokio::test]
 async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reasons() {
-    let mut trio = Trio::led().await;
-    trio.servers[2].kill();
-    let (text, code) = trio.reported();
-    says(&text, &["orders-1", "2 of 3 can vote, quorum 2: no more may fail", "c: nothing listens"]);
+    let mut fixture = ThreeVoters::with_leader().await;
+    fixture.servers[2].kill();
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["orders-1", "2 of 3 can vote, quorum 2: no more may fail", "c: nothing listens"],
+    );
     assert_eq!(code, Some(0));
-    trio.servers[1].suspend().unwrap();
-    let (text, code) = trio.reported();
-    says(&text, &["unknown: 1 of 3 voters answer, and 2 are needed", "b: ", "c: nothing listens"]);
+    fixture.servers[1].suspend().unwrap();
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["unknown: 1 of 3 voters answer, and 2 are needed", "b: ", "c: nothing listens"],
+    );
     assert_eq!(code, Some(69));
-    let (found, code) = trio.json();
+    let (found, code) = fixture.json();
     assert_eq!((found["state"].as_str(), code), (Some("noQuorum"), Some(69)));
     assert_eq!(found["leader"], Value::Null);
 }
 
 #[tokio::test]
 async fn a_voter_that_lost_its_data_is_joining_and_its_leader_stays() {
-    let mut trio = Trio::led().await;
-    trio.servers[0].restart(RestartData::Empty).unwrap();
-    says(&trio.reported().0, &["a: stores nothing yet, or lost its data"]);
-    trio.propose(0).await;
-    let (text, code) = trio.reported();
-    says(&text, &["orders-1", "joining", "no floor", "a: is new or lost its data", "2 of 3 can vote"]);
+    let mut fixture = ThreeVoters::with_leader().await;
+    fixture.servers[0].restart(RestartData::Empty).unwrap();
+    assert_contains_all(&fixture.status_text().0, &["a: stores nothing yet, or lost its data"]);
+    fixture.propose(0).await;
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["orders-1", "joining", "no floor", "a: is new or lost its data", "2 of 3 can vote"],
+    );
     assert_eq!(code, Some(0));
 }
 
 #[tokio::test]
 async fn a_released_and_an_expired_lease_are_told_apart() {
-    let trio = Trio::led().await;
-    for server in &trio.servers {
+    let fixture = ThreeVoters::with_leader().await;
+    for server in &fixture.servers {
         server.command(&["DEL", "quorate:{orders}:lease"]).unwrap();
     }
-    says(&trio.reported().0, &["none: the lease of orders-1 (eu, 10.1.2.3:9797), term 101, has expired"]);
+    assert_contains_all(
+        &fixture.status_text().0,
+        &["none: the lease of orders-1 (eu, 10.1.2.3:9797), term 101, has expired"],
+    );
     for index in 0..VOTERS.len() {
-        trio.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
+        fixture.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
     }
-    let (text, code) = trio.reported();
-    says(&text, &["none: nobody holds this name", "old enough", "3 of 3 can vote"]);
+    let (text, code) = fixture.status_text();
+    assert_contains_all(&text, &["none: nobody holds this name", "old enough", "3 of 3 can vote"]);
     let row: Vec<&str> =
         text.lines().find(|line| line.starts_with("a ")).unwrap().split_whitespace().collect();
     assert_eq!(row[..5], ["a", "member", "-", "-", "-"], "nor is there a record: {text}");
@@ -216,68 +231,74 @@ async fn a_released_and_an_expired_lease_are_told_apart() {
 
 #[tokio::test]
 async fn a_record_of_other_voters_shows_both_lists() {
-    let trio = Trio::led().await;
-    trio.servers[1].command(&["HSET", "quorate:memory", ":voters", "1 a,b,d"]).unwrap();
-    says(&trio.reported().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
+    let fixture = ThreeVoters::with_leader().await;
+    fixture.servers[1].command(&["HSET", "quorate:memory", ":voters", "1 a,b,d"]).unwrap();
+    assert_contains_all(&fixture.status_text().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
 }
 
 #[tokio::test]
 async fn a_replica_counts_for_nothing() {
-    let trio = Trio::led().await;
+    let fixture = ThreeVoters::with_leader().await;
     let elsewhere = Version::Redis70.start();
-    trio.servers[2].replicate(Some(&elsewhere)).unwrap();
-    let (text, code) = trio.reported();
-    says(&text, &["it is a replica; a voter must be an independent primary", "orders-1", "2 of 3 can vote"]);
+    fixture.servers[2].replicate(Some(&elsewhere)).unwrap();
+    let (text, code) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["it is a replica; a voter must be an independent primary", "orders-1", "2 of 3 can vote"],
+    );
     assert_eq!(code, Some(0));
 }
 
 #[tokio::test]
 async fn one_server_under_two_names_counts_as_none() {
-    let mut trio = Trio::led().await;
+    let mut fixture = ThreeVoters::with_leader().await;
     // Neither address nor database is the same, only the process.
-    trio.urls[1] = format!("unix://{}?db=1", trio.servers[0].socket().display());
-    trio.propose(1).await;
-    let (text, code) = trio.reported();
-    says(&text, &["a: is the same server as b", "b: is the same server as a", "duplicate"]);
+    fixture.urls[1] = format!("unix://{}?db=1", fixture.servers[0].socket().display());
+    fixture.propose(1).await;
+    let (text, code) = fixture.status_text();
+    assert_contains_all(&text, &["a: is the same server as b", "b: is the same server as a", "duplicate"]);
     assert_eq!(code, Some(69));
 }
 
 #[tokio::test]
 async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_reported_by_voter() {
-    let trio = Trio::led().await;
-    trio.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
-    trio.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
-    let (text, _) = trio.reported();
-    says(&text, &["a: the lease key belongs to a client that is not Quorate and has no TTL", "foreign"]);
-    says(&text, &["b: maxmemory-policy allkeys-lru may evict Quorate's data"]);
-    assert_eq!(trio.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
+    let fixture = ThreeVoters::with_leader().await;
+    fixture.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
+    fixture.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
+    let (text, _) = fixture.status_text();
+    assert_contains_all(
+        &text,
+        &["a: the lease key belongs to a client that is not Quorate and has no TTL", "foreign"],
+    );
+    assert_contains_all(&text, &["b: maxmemory-policy allkeys-lru may evict Quorate's data"]);
+    assert_eq!(fixture.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
 }
 
 #[tokio::test]
 async fn a_password_is_never_shown() {
-    let mut trio = Trio::led().await;
-    trio.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
-    trio.urls[0] = trio.urls[0].replace("://", "://:wr0ngone@");
+    let mut fixture = ThreeVoters::with_leader().await;
+    fixture.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
+    fixture.urls[0] = fixture.urls[0].replace("://", "://:wr0ngone@");
     for more in [["-o", "table"], ["-o", "json"]] {
-        let output = trio.command(&more).output().unwrap();
+        let output = fixture.command(&more).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        says(&text, &["WRONGPASS"]);
+        assert_contains_all(&text, &["WRONGPASS"]);
         assert!(!text.contains("wr0ngone") && !text.contains("tops3cret"), "{text}");
     }
 }
 
 #[tokio::test]
 async fn a_watch_reports_each_change_once_and_ends_when_told_to() {
-    let mut trio = Trio::led().await;
-    let mut watching = trio.watch(&["-o", "json"]);
+    let mut fixture = ThreeVoters::with_leader().await;
+    let mut watching = fixture.watch(&["-o", "json"]);
     let documents = watching.lines();
     let next = || serde_json::from_str::<Value>(&documents.recv_timeout(TEST_TIMEOUT * 4).unwrap()).unwrap();
     assert_eq!(next()["state"], "leading");
-    trio.servers[2].kill();
+    fixture.servers[2].kill();
     let changed = next();
     assert_eq!((&changed["voter"][2]["state"], &changed["margin"]["mayFail"]), (&json!("silent"), &json!(0)));
     for index in 0..2 {
-        trio.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
+        fixture.send_request(index, Operation::Release { ballot: Ballot(1) }).await;
     }
     // It may have looked between the two releases.
     let mut after = next();
@@ -291,12 +312,12 @@ async fn a_watch_reports_each_change_once_and_ends_when_told_to() {
 
 #[tokio::test]
 async fn a_watch_that_nobody_reads_ends() {
-    let trio = Trio::led().await;
-    let mut watching = trio.watch(&[]);
+    let fixture = ThreeVoters::with_leader().await;
+    let mut watching = fixture.watch(&[]);
     let mut reader = BufReader::new(watching.stdout.take().unwrap());
     let mut line = String::new();
     reader.read_line(&mut line).unwrap();
-    says(&line, &["orders-1", "term 101", "3 of 3 can vote"]);
+    assert_contains_all(&line, &["orders-1", "term 101", "3 of 3 can vote"]);
     drop(reader);
     // Though nothing changes.
     eventually("it ends", || watching.try_wait().unwrap().is_some()).await;
@@ -305,50 +326,50 @@ async fn a_watch_that_nobody_reads_ends() {
 /// As a Secret made of `echo password` puts it into the environment.
 #[tokio::test]
 async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
-    let trio = Trio::led().await;
-    for server in &trio.servers {
+    let fixture = ThreeVoters::with_leader().await;
+    for server in &fixture.servers {
         server.command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
     }
-    let mut command = trio.command(&["--password-env", "REDIS_PASSWORD"]);
+    let mut command = fixture.command(&["--password-env", "REDIS_PASSWORD"]);
     let output = command.env("REDIS_PASSWORD", "tops3cret\n").output().unwrap();
-    says(&String::from_utf8_lossy(&output.stdout), &["orders-1", "3 of 3 can vote"]);
+    assert_contains_all(&String::from_utf8_lossy(&output.stdout), &["orders-1", "3 of 3 can vote"]);
     assert_eq!(output.status.code(), Some(0));
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
-    let trio = Trio::led().await;
+    let fixture = ThreeVoters::with_leader().await;
     let run = |line: &[&str]| {
-        let mut command = quorate(line, VOTERS.iter().zip(&trio.urls));
+        let mut command = quorate(line, VOTERS.iter().zip(&fixture.urls));
         command.arg("--election=orders").env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").output().unwrap()
     };
     let wait = || run(&["wait", "--voters-back", "--timeout=0s"]).status.code();
     let assert_not_back = |why| {
-        let (report, _) = trio.json();
+        let (report, _) = fixture.json();
         assert_eq!(
             (&report["voter"][2]["state"], &report["voter"][2]["isBack"]),
             (&json!("member"), &json!(false))
         );
-        says(&trio.reported().0, &["no more may fail", "c: is not back yet", why]);
-        says(&String::from_utf8(run(&["check"]).stdout).unwrap(), &["is not back yet"]);
+        assert_contains_all(&fixture.status_text().0, &["no more may fail", "c: is not back yet", why]);
+        assert_contains_all(&String::from_utf8(run(&["check"]).stdout).unwrap(), &["is not back yet"]);
         assert_eq!(wait(), Some(75));
     };
-    let set_age = |ms| trio.servers[2].command(&["HSET", "quorate:memory", ":waited", ms]).unwrap();
+    let set_age = |ms| fixture.servers[2].command(&["HSET", "quorate:memory", ":waited", ms]).unwrap();
     set_age("0");
     assert_not_back("cannot vote for other elections and locks");
     set_age("100000");
-    trio.servers[2].command(&["HSET", "quorate:memory", ":lost", "200000"]).unwrap();
+    fixture.servers[2].command(&["HSET", "quorate:memory", ":lost", "200000"]).unwrap();
     assert_not_back("cannot vote for other elections and locks");
     set_age("700000");
     assert_eq!(wait(), Some(0));
 
     // On a busy machine, the commands above outlast the lease.
     for index in 0..2 {
-        trio.send_request(index, Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL }).await;
+        fixture.send_request(index, Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL }).await;
     }
-    trio.send_request(2, Operation::Release { ballot: Ballot(1) }).await;
-    let seen = trio.propose(2).await.seen;
-    trio.send_request(2, quorate_testkit::grant(2, GrantTerm::Proposed(102), seen)).await;
+    fixture.send_request(2, Operation::Release { ballot: Ballot(1) }).await;
+    let seen = fixture.propose(2).await.seen;
+    fixture.send_request(2, quorate_testkit::grant(2, GrantTerm::Proposed(102), seen)).await;
     assert_not_back("has missed a release");
 }

@@ -6,14 +6,14 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::lease_client::Client;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{Cluster, FORMER_RIGHTS, RIGHTS, Version, start};
+use quorate_testkit::{ACL_RULES, Cluster, LEGACY_ACL_RULES, Version, start};
 use serde_json::{Value, json};
 
 const TTL: Duration = Duration::from_secs(20);
 const ODD_ELECTION: &str = "a/b 100%7B *[é]\"";
 const ODD_LOCK: &str = "a/{b} 100%7B *[é]\"";
 /// Stores what a leader stores, for the names `ARGV[1]1` to `ARGV[1]ARGV[2]`; with `ARGV[3]`, also its note.
-const PLANT: &str = r#"
+const SEED_LEASES_SCRIPT: &str = r#"
     for number = 1, tonumber(ARGV[2]) do
       local name, ballot = ARGV[1] .. number, string.format('%032x', number)
       local who = '{"identity":"host-' .. number .. '"}'
@@ -25,22 +25,22 @@ const PLANT: &str = r#"
     end"#;
 
 /// Voters, and the URLs by which commands reach them.
-struct Prefix {
+struct ListingFixture {
     voters: Voters,
     urls: Vec<(&'static str, String)>,
 }
 
-impl Prefix {
+impl ListingFixture {
     fn with_rights(rights: &str) -> Self {
         let server = |_| start(Version::Redis70.options().line(format!("user quorate on >secret {rights}")));
         let voters = Voters { servers: (0..3).map(server).collect() };
-        voters.educate(TTL);
+        voters.warm_up(TTL);
         let login = |(name, url): (_, String)| (name, url.replace("://", "://quorate:secret@"));
         Self { urls: voters.urls().into_iter().map(login).collect(), voters }
     }
 
     fn new() -> Self {
-        Self::with_rights(&format!("{RIGHTS} +scan"))
+        Self::with_rights(&format!("{ACL_RULES} +scan"))
     }
 
     fn candidate(&self, identity: &str, election: &str) -> Agent {
@@ -53,26 +53,26 @@ impl Prefix {
     }
 
     /// The JSON, once it is as wanted. On a busy machine a voter may miss a timeout.
-    fn listing(&self, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+    fn wait_for_listing(&self, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
         let mut listing = Value::Null;
         eventually(what, || {
             let (code, text) = self.output(&["status", "--all", "-o", "json"]);
             listing = serde_json::from_str(&text).unwrap_or_else(|_| panic!("{text}"));
-            code == Some(0) && is_wanted(&listing)
+            code == Some(0) && is_expected(&listing)
         });
         listing
     }
 
     /// Waits until the elections are exactly these: name, state and number of candidates.
-    fn lists(&self, wanted: &Value) -> Value {
+    fn wait_for_elections(&self, expected: &Value) -> Value {
         let row = |one: &Value| json!([one["election"], one["state"], one["candidateCount"]]);
-        self.listing(&format!("the list is {wanted}"), |listing| {
-            listing["elections"].as_array().unwrap().iter().map(row).collect::<Value>() == *wanted
+        self.wait_for_listing(&format!("the list is {expected}"), |listing| {
+            listing["elections"].as_array().unwrap().iter().map(row).collect::<Value>() == *expected
         })
     }
 
     /// Waits for a line of the table that has all of these.
-    fn shows(&self, parts: &[&str]) {
+    fn wait_for_row(&self, parts: &[&str]) {
         eventually(&format!("a line has {parts:?}"), || {
             let (_, table) = self.output(&["status", "--all"]);
             table.lines().any(|line| parts.iter().all(|part| line.contains(part)))
@@ -84,30 +84,30 @@ impl Prefix {
     }
 }
 
-fn plant(server: &LocalServer, arguments: &[&str]) {
-    server.command(&[&["EVAL", PLANT, "0"], arguments].concat()).unwrap();
+fn seed_leases(server: &LocalServer, arguments: &[&str]) {
+    server.command(&[&["EVAL", SEED_LEASES_SCRIPT, "0"], arguments].concat()).unwrap();
 }
 
 #[test]
 #[ignore = "slow"]
 fn elections_sets_and_locks_are_listed_with_the_documented_rights() {
-    let prefix = Prefix::with_rights(RIGHTS);
-    prefix.shows(&["none with the key prefix quorate"]);
-    let worker = |identity| Launch::exec(identity, prefix.urls.clone(), TTL, &[], &["sleep", "600"]).start();
+    let fixture = ListingFixture::with_rights(ACL_RULES);
+    fixture.wait_for_row(&["none with the key prefix quorate"]);
+    let worker = |identity| Launch::exec(identity, fixture.urls.clone(), TTL, &[], &["sleep", "600"]).start();
     let _workers = [worker("worker-1"), worker("worker-2")];
-    let odd = prefix.candidate("odd", ODD_ELECTION);
-    let _set = prefix.candidate("member", "shard-{0..1}");
+    let odd = fixture.candidate("odd", ODD_ELECTION);
+    let _set = fixture.candidate("member", "shard-{0..1}");
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("agent.sock");
     // It has the name of the set's process, and its lock is not of that set.
     let _agent =
-        Launch::agent("member", prefix.urls.clone(), TTL).flag("--socket", socket.to_str().unwrap()).start();
+        Launch::agent("member", fixture.urls.clone(), TTL).flag("--socket", socket.to_str().unwrap()).start();
     let _lock = Client::Socket(socket).take(&json!({"name": ODD_LOCK, "waitMs": 5000}));
 
     let others =
         [json!(["orders", "leading", 2]), json!(["shard-0", "leading", 1]), json!(["shard-1", "leading", 1])];
     let all = [&[json!([ODD_ELECTION, "leading", 1])], &others[..]].concat();
-    let listing = prefix.lists(&all.into());
+    let listing = fixture.wait_for_elections(&all.into());
     let orders = &listing["elections"][1];
     assert_eq!(orders["candidates"][1]["identity"], "worker-2");
     assert_eq!(listing["elections"][2]["set"], listing["sets"][0]["id"]);
@@ -116,70 +116,74 @@ fn elections_sets_and_locks_are_listed_with_the_documented_rights() {
     assert_eq!(listing["locks"][0]["election"], ODD_LOCK);
     assert!(listing["notes"].to_string().contains("+scan"), "{listing}");
     let leader = orders["leader"]["identity"].as_str().unwrap();
-    prefix.shows(&["orders", leader, orders["since"].as_str().unwrap(), " ready ", " 2 "]);
-    prefix.shows(&["shard-1", "member", "1 (set)"]);
-    prefix.shows(&[ODD_LOCK, "member"]);
+    fixture.wait_for_row(&["orders", leader, orders["since"].as_str().unwrap(), " ready ", " 2 "]);
+    fixture.wait_for_row(&["shard-1", "member", "1 (set)"]);
+    fixture.wait_for_row(&[ODD_LOCK, "member"]);
 
-    odd.end();
-    prefix.lists(&others.to_vec().into());
+    odd.terminate();
+    fixture.wait_for_elections(&others.to_vec().into());
 
     // Released names have no records. The history has them.
-    prefix.succeeds(&["pause", "--all", "--for=1h", "--reason=upgrade"]);
-    let listing =
-        prefix.lists(&json!([["orders", "vacant", 2], ["shard-0", "vacant", 1], ["shard-1", "vacant", 1]]));
+    fixture.succeeds(&["pause", "--all", "--for=1h", "--reason=upgrade"]);
+    let listing = fixture.wait_for_elections(&json!([
+        ["orders", "vacant", 2],
+        ["shard-0", "vacant", 1],
+        ["shard-1", "vacant", 1]
+    ]));
     assert_eq!(listing["pause"]["reason"], "upgrade");
-    prefix.shows(&["orders", "(none)", "upgrade"]);
+    fixture.wait_for_row(&["orders", "(none)", "upgrade"]);
 }
 
 #[test]
 fn elections_that_never_had_a_leader_are_found_by_their_pause_or_their_candidates() {
-    let prefix = Prefix::new();
-    prefix.succeeds(&["pause", "--election=reports", "--for=1h"]);
-    prefix.succeeds(&["pause", "--all", "--for=1h"]);
-    let _single = prefix.candidate("single", "50% done");
-    let _set = prefix.candidate("member", "shard-{0..1}");
-    prefix.lists(&json!([["50% done", "vacant", 1], ["reports", "vacant", 0]]));
-    prefix.shows(&["the set of member may have elections that are not listed"]);
-    prefix.listing("no right is missing", |listing| !listing["notes"].to_string().contains("+scan"));
+    let fixture = ListingFixture::new();
+    fixture.succeeds(&["pause", "--election=reports", "--for=1h"]);
+    fixture.succeeds(&["pause", "--all", "--for=1h"]);
+    let _single = fixture.candidate("single", "50% done");
+    let _set = fixture.candidate("member", "shard-{0..1}");
+    fixture.wait_for_elections(&json!([["50% done", "vacant", 1], ["reports", "vacant", 0]]));
+    fixture.wait_for_row(&["the set of member may have elections that are not listed"]);
+    fixture
+        .wait_for_listing("no right is missing", |listing| !listing["notes"].to_string().contains("+scan"));
 }
 
 #[test]
 fn a_minority_that_is_behind_or_down_neither_hides_nor_adds_an_election() {
-    let prefix = Prefix::new();
-    let [a, b, c] = &prefix.voters.servers[..] else { panic!("three voters") };
+    let fixture = ListingFixture::new();
+    let [a, b, c] = &fixture.voters.servers[..] else { panic!("three voters") };
     for server in [a, b, c] {
-        plant(server, &["all-", "1", "note"]);
+        seed_leases(server, &["all-", "1", "note"]);
     }
     for server in [b, c] {
-        plant(server, &["late-", "1", "note"]);
+        seed_leases(server, &["late-", "1", "note"]);
     }
-    plant(a, &["stale-", "1"]);
-    let listing = prefix.lists(&json!([["all-1", "leading", 1], ["late-1", "leading", 1]]));
+    seed_leases(a, &["stale-", "1"]);
+    let listing = fixture.wait_for_elections(&json!([["all-1", "leading", 1], ["late-1", "leading", 1]]));
     assert_eq!(listing["locks"], json!([]));
 
-    prefix.voters.stop(2..3);
-    let listing = prefix.lists(&json!([["all-1", "leading", 1], ["late-1", "unclear", 1]]));
+    fixture.voters.stop(2..3);
+    let listing = fixture.wait_for_elections(&json!([["all-1", "leading", 1], ["late-1", "unclear", 1]]));
     assert!(listing["notes"][0].as_str().unwrap().starts_with("c: "), "{listing}");
 
-    prefix.voters.stop(1..2);
-    let (code, table) = prefix.output(&["status", "--all"]);
+    fixture.voters.stop(1..2);
+    let (code, table) = fixture.output(&["status", "--all"]);
     assert!(code == Some(69) && table.contains("unknown: too few voters"), "{table}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn thousands_of_names_among_other_keys_take_few_commands_and_no_keys() {
-    let prefix = Prefix::new();
-    for server in &prefix.voters.servers {
+    let fixture = ListingFixture::new();
+    for server in &fixture.voters.servers {
         server.command(&["EVAL", "for key = 1, 5000 do redis.call('SET', key, '') end", "0"]).unwrap();
-        plant(server, &["election-", "1200", "note"]);
-        plant(server, &["lock-", "30"]);
+        seed_leases(server, &["election-", "1200", "note"]);
+        seed_leases(server, &["lock-", "30"]);
     }
     let mut calls = 0;
-    let first = &prefix.voters.servers[0];
+    let first = &fixture.voters.servers[0];
     eventually("all are listed", || {
         first.command(&["CONFIG", "RESETSTAT"]).unwrap();
-        let (_, table) = prefix.output(&["status", "--all"]);
+        let (_, table) = fixture.output(&["status", "--all"]);
         let statistics = first.command(&["INFO", "commandstats"]).unwrap();
         assert!(!statistics.contains("cmdstat_keys"), "{statistics}");
         let count =
@@ -192,7 +196,7 @@ fn thousands_of_names_among_other_keys_take_few_commands_and_no_keys() {
 
 #[test]
 fn a_user_without_hscan_is_told_so() {
-    let (code, table) = Prefix::with_rights(FORMER_RIGHTS).output(&["status", "--all"]);
+    let (code, table) = ListingFixture::with_rights(LEGACY_ACL_RULES).output(&["status", "--all"]);
     assert!(code == Some(69) && table.contains("give the user +hscan"), "{table}");
 }
 
@@ -200,11 +204,11 @@ fn a_user_without_hscan_is_told_so() {
 #[ignore = "needs other versions of the server"]
 fn the_keys_of_candidates_are_found_in_a_cluster() {
     let cluster = Cluster::new(Version::Valkey81);
-    let prefix = Prefix { voters: Voters::new(0), urls: vec![("a", cluster.url())] };
-    prefix.succeeds(&["pause", "--all", "--for=1h", "--allow-single-voter"]);
+    let fixture = ListingFixture { voters: Voters::new(0), urls: vec![("a", cluster.url())] };
+    fixture.succeeds(&["pause", "--all", "--for=1h", "--allow-single-voter"]);
     let _candidate =
-        Launch::new("one", prefix.urls.clone(), TTL).flag("--allow-single-voter", "true").start();
+        Launch::new("one", fixture.urls.clone(), TTL).flag("--allow-single-voter", "true").start();
     eventually("it is listed", || {
-        prefix.output(&["status", "--all", "--allow-single-voter"]).1.contains("orders")
+        fixture.output(&["status", "--all", "--allow-single-voter"]).1.contains("orders")
     });
 }

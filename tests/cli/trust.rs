@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, field, is_held};
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, eventually, is_held, memory_field};
 use quorate_testkit::process::quorate;
-use quorate_testkit::{RIGHTS, Version, start};
+use quorate_testkit::{ACL_RULES, Version, start};
 use serde_json::Value;
 
 const TTL: Duration = Duration::from_secs(2);
@@ -15,9 +15,9 @@ const LONG_TTL: Duration = Duration::from_mins(10);
 type Urls = Vec<(&'static str, String)>;
 
 /// One server of each version, all with the documented user. One has no `INFO`, and two deny it.
-fn without_info() -> (Voters, Urls) {
+fn voters_without_info() -> (Voters, Urls) {
     let user = |rights: &str| format!("user quorate on >secret {rights}");
-    let denied = user(&RIGHTS.replace(" +info", ""));
+    let denied = user(&ACL_RULES.replace(" +info", ""));
     let servers = vec![
         start(Version::Redis62.options().line(&denied)),
         start(Version::Redis70.options().line(&denied).line("rename-command INFO \"\"")),
@@ -29,8 +29,8 @@ fn without_info() -> (Voters, Urls) {
     (voters, urls)
 }
 
-/// The exit code, and everything said.
-fn send_request(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
+/// Returns the exit code, and stdout followed by stderr.
+fn run_command(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
     // A longer ttl allows a longer timeout: the machine may be busy.
     let (ttl, timeout) = match line[0] {
         "reset" | "exec" => ("--ttl=2s", "400ms"),
@@ -49,7 +49,7 @@ fn candidate(identity: &str, urls: &Urls, trust: &str, ttl: Duration) -> Agent {
     launch.environment("QUORATE_TRUST_SERVERS", trust).start()
 }
 
-fn term_of(agent: &Agent, voters: usize) -> u64 {
+fn wait_for_term(agent: &Agent, voters: usize) -> u64 {
     let mut term = None;
     eventually("it holds all voters", || {
         term = agent.term().filter(|_| agent.holds(voters));
@@ -61,59 +61,60 @@ fn term_of(agent: &Agent, voters: usize) -> u64 {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() {
-    let (voters, urls) = without_info();
-    let (code, said) = send_request(&urls, "none", &["status"]);
-    assert_eq!((code, said.matches("`trustServers: data`").count()), (Some(69), 3), "{said}");
+    let (voters, urls) = voters_without_info();
+    let (code, printed) = run_command(&urls, "none", &["status"]);
+    assert_eq!((code, printed.matches("`trustServers: data`").count()), (Some(69), 3), "{printed}");
     for line in [&["check"][..], &["reset", "--yes"]] {
-        let (code, said) = send_request(&urls, "none", line);
-        assert!(code != Some(0) && said.contains("trustServers: data"), "{line:?}: {said}");
+        let (code, printed) = run_command(&urls, "none", line);
+        assert!(code != Some(0) && printed.contains("trustServers: data"), "{line:?}: {printed}");
     }
     // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
     let refused = candidate("refused", &urls, "none", LONG_TTL);
     eventually("the log names the mode", || refused.log().contains("`trustServers: data`"));
-    assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
+    assert!(voters.servers.iter().all(|server| memory_field(server, ":instance").is_empty()));
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn every_command_works_with_data_on_servers_without_info() {
-    let (voters, urls) = without_info();
+    let (voters, urls) = voters_without_info();
     let succeeds = |line: &[&str]| {
-        let (code, said) = send_request(&urls, "data", line);
-        assert_eq!(code, Some(0), "{line:?}: {said}");
-        said
+        let (code, printed) = run_command(&urls, "data", line);
+        assert_eq!(code, Some(0), "{line:?}: {printed}");
+        printed
     };
     succeeds(&["check"]);
     let leader = candidate("leader", &urls, "data", TTL);
-    term_of(&leader, 3);
+    wait_for_term(&leader, 3);
     assert!(leader.log().contains(r#""trust_servers":"data""#), "{}", leader.log());
-    assert!(voters.servers.iter().all(|server| field(server, ":format") == "2-data"));
+    assert!(voters.servers.iter().all(|server| memory_field(server, ":format") == "2-data"));
     for command in ["status", "check"] {
         assert!(succeeds(&[command]).contains("reduced (trustServers: data): two may lead if"), "{command}");
-        let said = succeeds(&[command, "-o", "json"]);
-        let report = serde_json::Deserializer::from_str(&said).into_iter::<Value>().next().unwrap().unwrap();
+        let printed = succeeds(&[command, "-o", "json"]);
+        let report =
+            serde_json::Deserializer::from_str(&printed).into_iter::<Value>().next().unwrap().unwrap();
         assert_eq!(report["trustServers"], "data", "{command}");
     }
     eventually("the history names it", || succeeds(&["history"]).contains("leader"));
-    assert_eq!(send_request(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
+    assert_eq!(run_command(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
     succeeds(&["pause", "--for=1h"]);
     eventually("nobody leads", || !leader.leads());
     succeeds(&["resume"]);
-    assert_eq!(leader.end().0, Some(0));
+    assert_eq!(leader.terminate().0, Some(0));
     succeeds(&["exec", "--on-exit=exit", "--listen=127.0.0.1:0", "--", "true"]);
     succeeds(&["reset", "--yes"]);
-    assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
+    assert!(voters.servers.iter().all(|server| memory_field(server, ":instance").is_empty()));
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_server_has_saved() {
-    let (mut voters, urls) = without_info();
+    let (mut voters, urls) = voters_without_info();
     let first = candidate("first", &urls, "data", TTL);
-    let mut before = term_of(&first, 3);
+    let mut before = wait_for_term(&first, 3);
     first.crash();
     let instances =
-        |voters: &Voters| voters.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
+        |voters: &Voters| voters.servers.iter().map(|one| memory_field(one, ":instance")).collect::<Vec<_>>();
     for restart in [Some(RestartData::Saved), Some(RestartData::Empty), None] {
         let earlier = instances(&voters);
         for server in &mut voters.servers {
@@ -123,12 +124,12 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
             }
         }
         assert_eq!(voters.servers.iter().all(is_held), restart == Some(RestartData::Saved));
-        let started = boot();
+        let started = boot_time();
         let next = candidate("next", &urls, "data", TTL);
         eventually("it leads", || next.leads());
         // Also with the data: the holder's mark from this host proves nothing, because renewals may have been lost.
-        assert!(boot() > started + TTL, "{restart:?}");
-        let term = term_of(&next, 3);
+        assert!(boot_time() > started + TTL, "{restart:?}");
+        let term = wait_for_term(&next, 3);
         assert!(term > std::mem::replace(&mut before, term), "{restart:?}");
         assert_eq!(instances(&voters) == earlier, restart == Some(RestartData::Saved));
         next.crash();
@@ -138,11 +139,11 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
 #[test]
 #[ignore = "needs other versions of the server"]
 fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
-    let (mut voters, urls) = without_info();
-    let (code, said) = send_request(&urls, "all", &["status"]);
+    let (mut voters, urls) = voters_without_info();
+    let (code, printed) = run_command(&urls, "all", &["status"]);
     assert!(
-        code == Some(0) && said.contains("nobody holds this name") && !said.contains("too few"),
-        "{said}"
+        code == Some(0) && printed.contains("nobody holds this name") && !printed.contains("too few"),
+        "{printed}"
     );
     let mut before = 0;
     for round in 0..3 {
@@ -150,8 +151,11 @@ fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
         eventually("it leads", || leader.leads());
         let term = leader.term().unwrap();
         assert!(term > std::mem::replace(&mut before, term), "round {round}");
-        let (code, said) = send_request(&urls, "all", &["status"]);
-        assert!(code == Some(0) && said.contains("reduced (trustServers: all): two may lead if"), "{said}");
+        let (code, printed) = run_command(&urls, "all", &["status"]);
+        assert!(
+            code == Some(0) && printed.contains("reduced (trustServers: all): two may lead if"),
+            "{printed}"
+        );
         leader.crash();
         for server in &mut voters.servers {
             match round {
@@ -169,30 +173,34 @@ fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
     let urls = voters.urls();
     for (theirs, ours) in [("all", "none"), ("none", "data"), ("data", "all")] {
         let leader = candidate("leader", &urls, theirs, TTL);
-        term_of(&leader, 1);
-        let instance = field(&voters.servers[0], ":instance");
+        wait_for_term(&leader, 1);
+        let instance = memory_field(&voters.servers[0], ":instance");
         let other = candidate("other", &urls, ours, TTL);
         let both = format!("written with trustServers: {theirs}, and this candidate has {ours}");
         eventually("it is inert", || other.log().contains(&both));
         assert!(other.log().contains("`quorate reset`") && !other.leads());
         for command in ["status", "check"] {
-            let (code, said) = send_request(&urls, ours, &[command]);
+            let (code, printed) = run_command(&urls, ours, &[command]);
             let both = format!("trustServers there: {theirs}, here: {ours}");
-            assert!(code != Some(0) && said.contains(&both) && said.contains("`quorate reset`"), "{said}");
+            assert!(
+                code != Some(0) && printed.contains(&both) && printed.contains("`quorate reset`"),
+                "{printed}"
+            );
         }
-        assert_eq!(field(&voters.servers[0], ":instance"), instance);
+        assert_eq!(memory_field(&voters.servers[0], ":instance"), instance);
         other.crash();
-        assert_eq!(leader.end().0, Some(0));
-        let (code, said) = send_request(&urls, ours, &["reset", "--yes"]);
-        assert_eq!(code, Some(0), "{said}");
+        assert_eq!(leader.terminate().0, Some(0));
+        let (code, printed) = run_command(&urls, ours, &["reset", "--yes"]);
+        assert_eq!(code, Some(0), "{printed}");
     }
 }
 
 #[test]
 fn an_unknown_mode_is_refused_and_so_is_all_with_a_halt_that_would_never_come() {
-    let launch =
-        |trust| Launch::new("a", quorate_testkit::candidate::NOWHERE, TTL).flag("--trust-servers", trust);
-    assert!(launch("Data").refused(64).contains("must be one of none, data, all"));
-    let said = launch("all").environment("QUORATE_ON_EPOCH_RESET", "halt").refused(64);
-    assert!(said.contains("would never halt"), "{said}");
+    let launch = |trust| {
+        Launch::new("a", quorate_testkit::candidate::UNREACHABLE_VOTERS, TTL).flag("--trust-servers", trust)
+    };
+    assert!(launch("Data").assert_refused(64).contains("must be one of none, data, all"));
+    let printed = launch("all").environment("QUORATE_ON_EPOCH_RESET", "halt").assert_refused(64);
+    assert!(printed.contains("would never halt"), "{printed}");
 }

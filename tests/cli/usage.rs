@@ -4,13 +4,13 @@ use std::io::Read;
 use std::process::{Command, Output, Stdio};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
-use quorate_testkit::manual::{Shown, page};
+use quorate_testkit::manual::{DocumentedOutput, page};
 
 fn quorate(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_quorate")).env_clear().args(arguments).output().unwrap()
 }
 
-fn out(output: &Output) -> &str {
+fn stdout_text(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
@@ -37,8 +37,8 @@ const COMMANDS: [&str; 20] = [
     "man",
 ];
 
-/// Voters that nobody is, so that there is something to be told in red.
-const NOWHERE: [&str; 8] = [
+/// Nothing listens at these addresses, so commands print coloured errors.
+const UNREACHABLE_VOTER_FLAGS: [&str; 8] = [
     "--election",
     "orders",
     "--voter",
@@ -55,13 +55,14 @@ fn help_of_every_command_shows_examples_and_ends_well() {
         let output = quorate(&[command, "--help"]);
         assert_eq!(output.status.code(), Some(0), "{command}");
         assert!(
-            out(&output).contains("Examples:") && out(&output).contains(&format!("quorate {command}")),
+            stdout_text(&output).contains("Examples:")
+                && stdout_text(&output).contains(&format!("quorate {command}")),
             "{command}"
         );
     }
     let help = quorate(&["--help"]);
-    assert!(out(&help).contains("64 configuration refused"));
-    let listed = out(&help).split("Options:\n").next().unwrap();
+    assert!(stdout_text(&help).contains("64 configuration refused"));
+    let listed = stdout_text(&help).split("Options:\n").next().unwrap();
     let mut listed: Vec<&str> = listed
         .lines()
         .filter(|line| line.starts_with("  ") && !line.starts_with("   "))
@@ -78,15 +79,20 @@ fn help_of_every_command_shows_examples_and_ends_well() {
 fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
     for command in COMMANDS {
         let short = quorate(&[command, "-h"]);
-        assert!(out(&short).lines().count() <= 50 && out(&short).contains("Examples:"), "{}", out(&short));
+        assert!(
+            stdout_text(&short).lines().count() <= 50 && stdout_text(&short).contains("Examples:"),
+            "{}",
+            stdout_text(&short)
+        );
         assert_eq!(quorate(&["help", command]), quorate(&[command, "--help"]), "{command}");
     }
     for help in ["-h", "--help"] {
         let output = quorate(&["exec", help]);
-        let flags = out(&output).split_whitespace().filter(|word| word.starts_with("--") && word.len() > 2);
+        let flags =
+            stdout_text(&output).split_whitespace().filter(|word| word.starts_with("--") && word.len() > 2);
         assert_eq!(flags.take(3).collect::<Vec<_>>(), ["--config", "--election", "--voter"]);
     }
-    assert!(out(&quorate(&["-h"])).contains("Elect a leader:\n  run "));
+    assert!(stdout_text(&quorate(&["-h"])).contains("Elect a leader:\n  run "));
 }
 
 #[test]
@@ -94,11 +100,14 @@ fn what_people_type_is_accepted() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "keyPrefix: typed").unwrap();
     let flags = ["run", "--print-config", "-c", file.path().to_str().unwrap(), "--listen", ":8080"];
-    let printed = quorate(&[flags.as_slice(), &NOWHERE].concat());
-    assert!(out(&printed).contains("typed") && out(&printed).contains("[::]:8080"), "{printed:?}");
+    let printed = quorate(&[flags.as_slice(), &UNREACHABLE_VOTER_FLAGS].concat());
+    assert!(
+        stdout_text(&printed).contains("typed") && stdout_text(&printed).contains("[::]:8080"),
+        "{printed:?}"
+    );
 
-    let by_position = quorate(&[&["status", "billing"], &NOWHERE[2..]].concat());
-    assert!(out(&by_position).starts_with("election   billing\n"), "{by_position:?}");
+    let by_position = quorate(&[&["status", "billing"], &UNREACHABLE_VOTER_FLAGS[2..]].concat());
+    assert!(stdout_text(&by_position).starts_with("election   billing\n"), "{by_position:?}");
     for command in ["status", "history", "pause", "resume", "wait", "switchover", "resign", "check"] {
         let output = quorate(&[command, "billing", "--election", "orders"]);
         assert!(String::from_utf8_lossy(&output.stderr).contains("cannot be used with"), "{output:?}");
@@ -113,17 +122,17 @@ fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
         ["status", "check", "wait", "switchover", "pause", "resume", "history", "reset", "change-voters"]
     {
         let help = quorate(&[command, "--help"]);
-        assert!(out(&help).contains("--voter"), "{command}");
-        assert_eq!(out(&help).contains("--identity"), command == "wait", "{command}");
+        assert!(stdout_text(&help).contains("--voter"), "{command}");
+        assert_eq!(stdout_text(&help).contains("--identity"), command == "wait", "{command}");
         for flag in of_candidates {
-            assert!(!out(&help).contains(flag), "{command} {flag}");
+            assert!(!stdout_text(&help).contains(flag), "{command} {flag}");
             assert!(quorate(&[command, flag, "x", "--help"]).status.success(), "{command} {flag}");
         }
     }
     for command in ["run", "exec"] {
         let help = quorate(&[command, "--help"]);
-        assert!(of_candidates.iter().all(|flag| out(&help).contains(flag)), "{command}");
-        assert!(!out(&help).contains("--hard-fence"), "{command}");
+        assert!(of_candidates.iter().all(|flag| stdout_text(&help).contains(flag)), "{command}");
+        assert!(!stdout_text(&help).contains("--hard-fence"), "{command}");
     }
 }
 
@@ -132,7 +141,7 @@ fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_he
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().join("share/man1");
     let output = quorate(&["man", place.to_str().unwrap()]);
-    assert_eq!((output.status.code(), out(&output)), (Some(0), ""));
+    assert_eq!((output.status.code(), stdout_text(&output)), (Some(0), ""));
     assert_eq!(std::fs::read_dir(&place).unwrap().count(), COMMANDS.len() + 1);
     let first = std::fs::read(place.join("quorate.1")).unwrap();
     assert_eq!(first, quorate(&["man"]).stdout);
@@ -141,7 +150,7 @@ fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_he
         let page = std::fs::read_to_string(place.join(format!("quorate-{command}.1"))).unwrap();
         let page = page.replace("\\-", "-").replace("\\*(Aq", "'").replace("\\\\", "\\");
         let help = quorate(&[command, "--help"]);
-        let help = out(&help);
+        let help = stdout_text(&help);
         let is_flag = |word: &&str| word.starts_with("--") && word.len() > 2;
         for flag in help.lines().filter_map(|line| line.split_whitespace().find(is_flag)) {
             assert!(page.contains(flag.trim_end_matches(',')), "{command}: {flag}");
@@ -160,7 +169,7 @@ fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_he
 }
 
 /// What a command writes to a terminal.
-fn on_a_terminal(arguments: &[&str], environment: &[(&str, &str)]) -> String {
+fn run_in_terminal(arguments: &[&str], environment: &[(&str, &str)]) -> String {
     let pair = native_pty_system().openpty(PtySize::default()).unwrap();
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_quorate"));
     command.args(arguments);
@@ -188,14 +197,14 @@ fn colours_are_for_terminals_whose_owner_wants_them() {
         vec!["--help"],
         vec!["check", "--help"],
         vec!["lead"],
-        [["check"].as_slice(), &NOWHERE].concat(),
-        [["status"].as_slice(), &NOWHERE].concat(),
+        [["check"].as_slice(), &UNREACHABLE_VOTER_FLAGS].concat(),
+        [["status"].as_slice(), &UNREACHABLE_VOTER_FLAGS].concat(),
     ] {
         let name = arguments[0];
         let escape = "\x1b[";
-        assert!(on_a_terminal(&arguments, &[]).contains(escape), "{name}: a terminal has colours");
+        assert!(run_in_terminal(&arguments, &[]).contains(escape), "{name}: a terminal has colours");
         for environment in [[("NO_COLOR", "1")], [("TERM", "dumb")]] {
-            let written = on_a_terminal(&arguments, &environment);
+            let written = run_in_terminal(&arguments, &environment);
             assert!(!written.is_empty() && !written.contains(escape), "{name} {environment:?}: {written:?}");
         }
         let output = quorate(&arguments);
@@ -225,10 +234,10 @@ fn a_value_that_begins_with_a_dash_is_told_how_to_be_written() {
         (vec!["run", "-x"], None),
     ] {
         let output = quorate(&arguments);
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(2), "{said}");
-        assert_eq!(said.contains("tip:"), tip.is_some(), "{said}");
-        assert!(said.contains(tip.unwrap_or_default()), "{said}");
+        let printed = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{printed}");
+        assert_eq!(printed.contains("tip:"), tip.is_some(), "{printed}");
+        assert!(printed.contains(tip.unwrap_or_default()), "{printed}");
     }
 }
 
@@ -261,16 +270,17 @@ fn a_password_in_a_url_that_is_in_the_wrong_place_is_not_repeated() {
 #[test]
 fn the_version_is_reported_to_people_and_to_programs() {
     let version = env!("CARGO_PKG_VERSION");
-    assert!(out(&quorate(&["version"])).starts_with(&format!("quorate {version} ")));
-    let json: serde_json::Value = serde_json::from_str(out(&quorate(&["version", "-o", "json"]))).unwrap();
+    assert!(stdout_text(&quorate(&["version"])).starts_with(&format!("quorate {version} ")));
+    let json: serde_json::Value =
+        serde_json::from_str(stdout_text(&quorate(&["version", "-o", "json"]))).unwrap();
     assert_eq!(json["version"], version);
     assert_eq!(json["recordFormat"], 2);
 }
 
 #[test]
 fn the_version_leads_to_its_row_in_the_manual() {
-    let printed = out(&quorate(&["version"])).replace(std::env::consts::ARCH, "x86_64");
-    Shown::on("operate/upgrading.md", "version").assert_is(&printed);
+    let printed = stdout_text(&quorate(&["version"])).replace(std::env::consts::ARCH, "x86_64");
+    DocumentedOutput::on("operate/upgrading.md", "version").assert_matches(&printed);
     let version = printed.split(' ').nth(1).unwrap();
     assert!(
         page("operate/upgrading.md").contains(&format!("\n| {version} | It prints `quorate {version}`."))
@@ -282,9 +292,9 @@ fn every_shell_gets_a_completion() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let output = quorate(&["completion", shell]);
         assert_eq!(output.status.code(), Some(0));
-        assert!(out(&output).contains("print-config"), "{shell}");
+        assert!(stdout_text(&output).contains("print-config"), "{shell}");
         if ["bash", "zsh", "fish"].contains(&shell) {
-            assert!(out(&output).contains("regions"), "{shell}: the values of --preset");
+            assert!(stdout_text(&output).contains("regions"), "{shell}: the values of --preset");
         }
     }
 }

@@ -2,42 +2,51 @@
 
 use std::collections::BTreeSet;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
 
 /// What the pods of billing.yaml have reported to the sink, in the order of arrival: term and pod.
-pub struct Acts<'a> {
-    pub space: &'a Space,
+pub struct WorkLog<'a> {
+    pub namespace: &'a TestNamespace,
     /// The sink's list that has them.
     pub list: &'a str,
 }
 
-impl Acts<'_> {
-    pub fn start(space: &Space) -> Acts<'_> {
+impl WorkLog<'_> {
+    pub fn start(namespace: &TestNamespace) -> WorkLog<'_> {
         let objects = include_str!("voters.yaml").split("---\n");
-        space
+        namespace
             .apply(&objects.filter(|object| object.contains("name: sink")).collect::<Vec<_>>().join("---\n"));
-        space.said(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
-        Acts { space, list: "acts" }
+        namespace.kubectl_stdout(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
+        WorkLog { namespace, list: "acts" }
     }
 
     fn all(&self) -> Vec<(u64, String)> {
-        let listed = self.space.said(&["exec", "sink", "--", "redis-cli", "lrange", self.list, "0", "-1"]);
+        let listed = self.namespace.kubectl_stdout(&[
+            "exec",
+            "sink",
+            "--",
+            "redis-cli",
+            "lrange",
+            self.list,
+            "0",
+            "-1",
+        ]);
         let acts = listed.lines().filter_map(|line| line.split_once(' '));
         acts.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
     }
 
-    pub fn forget(&self) {
-        self.space.said(&["exec", "sink", "--", "redis-cli", "del", self.list]);
+    pub fn clear(&self) {
+        self.namespace.kubectl_stdout(&["exec", "sink", "--", "redis-cli", "del", self.list]);
     }
 
     /// The first leader has been the only one, and still acts.
-    pub fn assert_first_term_goes_on(&self) {
+    pub fn assert_first_term_continues(&self) {
         let first = self.all().remove(0);
-        self.forget();
-        assert_eq!(self.after(0), first);
+        self.clear();
+        assert_eq!(self.await_term_after(0), first);
     }
 
-    pub fn until_three_act_without_a_term(&self) {
+    pub fn await_three_workers_without_term(&self) {
         eventually("all three pods work", TEST_TIMEOUT, || {
             self.all().into_iter().filter(|(term, _)| *term == 0).collect::<BTreeSet<_>>().len() == 3
         });
@@ -50,11 +59,11 @@ impl Acts<'_> {
         });
         let since: BTreeSet<_> = self.all().into_iter().skip_while(|(term, _)| *term > 0).collect();
         assert_eq!(since.len(), 1, "{since:?}");
-        assert_eq!(self.space.get(&["deployment/billing"])["spec"]["replicas"], 1);
+        assert_eq!(self.namespace.get(&["deployment/billing"])["spec"]["replicas"], 1);
     }
 
     /// The latest one, once its term is above this one.
-    pub fn after(&self, former: u64) -> (u64, String) {
+    pub fn await_term_after(&self, former: u64) -> (u64, String) {
         let mut last = None;
         eventually("the next leader acts", TEST_TIMEOUT, || {
             last = self.all().pop().filter(|(term, _)| *term > former);
@@ -65,7 +74,7 @@ impl Acts<'_> {
 
     /// No pod without a candidate has acted after the first leader.
     pub fn assert_old_pods_have_stopped_first(&self) {
-        self.after(0);
+        self.await_term_after(0);
         let mut terms: Vec<u64> = self.all().into_iter().map(|(term, _)| term).collect();
         terms.dedup();
         assert!(terms[0] == 0 && terms.is_sorted(), "{terms:?}");
@@ -83,23 +92,23 @@ impl Acts<'_> {
     }
 
     /// Kills the worker that acts, or the candidate that is its parent, and waits for the next one.
-    pub fn kill(&self, whom: &str) {
-        let (term, pod) = self.after(0);
-        let line = format!("kill -KILL $(cat /tmp/{whom})");
+    pub fn kill(&self, process: &str) {
+        let (term, pod) = self.await_term_after(0);
+        let line = format!("kill -KILL $(cat /tmp/{process})");
         // The container may end before kubectl has the exit code.
         drop(
-            self.space
+            self.namespace
                 .kubectl(&["exec", &pod, "--container=billing", "--", "sh", "-c", &line])
                 .output()
                 .unwrap(),
         );
-        self.after(term);
+        self.await_term_after(term);
     }
 }
 
-pub fn until_old_pods_are_gone(space: &Space, selector: &str) {
+pub fn await_old_pods_deleted(namespace: &TestNamespace, selector: &str) {
     eventually("the old pods are gone", TEST_TIMEOUT, || {
-        let pods = space.get(&["pods", "--selector", selector]);
+        let pods = namespace.get(&["pods", "--selector", selector]);
         pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null())
     });
 }

@@ -1,32 +1,33 @@
 //! `quorate inject --agent` on real pods.
 
 use super::documented::Terminal;
-use super::injected::OWN_VOTERS;
+use super::injected::EXTERNAL_VOTER_FLAGS;
 use super::kubernetes::{TEST_TIMEOUT, eventually};
-use super::work::Team;
+use super::work::WorkerFixture;
 
 #[test]
 fn two_pods_ask_their_agents_for_one_name() {
-    let team = Team::of("agents", |space| {
-        let flags = format!("--agent {OWN_VOTERS} tests/cluster/agent.yaml");
-        Terminal::new(space).run(&format!("quorate inject {flags} | kubectl apply -f -"));
-        space.said(&["rollout", "status", "deployment/work", "--timeout=3m"]);
+    let fixture = WorkerFixture::of("agents", |namespace| {
+        let flags = format!("--agent {EXTERNAL_VOTER_FLAGS} tests/cluster/agent.yaml");
+        Terminal::new(namespace).run(&format!("quorate inject {flags} | kubectl apply -f -"));
+        namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=3m"]);
     });
-    let first = team.last().unwrap();
-    let in_sink = |words: &[&str]| team.space.said(&[&["exec", "sink", "--"], words].concat());
+    let first = fixture.last().unwrap();
+    let in_sink =
+        |words: &[&str]| fixture.namespace.kubectl_stdout(&[&["exec", "sink", "--"], words].concat());
 
     // Another pod gets the metrics, and no lease.
-    let address = team.space.get(&["pod", &first.pod])["status"]["podIP"].as_str().unwrap().to_owned();
+    let address = fixture.namespace.get(&["pod", &first.pod])["status"]["podIP"].as_str().unwrap().to_owned();
     let url = |path: &str| format!("http://{address}:9797/{path}");
     assert!(in_sink(&["curl", "--silent", &url("metrics")]).contains("quorate_leases_held"));
     let refusal =
         in_sink(&["curl", "--silent", "--json", r#"{"name": "other", "waitMs": 0}"#, &url("leases")]);
     assert!(refusal.contains(r#""forbidden""#), "{refusal}");
 
-    team.space.said(&["delete", "pod", &first.pod, "--timeout=3m"]);
+    fixture.namespace.kubectl_stdout(&["delete", "pod", &first.pod, "--timeout=3m"]);
     assert_eq!(in_sink(&["redis-cli", "get", &format!("outlived-{}", first.pod)]).trim(), "yes");
     eventually("another pod holds the name", TEST_TIMEOUT, || {
-        team.last().is_some_and(|act| act.pod != first.pod && act.term > first.term)
+        fixture.last().is_some_and(|act| act.pod != first.pod && act.term > first.term)
     });
-    assert_eq!(team.late(), []);
+    assert_eq!(fixture.stale_records(), []);
 }

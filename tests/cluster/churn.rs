@@ -5,8 +5,8 @@ use std::fs;
 
 use serde_json::json;
 
-use super::acts::until_old_pods_are_gone;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name};
+use super::acts::await_old_pods_deleted;
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
 use super::prometheus::{self, Prometheus};
 use super::release::Release;
 use super::watch::CANDIDATES;
@@ -19,8 +19,8 @@ fn value(prometheus: &Prometheus, expression: &str) -> Option<u32> {
 }
 
 /// Waits until three pods are Ready and scraped, and one of them leads. Returns that pod.
-fn settled(release: &Release, prometheus: &Prometheus) -> String {
-    until_old_pods_are_gone(release.space, CANDIDATES);
+fn await_stable_leader(release: &Release, prometheus: &Prometheus) -> String {
+    await_old_pods_deleted(release.namespace, CANDIDATES);
     let mut leader = None;
     eventually("three pods are scraped, and one leads", TEST_TIMEOUT, || {
         prometheus.discover();
@@ -34,40 +34,41 @@ fn settled(release: &Release, prometheus: &Prometheus) -> String {
 }
 
 /// Asks until the disruption budget allows the eviction, as `kubectl drain` does.
-fn evict(space: &Space, pod: &str) {
+fn evict(namespace: &TestNamespace, pod: &str) {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let metadata = json!({"name": pod, "namespace": space.name});
+    let metadata = json!({"name": pod, "namespace": namespace.name});
     let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata});
     fs::write(&file, eviction.to_string()).unwrap();
-    let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction", space.name);
+    let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction", namespace.name);
     eventually("the pod is evicted", TEST_TIMEOUT, || {
-        space.kubectl(&["create", "--raw", &path, "-f"]).arg(file.path()).status().unwrap().success()
+        namespace.kubectl(&["create", "--raw", &path, "-f"]).arg(file.path()).status().unwrap().success()
     });
 }
 
 #[test]
 fn a_rollout_is_silent_and_four_evictions_after_it_fire() {
-    let space = Space::new("churn");
-    prometheus::define_kinds(&space);
+    let namespace = TestNamespace::new("churn");
+    prometheus::install_crds(&namespace);
     let values = ["--set=election=orders,podMonitor.enabled=true,prometheusRule.enabled=true"];
-    let release = Release::install(&space, "helm-4", &values);
-    let prometheus = Prometheus::start(&space, OBJECT, OBJECT);
-    settled(&release, &prometheus);
+    let release = Release::install(&namespace, "helm-4", &values);
+    let prometheus = Prometheus::start(&namespace, OBJECT, OBJECT);
+    await_stable_leader(&release, &prometheus);
 
-    space.said(&["rollout", "restart", "deployment", OBJECT]);
-    space.said(&["rollout", "status", "deployment", OBJECT, "--timeout=5m"]);
-    let mut leader = settled(&release, &prometheus);
+    namespace.kubectl_stdout(&["rollout", "restart", "deployment", OBJECT]);
+    namespace.kubectl_stdout(&["rollout", "status", "deployment", OBJECT, "--timeout=5m"]);
+    let mut leader = await_stable_leader(&release, &prometheus);
     eventually("the rules have seen the rollout", TEST_TIMEOUT, || {
         value(&prometheus, "quorate:leader_changes") > Some(0)
     });
 
     let count = || value(&prometheus, "quorate:lease_churn");
-    let history = || space.said(&["exec", &format!("deploy/{OBJECT}"), "--", "/quorate", "history"]);
+    let history =
+        || namespace.kubectl_stdout(&["exec", &format!("deploy/{OBJECT}"), "--", "/quorate", "history"]);
     for evictions in 0..4 {
         assert_eq!(count(), Some(evictions), "only evictions count:\n{}", history());
         assert_eq!(prometheus.firing(CHURN), [""; 0]);
-        evict(&space, &leader);
-        leader = settled(&release, &prometheus);
+        evict(&namespace, &leader);
+        leader = await_stable_leader(&release, &prometheus);
         eventually("the eviction is counted", TEST_TIMEOUT, || count() > Some(evictions));
     }
     eventually("the alert fires", TEST_TIMEOUT, || prometheus.firing(CHURN) == ["orders"]);

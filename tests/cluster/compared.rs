@@ -11,29 +11,29 @@ use std::ops::RangeInclusive;
 use std::sync::Mutex;
 use std::thread;
 
-use quorate_testkit::alone::Alone;
+use quorate_testkit::alone::ExclusiveNodes;
 use serde_json::{Value, json};
 
-use self::workload::{Seen, Shared, WORK, Workload};
+use self::workload::{ObservedState, SharedFixture, WORK, Workload};
 
 /// How many workloads run side by side. If all started their pods at once, two processors would not keep the leases.
-const AT_ONCE: usize = 8;
+const PARALLEL_WORKLOADS: usize = 8;
 
 struct Row {
     name: &'static str,
     /// Changes the manifest, a Deployment of two pods with a readiness probe.
-    shape: fn(&mut Value),
+    edit_manifest: fn(&mut Value),
     /// Of `quorate inject`.
     flags: &'static str,
-    story: fn(&Workload<'_>),
-    end: End,
+    scenario: fn(&Workload<'_>),
+    end: ExpectedOutcome,
     /// How often the work is started in another term, in the election in which that happens most often.
     handovers: RangeInclusive<usize>,
 }
 
 /// How a story ends.
 #[derive(Clone, Copy)]
-enum End {
+enum ExpectedOutcome {
     /// Only this release has pods. None was restarted.
     Runs(u32),
     /// The same for release 1, but a container was restarted after SIGTERM.
@@ -46,15 +46,15 @@ enum End {
     Crashing(u32),
 }
 
-impl End {
-    fn seen(self) -> Seen {
+impl ExpectedOutcome {
+    fn state(self) -> ObservedState {
         let (good, present, restart) = match self {
             Self::Runs(good) => (good, good..=good, None),
             Self::Restarted => (1, 1..=1, Some(143)),
             Self::Stalled(good) | Self::StalledByProxy(good) => (good, good..=good + 1, None),
             Self::Crashing(good) => (good, good..=good + 1, Some(3)),
         };
-        Seen {
+        ObservedState {
             working: [good].into(),
             ready: [good].into(),
             present: present.collect(),
@@ -64,49 +64,49 @@ impl End {
 }
 
 /// A failed trial is two handovers, and a revision gets one trial.
-const TRIAL: RangeInclusive<usize> = 2..=2;
+const FAILED_TRIAL_HANDOVERS: RangeInclusive<usize> = 2..=2;
 
 /// The rows that take longest are among the first.
 #[rustfmt::skip]
 static ROWS: [Row; 16] = [
-    row("good",        as_it_is,      "",                                 stories::good_release,                         End::Runs(2),     1..=1),
-    row("crash",       as_it_is,      "",                                 stories::crashing_release_and_its_verdict,     End::Crashing(1), TRIAL),
-    row("bad-config",  with_settings, "",                                 stories::mistake_in_a_config_map,              End::Crashing(1), TRIAL),
+    row("good",        unchanged,      "",                                 stories::good_release,                         ExpectedOutcome::Runs(2),     1..=1),
+    row("crash",       unchanged,      "",                                 stories::crashing_release_and_its_verdict,     ExpectedOutcome::Crashing(1), FAILED_TRIAL_HANDOVERS),
+    row("bad-config",  with_settings, "",                                 stories::mistake_in_a_config_map,              ExpectedOutcome::Crashing(1), FAILED_TRIAL_HANDOVERS),
     // The rollout deletes old standbys, never the leader.
-    row("one-ready",   as_it_is,      "--readiness leader",               stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=3),
+    row("one-ready",   unchanged,      "--readiness leader",               stories::good_release_and_a_crashing_one,      ExpectedOutcome::Crashing(2), 3..=3),
     // The second injection replaces the leader, and may replace the next one.
-    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=4),
-    row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIAL),
-    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::StalledByProxy(1), TRIAL),
-    row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     TRIAL),
-    row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         End::Runs(2),     1..=1),
-    row("hang",        with_liveness, "",                                 stories::hang,                                 End::Restarted,   1..=1),
-    row("unready",     as_it_is,      "",                                 stories::passing_unreadiness,                  End::Runs(1),     0..=0),
-    row("drain",       with_pre_stop, "",                                 stories::drain,                                End::Runs(2),     1..=1),
-    row("other-user",  changes_user,  "",                                 stories::clean_stop,                           End::Runs(2),     1..=1),
-    row("one-replica", one_replica,   "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=3),
+    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, ExpectedOutcome::Crashing(1), 3..=4),
+    row("never-ready", unchanged,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        ExpectedOutcome::Stalled(1),  FAILED_TRIAL_HANDOVERS),
+    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, ExpectedOutcome::StalledByProxy(1), FAILED_TRIAL_HANDOVERS),
+    row("rollback",    unchanged,      "",                                 stories::rollback,                             ExpectedOutcome::Runs(1),     FAILED_TRIAL_HANDOVERS),
+    row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         ExpectedOutcome::Runs(2),     1..=1),
+    row("hang",        with_liveness, "",                                 stories::hang,                                 ExpectedOutcome::Restarted,   1..=1),
+    row("unready",     unchanged,      "",                                 stories::temporary_unreadiness,                  ExpectedOutcome::Runs(1),     0..=0),
+    row("drain",       with_pre_stop, "",                                 stories::drain,                                ExpectedOutcome::Runs(2),     1..=1),
+    row("other-user",  changes_user,  "",                                 stories::clean_stop,                           ExpectedOutcome::Runs(2),     1..=1),
+    row("one-replica", one_replica,   "",                                 stories::good_release_and_a_crashing_one,      ExpectedOutcome::Crashing(2), 3..=3),
     // Kubernetes deletes a pod first, which may be the leader.
-    row("stateful",    stateful_set,  "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=5),
+    row("stateful",    stateful_set,  "",                                 stories::good_release_and_a_crashing_one,      ExpectedOutcome::Crashing(2), 3..=5),
     // The first pod may have led both names before the second came.
-    row("set",         without_probe, "--election 'shard-{0..1}'",        stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=8),
+    row("set",         without_probe, "--election 'shard-{0..1}'",        stories::good_release_and_a_crashing_one,      ExpectedOutcome::Crashing(2), 3..=8),
 ];
 
 const fn row(
     name: &'static str,
-    shape: fn(&mut Value),
+    edit_manifest: fn(&mut Value),
     flags: &'static str,
-    story: fn(&Workload<'_>),
-    end: End,
+    scenario: fn(&Workload<'_>),
+    end: ExpectedOutcome,
     handovers: RangeInclusive<usize>,
 ) -> Row {
-    Row { name, shape, flags, story, end, handovers }
+    Row { name, edit_manifest, flags, scenario, end, handovers }
 }
 
 fn container(manifest: &mut Value) -> &mut Value {
     &mut manifest["spec"]["template"]["spec"]["containers"][0]
 }
 
-fn as_it_is(_: &mut Value) {}
+fn unchanged(_: &mut Value) {}
 
 fn slow_starter(manifest: &mut Value) {
     let probe = |failures: u32| json!({"tcpSocket": {"port": "server"}, "periodSeconds": 2, "timeoutSeconds": 5, "failureThreshold": failures});
@@ -170,23 +170,23 @@ fn without_probe(manifest: &mut Value) {
 }
 
 impl Row {
-    fn run(&self, shared: &Shared, name: String, has_quorate: bool) {
-        let workload = Workload::install(shared, name, self.shape, has_quorate.then_some(self.flags));
-        (self.story)(&workload);
-        let mut expected = self.end.seen();
+    fn run(&self, shared: &SharedFixture, name: String, has_quorate: bool) {
+        let workload = Workload::install(shared, name, self.edit_manifest, has_quorate.then_some(self.flags));
+        (self.scenario)(&workload);
+        let mut expected = self.end.state();
         // In a set, the crash of one name's work does not end the container (docs/reference/exec.md).
         if has_quorate && self.flags.contains("--election") {
             expected.restarts.clear();
         }
-        if let (End::StalledByProxy(good), false) = (self.end, has_quorate) {
+        if let (ExpectedOutcome::StalledByProxy(good), false) = (self.end, has_quorate) {
             expected.working.insert(good + 1);
         }
-        workload.until(&format!("{expected:?}"), || workload.look() == expected);
+        workload.until(&format!("{expected:?}"), || workload.observe() == expected);
         if has_quorate {
             let reports = workload.reports();
-            let turns = reports::turns(&reports);
-            let handovers = turns.values().map(|turns| turns.len() - 1).max().unwrap();
-            assert!(self.handovers.contains(&handovers), "{handovers} handovers: {turns:?}");
+            let tenures = reports::tenures(&reports);
+            let handovers = tenures.values().map(|tenures| tenures.len() - 1).max().unwrap();
+            assert!(self.handovers.contains(&handovers), "{handovers} handovers: {tenures:?}");
             println!("measured: without work, {}: {:.1?}", self.name, reports::times_without_work(&reports));
         }
     }
@@ -205,8 +205,8 @@ fn kubernetes_alone_gives_those_protections() {
 
 fn run_rows(has_quorate: bool) {
     // Its pods leave other tests too little of the processors.
-    let _alone = Alone::new();
-    let shared = Shared::new();
+    let _alone = ExclusiveNodes::new();
+    let shared = SharedFixture::new();
     let waiting = Mutex::new(ROWS.iter());
     let next = || waiting.lock().unwrap().next();
     let failed = Mutex::new(Vec::new());
@@ -222,7 +222,7 @@ fn run_rows(has_quorate: bool) {
         }
     };
     thread::scope(|scope| {
-        for _ in 0..AT_ONCE {
+        for _ in 0..PARALLEL_WORKLOADS {
             scope.spawn(run_some);
         }
     });

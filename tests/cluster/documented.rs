@@ -7,11 +7,11 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_testkit::manual::{Shown, blocks};
+use quorate_testkit::manual::{DocumentedOutput, blocks};
 use quorate_testkit::process::outcome;
 use tempfile::TempDir;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, package, said};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, kubectl, repo_root, stdout_of};
 
 /// A shell that finds helm, kubectl and quorate, and whose namespace is that of the test.
 pub struct Terminal {
@@ -21,9 +21,9 @@ pub struct Terminal {
 }
 
 impl Terminal {
-    pub fn new(space: &Space) -> Self {
+    pub fn new(namespace: &TestNamespace) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        symlink(package().join(".tools/chart/bin/helm-4"), folder.path().join("helm")).unwrap();
+        symlink(repo_root().join(".tools/chart/bin/helm-4"), folder.path().join("helm")).unwrap();
         symlink(env!("CARGO_BIN_EXE_quorate"), folder.path().join("quorate")).unwrap();
         let program = kubectl().get_program().to_owned();
         if Path::new(&program).is_absolute() {
@@ -31,7 +31,7 @@ impl Terminal {
         }
         fs::copy(env::var_os("KUBECONFIG").unwrap(), folder.path().join("kubeconfig")).unwrap();
         let terminal = Self { folder, page: "kubernetes/install.md" };
-        terminal.run(&format!("kubectl config set-context --current --namespace={}", space.name));
+        terminal.run(&format!("kubectl config set-context --current --namespace={}", namespace.name));
         terminal
     }
 
@@ -43,19 +43,19 @@ impl Terminal {
         let folder = self.folder.path();
         let path: OsString = [folder.as_os_str(), &env::var_os("PATH").unwrap()].join(&OsString::from(":"));
         let mut shell = Command::new("bash");
-        shell.args(["-o", "pipefail", "-c", line]).current_dir(package());
+        shell.args(["-o", "pipefail", "-c", line]).current_dir(repo_root());
         shell.env("PATH", path).env("KUBECONFIG", folder.join("kubeconfig"));
         shell
     }
 
     pub fn run(&self, line: &str) -> String {
-        let printed = said(&mut self.command(line));
+        let printed = stdout_of(&mut self.command(line));
         println!("$ {line}\n{printed}");
         printed
     }
 
     /// Runs each command of the block that has these words, and returns what the last one has printed.
-    pub fn follow(&self, words: &str) -> String {
+    pub fn run_block(&self, words: &str) -> String {
         let mut printed = String::new();
         // A line that continues a command is indented.
         for line in self.block_with(words).replace("\\\n", "").replace("\n ", " ").lines() {
@@ -78,17 +78,17 @@ impl Terminal {
     }
 
     /// Repeats the last command before an example of output, until it prints that. The pages' own namespace is `default`.
-    pub fn compare(&self, shown: &Shown, space: &Space) {
+    pub fn compare(&self, shown: &DocumentedOutput, namespace: &TestNamespace) {
         let line = shown.commands().lines().last().unwrap();
-        shown.assert_becomes(|| {
+        shown.assert_eventually_matches(|| {
             let (Ok(printed) | Err(printed)) = outcome(self.command(line).output().unwrap());
-            if line.contains(" -n ") { printed } else { printed.replace(&space.name, "default") }
+            if line.contains(" -n ") { printed } else { printed.replace(&namespace.name, "default") }
         });
     }
 }
 
 #[test]
 fn the_commands_of_the_page_install_candidates_alone() {
-    let space = Space::new("documented");
-    Terminal::new(&space).at_page("../charts/quorate/README.md").follow("helm test");
+    let namespace = TestNamespace::new("documented");
+    Terminal::new(&namespace).at_page("../charts/quorate/README.md").run_block("helm test");
 }

@@ -1,18 +1,18 @@
 //! What a new user does first: the README's example, and the kustomization.
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use quorate_testkit::process::outcome;
 use serde_json::Value;
 
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready};
 use super::watch::CANDIDATES;
 
 #[test]
 fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters() {
-    let space = Space::new("readme");
-    let terminal = Terminal::new(&space);
-    let shown = Shown::on("../README.md", "singleton");
+    let namespace = TestNamespace::new("readme");
+    let terminal = Terminal::new(&namespace);
+    let shown = DocumentedOutput::on("../README.md", "singleton");
     // The nodes have Quorate's image already, and cannot pull that of the example. Theirs has no `date`.
     let (_, commands) = shown.commands().split_once('\n').unwrap();
     // The comparison repeats the last command, which may time out on a busy machine.
@@ -20,15 +20,15 @@ fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters
     let commands =
         commands.replace("busybox", "quorate.test/redis:7.0").replace("while date", "while echo billed");
     terminal.run(&format!("set -e\n{commands}"));
-    terminal.compare(&shown, &space);
-    assert_eq!(space.pods("app=billing").iter().filter(|pod| is_ready(pod)).count(), 3);
-    assert_eq!(space.pods(CANDIDATES).len(), 0, "the release has no idle candidates");
-    let logs = || space.said(&["logs", "--selector=app=billing", "--tail=-1"]);
+    terminal.compare(&shown, &namespace);
+    assert_eq!(namespace.pods("app=billing").iter().filter(|pod| is_ready(pod)).count(), 3);
+    assert_eq!(namespace.pods(CANDIDATES).len(), 0, "the release has no idle candidates");
+    let logs = || namespace.kubectl_stdout(&["logs", "--selector=app=billing", "--tail=-1"]);
     eventually("the work goes on", TEST_TIMEOUT, || {
         logs().lines().filter(|&line| line == "billed").count() > 2
     });
     assert!(!logs().contains("command ended"), "{}", logs());
-    let voters = || space.get(&["statefulset/leader-quorate-voter"])["spec"].clone();
+    let voters = || namespace.get(&["statefulset/leader-quorate-voter"])["spec"].clone();
     let installed: Value = voters();
     terminal.run("helm upgrade leader charts/quorate");
     assert_eq!(voters(), installed);
@@ -57,9 +57,9 @@ fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters
 
 #[test]
 fn by_its_page_the_kustomization_elects_a_leader() {
-    let space = Space::new("kustomized");
-    let terminal = Terminal::new(&space).at_page("../deploy/README.md");
-    terminal.follow("--kustomize");
+    let namespace = TestNamespace::new("kustomized");
+    let terminal = Terminal::new(&namespace).at_page("../deploy/README.md");
+    terminal.run_block("--kustomize");
     let status = terminal.block_with("--kustomize").lines().last().unwrap().to_owned();
     eventually("one leads", TEST_TIMEOUT, || {
         outcome(terminal.command(&status).output().unwrap())

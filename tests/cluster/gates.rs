@@ -2,57 +2,57 @@
 
 use serde_json::Value;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
 use super::release::{HELMS, Release};
 
 /// Whom the endpoints of the leader's Service name, with their addresses.
-pub fn routed(space: &Space) -> Vec<(String, String)> {
+pub fn leader_endpoints(namespace: &TestNamespace) -> Vec<(String, String)> {
     let slices =
-        space.get(&["endpointslices", "--selector", "kubernetes.io/service-name=elector-quorate-leader"]);
+        namespace.get(&["endpointslices", "--selector", "kubernetes.io/service-name=elector-quorate-leader"]);
     let endpoints =
         slices["items"].as_array().unwrap().iter().filter_map(|slice| slice["endpoints"].as_array());
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     endpoints.flatten().map(|one| (text(&one["targetRef"]["name"]), text(&one["addresses"][0]))).collect()
 }
 
-fn labelled(space: &Space) -> Vec<String> {
-    space.pods("quorate.dev/role=leader").iter().map(name).collect()
+fn leader_labelled_pods(namespace: &TestNamespace) -> Vec<String> {
+    namespace.pods("quorate.dev/role=leader").iter().map(name).collect()
 }
 
 /// What the deletion cost is for: the pod that goes first is not the leader.
 #[test]
 fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
-    let space = Space::new("label");
+    let namespace = TestNamespace::new("label");
     let gates = "--set=gates.podLabel.enabled=true,gates.podDeletionCost.enabled=true";
-    let release = Release::install(&space, HELMS[1], &[gates]);
+    let release = Release::install(&namespace, HELMS[1], &[gates]);
     let leader = release.await_leader();
     eventually("it wears the label and is routed to", TEST_TIMEOUT, || {
-        let targets: Vec<_> = routed(&space).into_iter().map(|(pod, _)| pod).collect();
-        [labelled(&space), targets].iter().all(|pods| *pods == *std::slice::from_ref(&leader))
+        let targets: Vec<_> = leader_endpoints(&namespace).into_iter().map(|(pod, _)| pod).collect();
+        [leader_labelled_pods(&namespace), targets].iter().all(|pods| *pods == *std::slice::from_ref(&leader))
     });
     let cost = || {
-        let pod = space.get(&["pod", &leader]);
+        let pod = namespace.get(&["pod", &leader]);
         pod["metadata"]["annotations"]["controller.kubernetes.io/pod-deletion-cost"].clone()
     };
     eventually("it is dear", TEST_TIMEOUT, || cost() == "1");
-    space.said(&["scale", "deployment/elector-quorate", "--replicas=1"]);
+    namespace.kubectl_stdout(&["scale", "deployment/elector-quorate", "--replicas=1"]);
     eventually("one is left", TEST_TIMEOUT, || release.candidates().len() == 1);
     assert!(release.candidates().iter().all(|pod| name(pod) == leader));
-    assert_eq!((release.await_leader(), labelled(&space)), (leader.clone(), vec![leader]));
+    assert_eq!((release.await_leader(), leader_labelled_pods(&namespace)), (leader.clone(), vec![leader]));
 }
 
 #[test]
 fn endpoints_go_to_the_leader_alone_and_to_the_next_one_when_its_pod_is_deleted() {
-    let space = Space::new("slice");
-    let release = Release::install(&space, HELMS[0], &["--set=gates.endpointSlice.enabled=true"]);
+    let namespace = TestNamespace::new("slice");
+    let release = Release::install(&namespace, HELMS[0], &["--set=gates.endpointSlice.enabled=true"]);
     let leader = release.await_leader();
-    let address = space.get(&["pod", &leader])["status"]["podIP"].as_str().unwrap().to_owned();
+    let address = namespace.get(&["pod", &leader])["status"]["podIP"].as_str().unwrap().to_owned();
     eventually("the leader is routed to", TEST_TIMEOUT, || {
-        routed(&space) == [(leader.clone(), address.clone())]
+        leader_endpoints(&namespace) == [(leader.clone(), address.clone())]
     });
-    space.said(&["delete", "pod", &leader, "--wait=false"]);
+    namespace.kubectl_stdout(&["delete", "pod", &leader, "--wait=false"]);
     eventually("the next one is", TEST_TIMEOUT, || {
-        let routed = routed(&space);
+        let routed = leader_endpoints(&namespace);
         routed.len() == 1 && routed[0].0 != leader && release.leader().as_ref() == Some(&routed[0].0)
     });
 }
@@ -60,11 +60,11 @@ fn endpoints_go_to_the_leader_alone_and_to_the_next_one_when_its_pod_is_deleted(
 /// Helm does not know what candidates write.
 #[test]
 fn no_former_endpoint_is_left_when_the_way_to_the_leader_changes() {
-    let space = Space::new("ways");
+    let namespace = TestNamespace::new("ways");
     let [label, slice] = ["gates.podLabel.enabled", "gates.endpointSlice.enabled"];
-    let release = Release::install(&space, HELMS[0], &[&format!("--set={label}=true")]);
+    let release = Release::install(&namespace, HELMS[0], &[&format!("--set={label}=true")]);
     let leads_there = || {
-        let routed: Vec<_> = routed(&space).into_iter().map(|(pod, _)| pod).collect();
+        let routed: Vec<_> = leader_endpoints(&namespace).into_iter().map(|(pod, _)| pod).collect();
         routed.len() == 1 && release.leader().as_ref() == routed.first()
     };
     eventually("it is routed to by its label", TEST_TIMEOUT, leads_there);
@@ -75,8 +75,10 @@ fn no_former_endpoint_is_left_when_the_way_to_the_leader_changes() {
 
     release.upgrade(&format!("{slice}=true,gates.leaseMirror.enabled=true"));
     eventually("it has written endpoints", TEST_TIMEOUT, leads_there);
-    let written = || space.get(&["endpointslices,leases"])["items"].as_array().unwrap().len();
-    eventually("and the Lease", TEST_TIMEOUT, || !space.said(&["get", "leases", "--output=name"]).is_empty());
+    let written = || namespace.get(&["endpointslices,leases"])["items"].as_array().unwrap().len();
+    eventually("and the Lease", TEST_TIMEOUT, || {
+        !namespace.kubectl_stdout(&["get", "leases", "--output=name"]).is_empty()
+    });
     release.helm(&["uninstall", "elector", "--wait", "--timeout=5m"]);
     eventually("Kubernetes has removed both", TEST_TIMEOUT, || written() == 0);
 }

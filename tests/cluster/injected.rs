@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use serde_json::{Value, json};
 
-use super::acts::{Acts, until_old_pods_are_gone};
+use super::acts::{WorkLog, await_old_pods_deleted};
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name};
-use super::prometheus::{self, Listening, Prometheus};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
+use super::prometheus::{self, Prometheus, ServerProcess};
 use super::work::with_voters;
 
 const BILLING: &str = "app=billing";
 const CHURN: &str = "QuorateLeaseChurn";
 
 /// Two pods whose work crashes at once. Each crash ends the candidate's process, and its counters with it.
-fn start_crash_loop(terminal: &Terminal, space: &Space) {
+fn start_crash_loop(terminal: &Terminal, namespace: &TestNamespace) {
     let mut crashing = workload("Deployment", "crashing");
     let billing: Value = serde_yaml::from_str(include_str!("billing.yaml")).unwrap();
     let pod = &mut crashing["spec"]["template"]["spec"];
@@ -24,48 +24,50 @@ fn start_crash_loop(terminal: &Terminal, space: &Space) {
     pod["containers"][0]["securityContext"] = restricted["containers"][0]["securityContext"].clone();
     pod["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
     terminal.run(&format!("echo '{crashing}' | quorate inject --release leader | kubectl apply -f -"));
-    eventually("its pods exist", TEST_TIMEOUT, || space.pods("app=crashing").len() == 2);
+    eventually("its pods exist", TEST_TIMEOUT, || namespace.pods("app=crashing").len() == 2);
 }
 
-fn make_singleton(terminal: &Terminal, space: &Space) {
-    terminal.follow("--set replicas=0 --wait");
-    terminal.compare(&Shown::on("kubernetes/install.md", "voters"), space);
-    let inject = Shown::on("kubernetes/install.md", "inject");
-    inject.assert_is(
-        &terminal.run(&format!("exec 2>&1; set -e; {}", inject.commands())).replace(&space.name, "default"),
+fn make_singleton(terminal: &Terminal, namespace: &TestNamespace) {
+    terminal.run_block("--set replicas=0 --wait");
+    terminal.compare(&DocumentedOutput::on("kubernetes/install.md", "voters"), namespace);
+    let inject = DocumentedOutput::on("kubernetes/install.md", "inject");
+    inject.assert_matches(
+        &terminal
+            .run(&format!("exec 2>&1; set -e; {}", inject.commands()))
+            .replace(&namespace.name, "default"),
     );
-    terminal.follow("kubectl rollout status deployment/billing");
-    until_old_pods_are_gone(space, BILLING);
-    terminal.compare(&Shown::on("kubernetes/install.md", "status"), space);
-    terminal.compare(&Shown::on("kubernetes/rollouts.md", "proven"), space);
+    terminal.run_block("kubectl rollout status deployment/billing");
+    await_old_pods_deleted(namespace, BILLING);
+    terminal.compare(&DocumentedOutput::on("kubernetes/install.md", "status"), namespace);
+    terminal.compare(&DocumentedOutput::on("kubernetes/rollouts.md", "proven"), namespace);
 }
 
 #[test]
 fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
-    let space = Space::new("singleton");
-    let terminal = Terminal::new(&space);
-    let acts = Acts::start(&space);
-    prometheus::define_kinds(&space);
+    let namespace = TestNamespace::new("singleton");
+    let terminal = Terminal::new(&namespace);
+    let acts = WorkLog::start(&namespace);
+    prometheus::install_crds(&namespace);
     terminal.run(&format!(
         "kubectl label namespace {} pod-security.kubernetes.io/enforce=restricted",
-        space.name
+        namespace.name
     ));
     // Not by `apply`, which then does not know the fields that it must remove.
     terminal.run("kubectl create -f tests/cluster/billing.yaml");
-    acts.until_three_act_without_a_term();
-    let template = || space.get(&["deployment/billing"])["spec"]["template"].clone();
+    acts.await_three_workers_without_term();
+    let template = || namespace.get(&["deployment/billing"])["spec"]["template"].clone();
     let original = template();
-    let strategy = || space.get(&["deployment/billing"])["spec"]["strategy"].clone();
+    let strategy = || namespace.get(&["deployment/billing"])["spec"]["strategy"].clone();
     let original_strategy = strategy();
 
-    make_singleton(&terminal, &space);
+    make_singleton(&terminal, &namespace);
     acts.assert_old_pods_have_stopped_first();
     assert_eq!(strategy(), original_strategy);
-    acts.forget();
-    terminal.follow("prometheusRule.enabled=true");
-    let prometheus = Prometheus::start(&space, "leader-quorate", "leader-quorate-injected");
+    acts.clear();
+    terminal.run_block("prometheusRule.enabled=true");
+    let prometheus = Prometheus::start(&namespace, "leader-quorate", "leader-quorate-injected");
     let until_scraped = || {
-        let pods: BTreeSet<String> = space.pods(BILLING).iter().map(name).collect();
+        let pods: BTreeSet<String> = namespace.pods(BILLING).iter().map(name).collect();
         eventually("the pods are scraped", TEST_TIMEOUT, || {
             let series = prometheus.query("quorate_is_leader");
             pods == series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned()).collect()
@@ -75,22 +77,22 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
 
     // The local port comes from the kernel.
     let forward = terminal.block_with("port-forward deploy/billing").replace(" 9797\n", " :9797");
-    let page = Listening::start(&mut terminal.command(&format!("exec {forward}"))).get("/");
+    let page = ServerProcess::start(&mut terminal.command(&format!("exec {forward}"))).get("/");
     assert!(page.is_some_and(|page| page.contains("<html")));
 
     terminal.run("kubectl rollout restart deployment/billing && kubectl rollout status deployment/billing");
-    until_old_pods_are_gone(&space, BILLING);
+    await_old_pods_deleted(&namespace, BILLING);
     prometheus.discover();
     until_scraped();
-    for pod in space.pods(BILLING) {
+    for pod in namespace.pods(BILLING) {
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "no probe kills a standby");
     }
     assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are not churn");
 
-    start_crash_loop(&terminal, &space);
+    start_crash_loop(&terminal, &namespace);
     prometheus.discover();
     let has_churn =
-        |name: &str| prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", space.name));
+        |name: &str| prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", namespace.name));
 
     acts.kill("worker");
     let mut kills = 0;
@@ -99,8 +101,8 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
         assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
         acts.kill("parent");
     }
-    let alert = prometheus.described(CHURN, &format!("{}/deployment/billing", space.name));
-    Shown::on("../README.md", "churn").assert_is(&alert.replace(&space.name, "default"));
+    let alert = prometheus.alert_description(CHURN, &format!("{}/deployment/billing", namespace.name));
+    DocumentedOutput::on("../README.md", "churn").assert_matches(&alert.replace(&namespace.name, "default"));
     eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
 
     let leaders = acts.assert_one_at_a_time();
@@ -109,7 +111,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let without_a_number =
         terminal.run("kubectl get deployment billing -o json | quorate inject --remove 2>/dev/null");
     assert_eq!(without_a_number.parse::<Value>().unwrap()["spec"]["replicas"], 1);
-    terminal.follow("inject --remove");
+    terminal.run_block("inject --remove");
     acts.assert_one_pod_has_taken_over_without_a_term();
     let mut restored = template();
     let annotations = restored["metadata"].as_object_mut().unwrap().remove("annotations").unwrap();
@@ -120,7 +122,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     assert_eq!(restored, original);
 }
 
-pub const OWN_VOTERS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \
+pub const EXTERNAL_VOTER_FLAGS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \
                               --voter c=redis://voter-2.voters --options '--preset fast'";
 
 /// Its pods sleep, or end at once if they are of a Job.
@@ -140,10 +142,10 @@ fn workload(kind: &str, name: &str) -> Value {
 
 #[test]
 fn jobs_complete_and_with_one_ready_pod_rollouts_of_all_kinds_end() {
-    let space = with_voters("kinds");
-    let terminal = Terminal::new(&space);
+    let namespace = with_voters("kinds");
+    let terminal = Terminal::new(&namespace);
     let inject = |from: &str, flags: &str| {
-        terminal.run(&format!("{from} | quorate inject {OWN_VOTERS} {flags} | kubectl apply -f -"))
+        terminal.run(&format!("{from} | quorate inject {EXTERNAL_VOTER_FLAGS} {flags} | kubectl apply -f -"))
     };
     for mode in ["exec", "sidecar"] {
         inject(&format!("echo '{}'", workload("Job", mode)), &format!("--mode {mode}"));
@@ -154,7 +156,7 @@ fn jobs_complete_and_with_one_ready_pod_rollouts_of_all_kinds_end() {
     let until_one_is_ready = |is_sidecar: bool| {
         for app in ["deployment", "daemonset", "statefulset"] {
             eventually(&format!("{app}: two new pods, of which one is Ready"), TEST_TIMEOUT, || {
-                let pods = space.pods(&format!("app={app}"));
+                let pods = namespace.pods(&format!("app={app}"));
                 let is_new = |pod: &Value| {
                     (pod["spec"]["initContainers"][0]["restartPolicy"] == "Always") == is_sidecar
                 };

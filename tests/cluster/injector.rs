@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER};
 use quorate_testkit::tunnel::Tunnel;
 use serde_json::{Value, json};
 
-use super::acts::{Acts, until_old_pods_are_gone};
+use super::acts::{WorkLog, await_old_pods_deleted};
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, name, package, said, words};
-use super::ours::Ours;
+use super::kubernetes::{
+    TEST_TIMEOUT, TestNamespace, combined_output, eventually, kubectl, name, repo_root, stdout_of,
+};
+use super::ours::LocalCluster;
 
 const LABEL: &str = r#"{"spec": {"template": {"metadata": {"labels": {"quorate.dev/inject": "enabled"}}}}}"#;
 
@@ -24,15 +26,16 @@ struct PrivateRegistry {
 
 impl PrivateRegistry {
     /// It has `shop:1`, a server that tells the name of its pod.
-    fn start(ours: &Ours) -> Self {
+    fn start(local_cluster: &LocalCluster) -> Self {
         let options = RegistryOptions { has_password: true, ..RegistryOptions::default() };
         let registry = tokio::runtime::Runtime::new().unwrap().block_on(Registry::start(options));
         let line = r#"exec redis-server --protected-mode no --save "" --dir / --dbfilename "$HOSTNAME""#;
         let config = json!({"Entrypoint": ["sh", "-c"], "Cmd": [line], "Env": ["PATH=/bin"]});
         registry.push("shop:1", &Image { layers: vec![layer_with_redis()], ..Image::new(config) });
-        let tunnel = ours.reach(registry.host().rsplit(':').next().unwrap().parse().unwrap());
+        let tunnel =
+            local_cluster.tunnel_to_host(registry.host().rsplit(':').next().unwrap().parse().unwrap());
 
-        let kubeconfig = std::path::PathBuf::from(ours.kubeconfig());
+        let kubeconfig = std::path::PathBuf::from(local_cluster.kubeconfig());
         let folder = kubeconfig.with_file_name("registries").join(&tunnel.address);
         fs::create_dir_all(&folder).unwrap();
         fs::write(
@@ -46,7 +49,7 @@ impl PrivateRegistry {
 
 fn layer_with_redis() -> Vec<u8> {
     let read = |path: &str| {
-        let archive = package().join("target/cluster-images/redis.tar");
+        let archive = repo_root().join("target/cluster-images/redis.tar");
         Command::new("tar").arg("-xOf").arg(archive).arg(path).output().unwrap().stdout
     };
     let manifest: Value = serde_json::from_slice(&read("manifest.json")).unwrap();
@@ -54,9 +57,9 @@ fn layer_with_redis() -> Vec<u8> {
 }
 
 /// Removes what the release has outside of its namespaces, however the test ends.
-pub struct ClusterObjects;
+pub struct ClusterObjectsGuard;
 
-impl Drop for ClusterObjects {
+impl Drop for ClusterObjectsGuard {
     fn drop(&mut self) {
         let kinds = "mutatingwebhookconfigurations,validatingadmissionpolicybindings,validatingadmissionpolicies,\
                      clusterrolebindings,clusterroles";
@@ -67,40 +70,42 @@ impl Drop for ClusterObjects {
 
 #[test]
 fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespaces() {
-    let Some(ours) = Ours::or_not_tested("a registry for the nodes") else { return };
-    let [release, billing, shop] = ["quorate", "billing", "shop"].map(Space::named);
-    let _cluster_objects = ClusterObjects;
+    let Some(local_cluster) = LocalCluster::or_skip("a registry for the nodes") else { return };
+    let [release, billing, shop] = ["quorate", "billing", "shop"].map(TestNamespace::named);
+    let _cluster_objects = ClusterObjectsGuard;
     let terminal = Terminal::new(&billing).at_page("kubernetes/webhook.md");
-    let registry = PrivateRegistry::start(&ours);
-    let acts = Acts::start(&billing);
+    let registry = PrivateRegistry::start(&local_cluster);
+    let acts = WorkLog::start(&billing);
     terminal.run("kubectl label namespace quorate billing pod-security.kubernetes.io/enforce=restricted");
     terminal.run("kubectl create -f tests/cluster/billing.yaml");
     deploy_shop(&terminal, &shop, &registry);
 
-    terminal.follow("helm install");
-    terminal.compare(&Shown::on("kubernetes/webhook.md", "installed"), &release);
-    terminal.follow("patch deployment billing");
-    terminal.compare(&Shown::on("kubernetes/webhook.md", "status"), &billing);
+    terminal.run_block("helm install");
+    terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "installed"), &release);
+    terminal.run_block("patch deployment billing");
+    terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "status"), &billing);
     acts.assert_old_pods_have_stopped_first();
-    acts.forget();
+    acts.clear();
 
     shop_is_refused_until_its_registry_can_be_read(&terminal, &shop, &registry);
-    Terminal::new(&billing).at_page("kubernetes/readiness-and-traffic.md").follow("traffic.serviceAccounts");
+    Terminal::new(&billing)
+        .at_page("kubernetes/readiness-and-traffic.md")
+        .run_block("traffic.serviceAccounts");
     let leader = await_requests_at_leader(&billing, &shop);
     terminal.run(
         "kubectl -n shop rollout restart deployment/shop && kubectl -n shop rollout status deployment/shop",
     );
     assert_ne!(await_requests_at_leader(&billing, &shop), leader);
 
-    a_workload_moves_from_the_filter_with_one_leader(&billing);
-    a_broken_release_stalls(&terminal, &billing, &acts);
+    assert_migration_to_webhook_keeps_one_leader(&billing);
+    assert_broken_release_stalls(&terminal, &billing, &acts);
     acts.assert_one_at_a_time();
     page_and_notes_list_all_elections(&terminal);
-    terminal.compare(&Shown::on("kubernetes/webhook.md", "all"), &billing);
+    terminal.compare(&DocumentedOutput::on("kubernetes/webhook.md", "all"), &billing);
 
     let mut without_values =
         terminal.command("helm upgrade leader charts/quorate -n quorate --set replicas=0");
-    let refusal = words(&without_values.output().unwrap());
+    let refusal = combined_output(&without_values.output().unwrap());
     assert!(refusal.contains("would remove the injector"), "{refusal}");
 
     terminal.run("kubectl -n quorate scale deployment/leader-quorate-injector --replicas=0");
@@ -108,14 +113,14 @@ fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespa
         release.get(&["pods", "--selector=app.kubernetes.io/component=injector"])["items"] == json!([])
     });
     only_unlabelled_pods_start(&terminal, &shop, "failed calling webhook", 3);
-    terminal.follow("helm uninstall");
+    terminal.run_block("helm uninstall");
     only_unlabelled_pods_start(&terminal, &shop, "no injector has given it a candidate", 4);
-    terminal.follow(r#""quorate.dev/inject": null"#);
+    terminal.run_block(r#""quorate.dev/inject": null"#);
     acts.assert_one_pod_has_taken_over_without_a_term();
-    terminal.follow("delete validatingadmissionpolicybinding");
+    terminal.run_block("delete validatingadmissionpolicybinding");
 }
 
-fn deploy_shop(terminal: &Terminal, shop: &Space, registry: &PrivateRegistry) {
+fn deploy_shop(terminal: &Terminal, shop: &TestNamespace, registry: &PrivateRegistry) {
     let host = &registry.tunnel.address;
     terminal.run(&format!(
         "kubectl -n shop create secret docker-registry registry-login --docker-server={host} --docker-username={USER} \
@@ -126,17 +131,17 @@ fn deploy_shop(terminal: &Terminal, shop: &Space, registry: &PrivateRegistry) {
 
 fn await_refusal(terminal: &Terminal, cause: &str) {
     let line = terminal.block_with("FailedCreate").replace("-n billing", "-n shop");
-    eventually(cause, TEST_TIMEOUT, || said(&mut terminal.command(&line)).contains(cause));
+    eventually(cause, TEST_TIMEOUT, || stdout_of(&mut terminal.command(&line)).contains(cause));
 }
 
 fn shop_is_refused_until_its_registry_can_be_read(
     terminal: &Terminal,
-    shop: &Space,
+    shop: &TestNamespace,
     registry: &PrivateRegistry,
 ) {
-    shop.said(&["rollout", "status", "deployment/shop", "--timeout=3m"]);
+    shop.kubectl_stdout(&["rollout", "status", "deployment/shop", "--timeout=3m"]);
     let before: Vec<String> = shop.pods("app=shop").iter().map(name).collect();
-    shop.said(&["patch", "deployment/shop", "--patch", LABEL]);
+    shop.kubectl_stdout(&["patch", "deployment/shop", "--patch", LABEL]);
     await_refusal(terminal, "injector.registry.insecure");
     assert_eq!(shop.pods("app=shop").iter().map(name).collect::<Vec<_>>(), before, "the old pods work on");
 
@@ -145,48 +150,52 @@ fn shop_is_refused_until_its_registry_can_be_read(
 }
 
 /// Waits until twenty requests to the Service in a row reach the leader, and returns its name.
-fn await_requests_at_leader(billing: &Space, shop: &Space) -> String {
-    until_old_pods_are_gone(shop, "app=shop");
+fn await_requests_at_leader(billing: &TestNamespace, shop: &TestNamespace) -> String {
+    await_old_pods_deleted(shop, "app=shop");
     let requests = "for _ in {1..20}; do redis-cli -h shop.shop config get dbfilename || exit; done";
     let mut reached = BTreeSet::new();
     eventually("all requests reach the leader", TEST_TIMEOUT, || {
         let output = billing.kubectl(&["exec", "sink", "--", "bash", "-c", requests]).output().unwrap();
-        reached = words(&output).lines().filter(|line| *line != "dbfilename").map(str::to_owned).collect();
+        reached = combined_output(&output)
+            .lines()
+            .filter(|line| *line != "dbfilename")
+            .map(str::to_owned)
+            .collect();
         output.status.success() && reached == shop.pods("quorate.dev/role=leader").iter().map(name).collect()
     });
     assert_eq!((reached.len(), shop.pods("app=shop").len()), (1, 2));
     reached.pop_first().unwrap()
 }
 
-fn a_workload_moves_from_the_filter_with_one_leader(billing: &Space) {
+fn assert_migration_to_webhook_keeps_one_leader(billing: &TestNamespace) {
     let terminal = Terminal::new(billing).at_page("reference/webhook.md");
     terminal.run(
         "sed 's/billing/reports/; s/rpush acts/rpush reports/; s/replicas: 3/replicas: 2/' tests/cluster/billing.yaml \
          | quorate inject --release leader | kubectl apply -f - && kubectl rollout status deployment/reports",
     );
-    let acts = Acts { space: billing, list: "reports" };
-    let (term, _) = acts.after(0);
-    terminal.follow("inject --remove");
+    let acts = WorkLog { namespace: billing, list: "reports" };
+    let (term, _) = acts.await_term_after(0);
+    terminal.run_block("inject --remove");
     terminal.run("kubectl rollout status deployment/reports");
-    until_old_pods_are_gone(billing, "app=reports");
-    let (_, leader) = acts.after(term);
+    await_old_pods_deleted(billing, "app=reports");
+    let (_, leader) = acts.await_term_after(term);
     assert_eq!(billing.get(&["pod", &leader])["metadata"]["labels"]["quorate.dev/inject"], "enabled");
     assert!(!billing.get(&["deployment/reports"])["spec"].to_string().contains("/opt/quorate"));
     acts.assert_one_at_a_time();
 }
 
-fn a_broken_release_stalls(terminal: &Terminal, billing: &Space, acts: &Acts) {
+fn assert_broken_release_stalls(terminal: &Terminal, billing: &TestNamespace, acts: &WorkLog) {
     let good: Vec<String> = billing.pods("app=billing").iter().map(name).collect();
-    let (term, _) = acts.after(0);
+    let (term, _) = acts.await_term_after(0);
     let broken = r#"--patch=[{"op": "replace", "path": "/spec/template/spec/containers/0/args", "value": ["exit 3"]}]"#;
-    billing.said(&["patch", "deployment/billing", "--type=json", broken]);
+    billing.kubectl_stdout(&["patch", "deployment/billing", "--type=json", broken]);
     eventually("the new pod has failed its trial", TEST_TIMEOUT, || {
         billing
             .pods("app=billing")
             .iter()
             .any(|pod| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3)
     });
-    assert!(good.contains(&acts.after(term).1));
+    assert!(good.contains(&acts.await_term_after(term).1));
     assert!(
         !terminal
             .command("kubectl rollout status deployment/billing --timeout=10s")
@@ -202,7 +211,7 @@ fn a_broken_release_stalls(terminal: &Terminal, billing: &Space, acts: &Acts) {
 fn page_and_notes_list_all_elections(terminal: &Terminal) {
     let notes = terminal.run("helm get notes leader -n quorate");
     let of_notes = notes.split("\n\n").find(|block| block.contains("--overrides=")).unwrap();
-    for listed in [terminal.follow("status --all"), terminal.run(of_notes)] {
+    for listed in [terminal.run_block("status --all"), terminal.run(of_notes)] {
         for election in ["billing/deployment/billing", "billing/deployment/reports", "shop/deployment/shop"] {
             assert!(listed.contains(election), "{listed}");
         }
@@ -210,11 +219,19 @@ fn page_and_notes_list_all_elections(terminal: &Terminal) {
 }
 
 /// Asks for more `replicas` of the shop than its two, and starts a pod without the label.
-fn only_unlabelled_pods_start(terminal: &Terminal, shop: &Space, refusal: &str, replicas: u8) {
-    shop.said(&["scale", "deployment/shop", &format!("--replicas={replicas}")]);
+fn only_unlabelled_pods_start(terminal: &Terminal, shop: &TestNamespace, refusal: &str, replicas: u8) {
+    shop.kubectl_stdout(&["scale", "deployment/shop", &format!("--replicas={replicas}")]);
     await_refusal(terminal, refusal);
     let plain = format!("plain-{replicas}");
-    shop.said(&["run", &plain, "--image=quorate.test/redis:7.0", "--restart=Never", "--", "sleep", "0"]);
-    shop.said(&["wait", "pod", &plain, "--for=jsonpath={.status.phase}=Succeeded", "--timeout=3m"]);
+    shop.kubectl_stdout(&[
+        "run",
+        &plain,
+        "--image=quorate.test/redis:7.0",
+        "--restart=Never",
+        "--",
+        "sleep",
+        "0",
+    ]);
+    shop.kubectl_stdout(&["wait", "pod", &plain, "--for=jsonpath={.status.phase}=Succeeded", "--timeout=3m"]);
     assert_eq!(shop.pods("app=shop").len(), 2);
 }

@@ -12,36 +12,36 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use quorate_testkit::alone::Share;
-use quorate_testkit::candidate::{boot, since};
-pub use quorate_testkit::process::said;
+use quorate_testkit::alone::SharedNodes;
+use quorate_testkit::candidate::{boot_time, since};
+pub use quorate_testkit::process::stdout_of;
 
-use super::ours::Ours;
+use super::ours::LocalCluster;
 
 /// For what takes a cluster a moment: a pod that starts, a name that spreads.
 pub const TEST_TIMEOUT: Duration = Duration::from_mins(3);
 
-pub fn package() -> &'static Path {
+pub fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 /// The kubectl that came with the cluster, else the system's.
 pub fn kubectl() -> Command {
     assert!(env::var_os("KUBECONFIG").is_some(), "KUBECONFIG names no cluster: run make test-cluster");
-    let built = package().join(".tools/cluster/bin/kubectl");
+    let built = repo_root().join(".tools/cluster/bin/kubectl");
     Command::new(if built.exists() { built } else { PathBuf::from("kubectl") })
 }
 
 /// Both streams.
-pub fn words(output: &Output) -> String {
+pub fn combined_output(output: &Output) -> String {
     String::from_utf8_lossy(&[output.stdout.clone(), output.stderr.clone()].concat()).into_owned()
 }
 
 /// Waits for a condition. One that starts kubectl is tried less often, because the pods need the processors.
 pub fn eventually(what: &str, bound: Duration, mut condition: impl FnMut() -> bool) {
-    let begun = boot();
+    let begun = boot_time();
     loop {
-        let tried = boot();
+        let tried = boot_time();
         if condition() {
             return;
         }
@@ -67,17 +67,17 @@ fn remember_panics() {
 }
 
 /// A namespace of one test, gone with everything in it however the test ends.
-pub struct Space {
+pub struct TestNamespace {
     pub name: String,
     kubeconfig: OsString,
-    _share: Share,
+    _share: SharedNodes,
 }
 
-impl Space {
+impl TestNamespace {
     pub fn new(test: &str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
         let name = format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        Self::own(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
+        Self::from_parts(env::var_os("KUBECONFIG").unwrap_or_default(), name).created()
     }
 
     /// With exactly the name that a page has.
@@ -88,41 +88,41 @@ impl Space {
     /// One that a command of a page is going to create, in the cluster that a kubeconfig names.
     pub fn expected(kubeconfig: OsString, name: &str) -> Self {
         eventually("that of an earlier run is gone", TEST_TIMEOUT, || {
-            !ending_spaces().iter().any(|one| one == name)
+            !terminating_namespaces().iter().any(|one| one == name)
         });
-        Self::own(kubeconfig, name.to_owned())
+        Self::from_parts(kubeconfig, name.to_owned())
     }
 
-    fn own(kubeconfig: OsString, name: String) -> Self {
+    fn from_parts(kubeconfig: OsString, name: String) -> Self {
         remember_panics();
-        Self { name, kubeconfig, _share: Share::new() }
+        Self { name, kubeconfig, _share: SharedNodes::new() }
     }
 
     fn created(self) -> Self {
-        said(self.names(kubectl()).args(["create", "namespace", &self.name]));
+        stdout_of(self.with_kubeconfig(kubectl()).args(["create", "namespace", &self.name]));
         self
     }
 
     /// A command that is told by its environment which cluster is meant.
-    pub fn names(&self, mut command: Command) -> Command {
+    pub fn with_kubeconfig(&self, mut command: Command) -> Command {
         command.env("KUBECONFIG", &self.kubeconfig);
         command
     }
 
     /// Its cluster, if that is one of ours.
-    pub fn ours(&self) -> Option<Ours> {
-        Ours::with_kubeconfig(Path::new(&self.kubeconfig))
+    pub fn local_cluster(&self) -> Option<LocalCluster> {
+        LocalCluster::with_kubeconfig(Path::new(&self.kubeconfig))
     }
 
     /// kubectl in this namespace.
     pub fn kubectl<S: AsRef<OsStr>>(&self, words: &[S]) -> Command {
-        let mut command = self.names(kubectl());
+        let mut command = self.with_kubeconfig(kubectl());
         command.args(["--namespace", &self.name]).args(words);
         command
     }
 
-    pub fn said(&self, words: &[&str]) -> String {
-        said(&mut self.kubectl(words))
+    pub fn kubectl_stdout(&self, words: &[&str]) -> String {
+        stdout_of(&mut self.kubectl(words))
     }
 
     /// Objects, as YAML.
@@ -135,7 +135,7 @@ impl Space {
 
     pub fn get(&self, what: &[&str]) -> Value {
         let words = [&["get", "--output", "json"], what].concat();
-        serde_json::from_str(&self.said(&words)).unwrap()
+        serde_json::from_str(&self.kubectl_stdout(&words)).unwrap()
     }
 
     /// Those with a label that are not on their way out.
@@ -152,28 +152,30 @@ impl Space {
             ["cluster-info", "dump", "--output=yaml", "--namespaces", &self.name, "--output-directory"];
         // The cluster may be what has failed.
         let _ = self.kubectl(&dump).arg(&folder).output();
-        if let Some(ours) = self.ours() {
-            let _ = ours.script(&["logs"]).arg(&folder).arg(&self.name).status();
+        if let Some(local_cluster) = self.local_cluster() {
+            let _ = local_cluster.script(&["logs"]).arg(&folder).arg(&self.name).status();
         }
     }
 
     /// What helps to understand a failure.
-    fn tell(&self) {
+    fn print_diagnostics(&self) {
         let logs =
             ["logs", "--selector", "app.kubernetes.io/name", "--all-containers", "--prefix", "--tail=8"];
         for words in [&["get", "pods", "--output=wide"][..], &["get", "events"], &logs] {
             eprintln!(
                 "{}",
-                self.kubectl(words).output().map_or_else(|error| error.to_string(), |it| self::words(&it))
+                self.kubectl(words)
+                    .output()
+                    .map_or_else(|error| error.to_string(), |it| self::combined_output(&it))
             );
         }
     }
 }
 
-impl Drop for Space {
+impl Drop for TestNamespace {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.tell();
+            self.print_diagnostics();
             self.keep_logs();
             LAST_PANIC.with_borrow(|cause| eprintln!("the test {cause}"));
         }
@@ -182,21 +184,21 @@ impl Drop for Space {
             if let Ok(output) = self.kubectl(&["delete", "--wait=false"]).args(what).output()
                 && !output.status.success()
             {
-                eprintln!("{} is left: {}", self.name, words(&output));
+                eprintln!("{} is left: {}", self.name, combined_output(&output));
             }
         }
     }
 }
 
 /// The namespaces that are still being deleted.
-pub fn ending_spaces() -> Vec<String> {
+pub fn terminating_namespaces() -> Vec<String> {
     let list = [
         "get",
         "namespaces",
         "--field-selector=status.phase=Terminating",
         "--output=jsonpath={.items[*].metadata.name}",
     ];
-    said(kubectl().args(list)).split_whitespace().map(str::to_owned).collect()
+    stdout_of(kubectl().args(list)).split_whitespace().map(str::to_owned).collect()
 }
 
 pub fn name(object: &Value) -> String {

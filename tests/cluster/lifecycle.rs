@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use super::kubernetes::said;
+use super::kubernetes::stdout_of;
 use super::ours::SecondCluster;
 
 /// What a cluster might leave on the host: links, named namespaces, rules, mounts, cgroups.
-fn host() -> String {
+fn host_state() -> String {
     let listed = |words: &[&str]| {
         let output = Command::new(words[0]).args(&words[1..]).output();
         output.map_or_else(|_| String::new(), |it| String::from_utf8_lossy(&it.stdout).into_owned())
@@ -25,7 +25,7 @@ fn host() -> String {
 }
 
 fn kubectl_of(second_cluster: &SecondCluster, words: &[&str]) -> String {
-    said(super::kubernetes::kubectl().env("KUBECONFIG", second_cluster.0.kubeconfig()).args(words))
+    stdout_of(super::kubernetes::kubectl().env("KUBECONFIG", second_cluster.0.kubeconfig()).args(words))
 }
 
 fn down(second_cluster: &SecondCluster) {
@@ -34,16 +34,16 @@ fn down(second_cluster: &SecondCluster) {
 }
 
 fn second_cluster() -> Option<SecondCluster> {
-    SecondCluster::or_not_tested("how clusters begin and end")
+    SecondCluster::or_skip("how clusters begin and end")
 }
 
 #[test]
 fn a_second_one_runs_alongside_the_first_and_leaves_nothing() {
     let Some(second_cluster) = second_cluster() else { return };
-    let before = host();
+    let before = host_state();
     second_cluster.0.run(&["up", "--control-plane"]);
     assert!(kubectl_of(&second_cluster, &["get", "nodes", "--output=name"]).is_empty());
-    assert!(!said(super::kubernetes::kubectl().args(["get", "nodes", "--output=name"])).is_empty());
+    assert!(!stdout_of(super::kubernetes::kubectl().args(["get", "nodes", "--output=name"])).is_empty());
     second_cluster.0.run(&["up"]);
     assert_eq!(kubectl_of(&second_cluster, &["get", "nodes", "--output=name"]), "node/node-1\nnode/node-2\n");
     assert!(
@@ -51,14 +51,14 @@ fn a_second_one_runs_alongside_the_first_and_leaves_nothing() {
         "what runs is seen to be there"
     );
     down(&second_cluster);
-    assert_eq!(host(), before);
+    assert_eq!(host_state(), before);
 }
 
 /// At whatever time it is killed.
 #[test]
 fn one_whose_making_was_killed_leaves_nothing() {
     let Some(second_cluster) = second_cluster() else { return };
-    let before = host();
+    let before = host_state();
     for after in [50, 300, 1_000, 3_000, 8_000].map(Duration::from_millis) {
         let mut making =
             second_cluster.0.script(&["up"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
@@ -66,14 +66,14 @@ fn one_whose_making_was_killed_leaves_nothing() {
         making.kill().unwrap();
         making.wait().unwrap();
         down(&second_cluster);
-        assert_eq!(host(), before, "killed after {after:?}");
+        assert_eq!(host_state(), before, "killed after {after:?}");
     }
 }
 
 #[test]
 fn one_that_could_not_be_made_says_so_and_leaves_nothing() {
     let Some(second_cluster) = second_cluster() else { return };
-    let before = host();
+    let before = host_state();
     let folder = tempfile::tempdir().unwrap();
     let broken = folder.path().join("containerd");
     fs::write(&broken, "#!/bin/sh\nexit 1\n").unwrap();
@@ -83,5 +83,5 @@ fn one_that_could_not_be_made_says_so_and_leaves_nothing() {
     let reported = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && reported.contains("containerd of node 1"), "{reported}");
     down(&second_cluster);
-    assert_eq!(host(), before);
+    assert_eq!(host_state(), before);
 }

@@ -1,42 +1,44 @@
 //! The two ways in which the charts run Quorate: as the parent of the work, and next to it.
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use serde_json::Value;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package, words};
+use super::kubernetes::{
+    TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready, name, repo_root,
+};
 use super::release::{HELMS, Release, VALUES};
 use super::watch::CANDIDATES;
-use super::work::{Team, with_voters};
+use super::work::{WorkerFixture, with_voters};
 
 #[test]
 fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {
-    let values = format!("--values={}", package().join("tests/cluster/wrapped.yaml").display());
-    let team = Team::of("wrapped", |space| {
-        Release::of(space, HELMS[0]).install_chart(&package().join("charts/quorate"), &[&values]);
+    let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
+    let fixture = WorkerFixture::of("wrapped", |namespace| {
+        Release::of(namespace, HELMS[0]).install_chart(&repo_root().join("charts/quorate"), &[&values]);
     });
-    let former = team.last().unwrap();
-    let asked = boot();
-    team.space.said(&["rollout", "restart", "deployment/elector-quorate"]);
-    team.space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
+    let former = fixture.last().unwrap();
+    let asked = boot_time();
+    fixture.namespace.kubectl_stdout(&["rollout", "restart", "deployment/elector-quorate"]);
+    fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
     println!("measured: rollout of the chart's mode exec: {:.1?}", since(asked));
-    let now = || team.space.pods(CANDIDATES).iter().map(name).collect::<Vec<_>>();
+    let now = || fixture.namespace.pods(CANDIDATES).iter().map(name).collect::<Vec<_>>();
     eventually("one of the new ones acts", TEST_TIMEOUT, || {
-        team.last().is_some_and(|act| act.pod != former.pod && now().contains(&act.pod))
+        fixture.last().is_some_and(|act| act.pod != former.pod && now().contains(&act.pod))
     });
-    assert_eq!(team.late(), []);
+    assert_eq!(fixture.stale_records(), []);
 }
 
 /// With the chart's defaults its Service leads to any candidate, whose yes is about itself.
 #[test]
 fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
-    let space = Space::new("asks");
-    let release = Release::install(&space, HELMS[0], &[]);
+    let namespace = TestNamespace::new("asks");
+    let release = Release::install(&namespace, HELMS[0], &[]);
     let send_request =
         r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz HTTP/1.0\r\n\r\n' >&3; cat <&3";
     for _ in 0..10 {
         eventually("the response names the leader", TEST_TIMEOUT, || {
             let asked = ["exec", "elector-quorate-voter-0", "--", "bash", "-c", send_request];
-            let reported = words(&space.kubectl(&asked).output().unwrap());
+            let reported = combined_output(&namespace.kubectl(&asked).output().unwrap());
             release.leader().is_some_and(|leader| reported.contains(&format!("the leader is {leader}")))
         });
     }
@@ -44,14 +46,14 @@ fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
 
 #[test]
 fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
-    let space = with_voters("fails");
-    let release = Release::of(&space, HELMS[0]);
-    let values = format!("--values={}", package().join("tests/cluster/wrapped.yaml").display());
-    let chart = package().join("charts/quorate");
+    let namespace = with_voters("fails");
+    let release = Release::of(&namespace, HELMS[0]);
+    let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
+    let chart = repo_root().join("charts/quorate");
     let chart = chart.to_str().unwrap();
     let crashes = "--set=work.command={sh,-c,exit 3}";
     let reported =
-        release.refused(&["install", "elector", chart, &values, crashes, "--wait", "--timeout=30s"]);
+        release.helm_error(&["install", "elector", chart, &values, crashes, "--wait", "--timeout=30s"]);
     assert!(reported.contains("deadline exceeded"), "{reported}");
     let was_restarted =
         |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3;
@@ -63,7 +65,7 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
             pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && was_restarted(pod))
         },
     );
-    let reported = release.failed(&["--wait", "--timeout=20s"]);
+    let reported = release.upgrade_error(&["--wait", "--timeout=20s"]);
     assert!(reported.contains("deadline exceeded"), "{reported}");
     eventually("a container waits for its next start", TEST_TIMEOUT, || {
         let waits = |pod: &Value| {
@@ -76,24 +78,24 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
 /// One replica is the hardest case: the chart's strategy has to keep the only good pod.
 #[test]
 fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_rollback() {
-    let values = format!("--values={}", package().join("tests/cluster/wrapped.yaml").display());
+    let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
     let line =
         r#"while :; do redis-cli -h sink rpush acts \"$QUORATE_TERM $HOSTNAME acts\"; sleep 0.5; done"#;
     let command = format!(r#"--set-json=work.command=["sh", "-c", "{line}"]"#);
-    let team = Team::of("broken", |space| {
+    let fixture = WorkerFixture::of("broken", |namespace| {
         let values = [values.as_str(), &command, "--set=replicas=1"];
-        Release::of(space, HELMS[0]).install_chart(&package().join("charts/quorate"), &values);
+        Release::of(namespace, HELMS[0]).install_chart(&repo_root().join("charts/quorate"), &values);
     });
-    let pods = || team.space.pods(CANDIDATES);
-    let good = team.last().unwrap();
+    let pods = || fixture.namespace.pods(CANDIDATES);
+    let good = fixture.last().unwrap();
     for helm in HELMS {
         let crashes = format!("--set=work.command={{sh,-c,echo {helm}; exit 3}}");
-        let release = Release::of(&team.space, helm);
-        let before = team.last().unwrap();
-        let reported = release.failed(&[&crashes, "--wait", "--timeout=20s"]);
+        let release = Release::of(&fixture.namespace, helm);
+        let before = fixture.last().unwrap();
+        let reported = release.upgrade_error(&[&crashes, "--wait", "--timeout=20s"]);
         assert!(reported.contains("deadline exceeded"), "{reported}");
         eventually("the trial has failed, and the old pod works again", TEST_TIMEOUT, || {
-            team.last().is_some_and(|act| act.term > before.term)
+            fixture.last().is_some_and(|act| act.term > before.term)
                 && pods().iter().any(|pod| {
                     pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3
                 })
@@ -105,16 +107,17 @@ fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_roll
             || matches!(&pods()[..], [pod] if name(pod) == good.pod && is_ready(pod)),
         );
     }
-    assert_eq!((team.last().unwrap().pod, team.late()), (good.pod, Vec::new()));
+    assert_eq!((fixture.last().unwrap().pod, fixture.stale_records()), (good.pod, Vec::new()));
 }
 
 /// A probe that times out is killed, and its children become orphans.
 #[test]
 fn orphans_in_a_voter_do_not_stay_as_zombies() {
-    let space = Space::new("orphans");
+    let namespace = TestNamespace::new("orphans");
     let values = [&VALUES[..], &["--set=replicas=0"]].concat();
-    Release::of(&space, HELMS[1]).install_chart(&package().join("charts/quorate"), &values);
-    let run = |line: &str| space.said(&["exec", "elector-quorate-voter-0", "--", "sh", "-c", line]);
+    Release::of(&namespace, HELMS[1]).install_chart(&repo_root().join("charts/quorate"), &values);
+    let run =
+        |line: &str| namespace.kubectl_stdout(&["exec", "elector-quorate-voter-0", "--", "sh", "-c", line]);
     let orphan = run("sleep 1 >/dev/null 2>&1 & echo $!");
     let state = format!("cat /proc/{}/stat 2>/dev/null || echo gone", orphan.trim());
     eventually("it is reaped", TEST_TIMEOUT, || run(&state).trim() == "gone");

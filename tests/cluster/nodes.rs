@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-use quorate_testkit::alone::Share;
+use quorate_testkit::alone::SharedNodes;
 use quorate_testkit::logs;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, said};
-use super::ours::Ours;
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name, stdout_of};
+use super::ours::LocalCluster;
 
 /// Servers on both nodes behind a Service, and a pod that asks it by its name.
 const SERVERS: &str = r#"
@@ -47,15 +47,15 @@ spec:
 
 #[test]
 fn pods_run_on_every_node_and_find_a_service_by_its_name() {
-    let space = Space::new("nodes");
-    space.apply(SERVERS);
-    space.said(&["rollout", "status", "deployment/servers", "--timeout=5m"]);
-    space.said(&["wait", "--for=condition=Ready", "pod/client", "--timeout=5m"]);
-    let host = format!("servers.{}.svc", space.name);
+    let namespace = TestNamespace::new("nodes");
+    namespace.apply(SERVERS);
+    namespace.kubectl_stdout(&["rollout", "status", "deployment/servers", "--timeout=5m"]);
+    namespace.kubectl_stdout(&["wait", "--for=condition=Ready", "pod/client", "--timeout=5m"]);
+    let host = format!("servers.{}.svc", namespace.name);
     // Refused until the nodes know of the Service.
     let run_id = || {
         let asked = ["exec", "client", "--", "redis-cli", "-h", &host, "info", "server"];
-        let info = String::from_utf8(space.kubectl(&asked).output().unwrap().stdout).unwrap();
+        let info = String::from_utf8(namespace.kubectl(&asked).output().unwrap().stdout).unwrap();
         info.lines().find_map(|line| line.strip_prefix("run_id:")).map(str::to_owned)
     };
     let mut seen = std::collections::BTreeSet::new();
@@ -64,15 +64,15 @@ fn pods_run_on_every_node_and_find_a_service_by_its_name() {
         seen.len() == 2
     });
     let nodes: std::collections::BTreeSet<_> =
-        space.pods("app=servers").iter().map(|pod| pod["spec"]["nodeName"].to_string()).collect();
+        namespace.pods("app=servers").iter().map(|pod| pod["spec"]["nodeName"].to_string()).collect();
     assert_eq!(nodes.len(), 2, "{nodes:?}");
 }
 
 #[test]
 fn a_failed_test_keeps_the_log_of_a_pod_that_is_gone() {
-    let Some(_ours) = Ours::or_not_tested("the logs of deleted pods") else { return };
+    let Some(_ours) = LocalCluster::or_skip("the logs of deleted pods") else { return };
     let failing = || {
-        let space = Space::new("logs");
+        let namespace = TestNamespace::new("logs");
         let run = [
             "run",
             "gone",
@@ -83,9 +83,10 @@ fn a_failed_test_keeps_the_log_of_a_pod_that_is_gone() {
             "--command",
         ];
         eventually("it takes pods", TEST_TIMEOUT, || {
-            space.said(&["get", "serviceaccounts"]).contains("default")
+            namespace.kubectl_stdout(&["get", "serviceaccounts"]).contains("default")
         });
-        space.said(&[&run[..], &["--", "sh", "-c", "echo $HOSTNAME was here; sleep 2"]].concat());
+        namespace
+            .kubectl_stdout(&[&run[..], &["--", "sh", "-c", "echo $HOSTNAME was here; sleep 2"]].concat());
         panic!("this failure is intended");
     };
     let test = || std::thread::Builder::new().name("intended".to_owned());
@@ -93,15 +94,15 @@ fn a_failed_test_keeps_the_log_of_a_pod_that_is_gone() {
 
     let folder = test().spawn(logs::folder).unwrap().join().unwrap();
     for text in ["gone was here", "kind: EventList", "Started kubelet"] {
-        said(Command::new("grep").args(["--recursive", "--quiet", text]).arg(&folder));
+        stdout_of(Command::new("grep").args(["--recursive", "--quiet", text]).arg(&folder));
     }
     std::fs::remove_dir_all(folder).unwrap();
 }
 
 #[test]
 fn every_node_is_ready() {
-    let _share = Share::new();
-    let text = said(super::kubernetes::kubectl().args(["get", "nodes", "--output=json"]));
+    let _share = SharedNodes::new();
+    let text = stdout_of(super::kubernetes::kubectl().args(["get", "nodes", "--output=json"]));
     let nodes: serde_json::Value = serde_json::from_str(&text).unwrap();
     let nodes = nodes["items"].as_array().unwrap();
     assert!(nodes.len() >= 2, "{nodes:?}");

@@ -6,40 +6,40 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_testkit::alone::Alone;
+use quorate_testkit::alone::ExclusiveNodes;
 use quorate_testkit::tunnel::Tunnel;
 
-use super::kubernetes::{package, said};
+use super::kubernetes::{repo_root, stdout_of};
 
 /// What `scripts/cluster.sh` does, if the cluster is one of ours.
-pub struct Ours {
+pub struct LocalCluster {
     name: String,
-    _alone: Option<Alone>,
+    _alone: Option<ExclusiveNodes>,
 }
 
-impl Ours {
+impl LocalCluster {
     /// None where it is not, told so that nobody takes the test for one that was done.
-    pub fn or_not_tested(what: &str) -> Option<Self> {
-        let ours = env::var("CLUSTER").ok().map(|name| Self { name, _alone: None });
-        if ours.is_none() {
+    pub fn or_skip(what: &str) -> Option<Self> {
+        let local_cluster = env::var("CLUSTER").ok().map(|name| Self { name, _alone: None });
+        if local_cluster.is_none() {
             quorate_testkit::not_tested(&format!("{what}: only on a cluster of make cluster-up"));
         }
-        ours
+        local_cluster
     }
 
     /// The same for a test that breaks a node or the control plane.
-    pub fn alone_or_not_tested(what: &str) -> Option<Self> {
-        Self::or_not_tested(what).map(|ours| Self { _alone: Some(Alone::new()), ..ours })
+    pub fn exclusive_or_skip(what: &str) -> Option<Self> {
+        Self::or_skip(what).map(|local_cluster| Self { _alone: Some(ExclusiveNodes::new()), ..local_cluster })
     }
 
     /// The cluster in whose folder this file lies.
     pub fn with_kubeconfig(kubeconfig: &Path) -> Option<Self> {
-        let name = kubeconfig.parent()?.strip_prefix(package().join("target/cluster")).ok()?;
+        let name = kubeconfig.parent()?.strip_prefix(repo_root().join("target/cluster")).ok()?;
         Some(Self { name: name.to_str()?.to_owned(), _alone: None })
     }
 
     pub fn script(&self, words: &[&str]) -> Command {
-        let mut command = Command::new(package().join("scripts/cluster.sh"));
+        let mut command = Command::new(repo_root().join("scripts/cluster.sh"));
         command.env("CLUSTER", &self.name).args(words);
         command
     }
@@ -50,7 +50,7 @@ impl Ours {
 
     /// Where it keeps its state and its logs.
     pub fn folder(&self) -> PathBuf {
-        package().join("target/cluster").join(&self.name)
+        repo_root().join("target/cluster").join(&self.name)
     }
 
     /// The network namespace of its control plane, which reaches all pods.
@@ -60,22 +60,22 @@ impl Ours {
     }
 
     /// A way out of the cluster, to a port of this host.
-    pub fn reach(&self, port: u16) -> Tunnel {
+    pub fn tunnel_to_host(&self, port: u16) -> Tunnel {
         Tunnel::open(&self.name, port)
     }
 
     pub fn run(&self, words: &[&str]) -> String {
-        said(&mut self.script(words))
+        stdout_of(&mut self.script(words))
     }
 }
 
 /// A second cluster, ended however the test ends. What it takes of the machine, and leaves there, concerns other tests.
-pub struct SecondCluster(pub Ours);
+pub struct SecondCluster(pub LocalCluster);
 
 impl SecondCluster {
-    pub fn or_not_tested(what: &str) -> Option<Self> {
-        let first = Ours::alone_or_not_tested(what)?;
-        Some(Self(Ours { name: "beside".to_owned(), ..first }))
+    pub fn or_skip(what: &str) -> Option<Self> {
+        let first = LocalCluster::exclusive_or_skip(what)?;
+        Some(Self(LocalCluster { name: "beside".to_owned(), ..first }))
     }
 }
 

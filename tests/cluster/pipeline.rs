@@ -1,10 +1,10 @@
 //! Leader readiness in a pipeline, by docs/reference/rollouts.md: the check of a release, and the recovery from a lost good revision.
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::process::outcome;
 
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, words};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready};
 use super::rollouts::{LAST_RELEASE, released_chart};
 
 /// The label `version` decides what the work does.
@@ -30,7 +30,7 @@ spec:
 "#;
 
 struct Pipeline<'a> {
-    space: &'a Space,
+    namespace: &'a TestNamespace,
     terminal: Terminal,
 }
 
@@ -49,7 +49,7 @@ impl Pipeline<'_> {
 
     fn assert_passes(&self, version: &str) {
         self.check("3m").unwrap();
-        assert_eq!([self.pods(version), self.space.pods("app=billing").len()], [3, 3]);
+        assert_eq!([self.pods(version), self.namespace.pods("app=billing").len()], [3, 3]);
         self.await_ready(version);
     }
 
@@ -59,19 +59,19 @@ impl Pipeline<'_> {
     }
 
     fn pods(&self, version: &str) -> usize {
-        self.space.pods(&format!("version={version}")).len()
+        self.namespace.pods(&format!("version={version}")).len()
     }
 
     fn await_ready(&self, version: &str) {
         eventually("the leader is Ready", TEST_TIMEOUT, || {
-            self.space.pods(&format!("version={version}")).iter().any(is_ready)
+            self.namespace.pods(&format!("version={version}")).iter().any(is_ready)
         });
     }
 
     fn await_status(&self, text: &str) {
         let status = ["exec", "deploy/billing", "--", "/opt/quorate/quorate", "status"];
         eventually(text, TEST_TIMEOUT, || {
-            words(&self.space.kubectl(&status).output().unwrap()).contains(text)
+            combined_output(&self.namespace.kubectl(&status).output().unwrap()).contains(text)
         });
     }
 }
@@ -79,9 +79,11 @@ impl Pipeline<'_> {
 #[test]
 fn the_check_passes_only_good_releases_and_the_recovery_restores_a_deleted_revision() {
     let Some(released) = released_chart(LAST_RELEASE) else { return };
-    let space = Space::new("pipeline");
-    let pipeline =
-        Pipeline { space: &space, terminal: Terminal::new(&space).at_page("reference/rollouts.md") };
+    let namespace = TestNamespace::new("pipeline");
+    let pipeline = Pipeline {
+        namespace: &namespace,
+        terminal: Terminal::new(&namespace).at_page("reference/rollouts.md"),
+    };
     let terminal = &pipeline.terminal;
     let helm = "helm upgrade --install leader --set replicas=0,bundledVoters.enabled=true --wait";
     terminal.run(&format!(
@@ -106,7 +108,7 @@ fn the_check_passes_only_good_releases_and_the_recovery_restores_a_deleted_revis
     terminal.run("kubectl rollout undo deployment/billing");
     pipeline.assert_passes("good");
 
-    let deployment = || space.get(&["deployment/billing"]);
+    let deployment = || namespace.get(&["deployment/billing"]);
     let good = deployment()["metadata"]["annotations"]["deployment.kubernetes.io/revision"].clone();
     pipeline.release("quorate inject", "hangs");
     pipeline.await_status("work       starting");
@@ -116,7 +118,7 @@ fn the_check_passes_only_good_releases_and_the_recovery_restores_a_deleted_revis
     terminal.run("kubectl rollout undo deployment/billing");
     pipeline.assert_fails();
 
-    let begun = boot();
+    let begun = boot_time();
     let recovery = terminal.block_with("--to-revision").replace("GOOD", good.as_str().unwrap());
     terminal.run(&format!("set -e\n{recovery}"));
     pipeline.assert_passes("good");

@@ -12,10 +12,10 @@ use quorate_testkit::process::Process;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name, repo_root};
 
 /// Lets the cluster take the operator's objects.
-pub fn define_kinds(space: &Space) {
+pub fn install_crds(namespace: &TestNamespace) {
     for kind in ["PodMonitor", "PrometheusRule"] {
         let plural = format!("{}s", kind.to_lowercase());
         let full = format!("{plural}.monitoring.coreos.com");
@@ -29,24 +29,24 @@ pub fn define_kinds(space: &Space) {
             },
         });
         // A cluster of somebody else may have the real ones.
-        if space.said(&["get", "crd", &full, "--ignore-not-found"]).is_empty() {
-            space.apply(&definition.to_string());
+        if namespace.kubectl_stdout(&["get", "crd", &full, "--ignore-not-found"]).is_empty() {
+            namespace.apply(&definition.to_string());
         }
         eventually("the kind is served", TEST_TIMEOUT, || {
-            space.kubectl(&["get", &full]).output().unwrap().status.success()
+            namespace.kubectl(&["get", &full]).output().unwrap().status.success()
         });
     }
 }
 
 /// A program, and the loopback address that it has printed.
-pub struct Listening {
+pub struct ServerProcess {
     pub address: String,
     _process: Process,
     /// Keeps its output open. The mutex lets threads share this value.
     _lines: Mutex<Receiver<String>>,
 }
 
-impl Listening {
+impl ServerProcess {
     pub fn start(command: &mut Command) -> Self {
         let mut process = Process(command.stdout(Stdio::piped()).spawn().unwrap());
         let lines = process.lines();
@@ -72,21 +72,21 @@ impl Listening {
 }
 
 pub struct Prometheus<'a> {
-    space: &'a Space,
+    namespace: &'a TestNamespace,
     monitor: Value,
-    server: Listening,
-    proxy: Listening,
+    server: ServerProcess,
+    proxy: ServerProcess,
     folder: TempDir,
 }
 
 impl<'a> Prometheus<'a> {
-    pub fn start(space: &'a Space, rules: &str, monitor: &str) -> Self {
-        Self::with_rules(space, &space.get(&["prometheusrule", rules])["spec"], monitor)
+    pub fn start(namespace: &'a TestNamespace, rules: &str, monitor: &str) -> Self {
+        Self::with_rules(namespace, &namespace.get(&["prometheusrule", rules])["spec"], monitor)
     }
 
-    pub fn with_rules(space: &'a Space, rules: &Value, monitor: &str) -> Self {
+    pub fn with_rules(namespace: &'a TestNamespace, rules: &Value, monitor: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let monitor = space.get(&["podmonitor", monitor])["spec"].clone();
+        let monitor = namespace.get(&["podmonitor", monitor])["spec"].clone();
         let targets = json!([{"files": ["targets.json"], "refresh_interval": "1s"}]);
         let configuration = json!({
             "global": {"scrape_interval": "2s", "scrape_timeout": "2s", "evaluation_interval": "5s"},
@@ -96,15 +96,15 @@ impl<'a> Prometheus<'a> {
         fs::write(folder.path().join("prometheus.yml"), configuration.to_string()).unwrap();
         fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
         let mut command = Command::new("sh");
-        command.args(["-c", "exec \"$0\" \"$@\" 2>&1"]).arg(package().join(".tools/chart/bin/prometheus"));
+        command.args(["-c", "exec \"$0\" \"$@\" 2>&1"]).arg(repo_root().join(".tools/chart/bin/prometheus"));
         command.args([
             "--config.file=prometheus.yml",
             "--storage.tsdb.path=series",
             "--web.listen-address=127.0.0.1:0",
         ]);
-        let server = Listening::start(command.current_dir(folder.path()));
-        let proxy = Listening::start(&mut space.kubectl(&["proxy", "--port=0"]));
-        let prometheus = Self { space, monitor, server, proxy, folder };
+        let server = ServerProcess::start(command.current_dir(folder.path()));
+        let proxy = ServerProcess::start(&mut namespace.kubectl(&["proxy", "--port=0"]));
+        let prometheus = Self { namespace, monitor, server, proxy, folder };
         prometheus.discover();
         prometheus
     }
@@ -118,12 +118,11 @@ impl<'a> Prometheus<'a> {
         let target = |pod: &Value| {
             let mut ports = pod["spec"]["containers"][0]["ports"].as_array().unwrap().iter();
             let port = &ports.find(|port| port["name"] == endpoint["port"]).unwrap()["containerPort"];
-            let space = &self.space.name;
+            let namespace = &self.namespace.name;
             let pod_name = name(pod);
             let path = endpoint["path"].as_str().unwrap();
-            let path = format!("/api/v1/namespaces/{space}/pods/{pod_name}:{port}/proxy{path}");
-            let mut labels =
-                json!({"__metrics_path__": path, "namespace": space, "pod": pod_name, "instance": pod_name});
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{pod_name}:{port}/proxy{path}");
+            let mut labels = json!({"__metrics_path__": path, "namespace": namespace, "pod": pod_name, "instance": pod_name});
             for (kind, key) in [("label", "labels"), ("annotation", "annotations")] {
                 for (name, value) in pod["metadata"][key].as_object().into_iter().flatten() {
                     labels[format!("__meta_kubernetes_pod_{kind}_{}", name.replace(['.', '/', '-'], "_"))] =
@@ -137,7 +136,7 @@ impl<'a> Prometheus<'a> {
             }
             json!({"targets": [self.proxy.address], "labels": labels})
         };
-        let targets: Value = self.space.pods(&selector.join(",")).iter().map(target).collect();
+        let targets: Value = self.namespace.pods(&selector.join(",")).iter().map(target).collect();
         let [new, file] = ["new", "targets.json"].map(|name| self.folder.path().join(name));
         fs::write(&new, targets.to_string()).unwrap();
         fs::rename(new, file).unwrap();
@@ -155,7 +154,7 @@ impl<'a> Prometheus<'a> {
     }
 
     /// The name and the description of this alert for an election.
-    pub fn described(&self, alert: &str, election: &str) -> String {
+    pub fn alert_description(&self, alert: &str, election: &str) -> String {
         let response: Value = self.server.get("/api/v1/alerts").unwrap().parse().unwrap();
         let is_it =
             |one: &&Value| one["labels"]["alertname"] == alert && one["labels"]["election"] == election;

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, package, said, words};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, repo_root, stdout_of};
 use super::watch::CANDIDATES;
 
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
@@ -20,27 +20,27 @@ pub const VALUES: [&str; 4] = [
 
 /// Three candidates over three bundled voters.
 pub struct Release<'a> {
-    pub space: &'a Space,
+    pub namespace: &'a TestNamespace,
     helm: &'static str,
 }
 
 impl<'a> Release<'a> {
     /// As a newcomer installs it: when it returns, everything is Ready; and then somebody leads.
-    pub fn install(space: &'a Space, helm: &'static str, more: &[&str]) -> Self {
-        Self::over(space, helm, &[&VALUES, more].concat())
+    pub fn install(namespace: &'a TestNamespace, helm: &'static str, more: &[&str]) -> Self {
+        Self::over(namespace, helm, &[&VALUES, more].concat())
     }
 
     /// With all values told.
-    pub fn over(space: &'a Space, helm: &'static str, values: &[&str]) -> Self {
-        let release = Self::of(space, helm);
-        release.install_chart(&package().join("charts/quorate"), values);
+    pub fn over(namespace: &'a TestNamespace, helm: &'static str, values: &[&str]) -> Self {
+        let release = Self::of(namespace, helm);
+        release.install_chart(&repo_root().join("charts/quorate"), values);
         release.await_leader();
         release
     }
 
     /// Not installed yet.
-    pub fn of(space: &'a Space, helm: &'static str) -> Self {
-        Self { space, helm }
+    pub fn of(namespace: &'a TestNamespace, helm: &'static str) -> Self {
+        Self { namespace, helm }
     }
 
     pub fn install_chart(&self, chart: &Path, values: &[&str]) {
@@ -50,38 +50,39 @@ impl<'a> Release<'a> {
 
     /// helm with these words, told with the time that it took.
     pub fn helm(&self, words: &[&str]) {
-        let begun = boot();
-        let program = package().join(".tools/chart/bin").join(self.helm);
-        let mut command = self.space.names(Command::new(program));
-        said(command.args(words).args(["--namespace", &self.space.name]));
+        let begun = boot_time();
+        let program = repo_root().join(".tools/chart/bin").join(self.helm);
+        let mut command = self.namespace.with_kubeconfig(Command::new(program));
+        stdout_of(command.args(words).args(["--namespace", &self.namespace.name]));
         println!("measured: {} {} {:.1?}", self.helm, words[0], since(begun));
     }
 
     /// What an upgrade with these words says that must not succeed, whether or not it was begun.
-    pub fn failed(&self, more: &[&str]) -> String {
-        let chart = package().join("charts/quorate");
-        self.refused(&[&["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"], more].concat())
+    pub fn upgrade_error(&self, more: &[&str]) -> String {
+        let chart = repo_root().join("charts/quorate");
+        self.helm_error(&[&["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"], more].concat())
     }
 
     /// What helm with these words says, which must not succeed.
-    pub fn refused(&self, words_of_helm: &[&str]) -> String {
-        let program = package().join(".tools/chart/bin").join(self.helm);
-        let mut command = self.space.names(Command::new(program));
-        let output = command.args(words_of_helm).args(["--namespace", &self.space.name]).output().unwrap();
-        assert!(!output.status.success(), "{}", words(&output));
-        words(&output)
+    pub fn helm_error(&self, words_of_helm: &[&str]) -> String {
+        let program = repo_root().join(".tools/chart/bin").join(self.helm);
+        let mut command = self.namespace.with_kubeconfig(Command::new(program));
+        let output =
+            command.args(words_of_helm).args(["--namespace", &self.namespace.name]).output().unwrap();
+        assert!(!output.status.success(), "{}", combined_output(&output));
+        combined_output(&output)
     }
 
     /// With one value changed; when it returns, all candidates are Ready.
     pub fn upgrade(&self, change: &str) {
-        let chart = package().join("charts/quorate");
+        let chart = repo_root().join("charts/quorate");
         let set = format!("--set={change}");
         let chart = chart.to_str().unwrap();
         self.helm(&["upgrade", "elector", chart, "--reuse-values", &set, "--wait", "--timeout=5m"]);
     }
 
     /// As a user upgrades, or installs, with a chart and an image of another version.
-    pub fn become_version(&self, chart: &Path, tag: &str) {
+    pub fn upgrade_to_version(&self, chart: &Path, tag: &str) {
         let chart = chart.to_str().unwrap();
         let tag = format!("--set-string=image.tag={tag}");
         let words = ["upgrade", "--install", "elector", chart, "--wait", "--timeout=5m", &tag];
@@ -91,7 +92,7 @@ impl<'a> Release<'a> {
     /// Of which the voters speak.
     pub fn leader(&self) -> Option<String> {
         let asked = ["exec", "deploy/elector-quorate", "--", "/quorate", "status", "--output", "json"];
-        let output = self.space.kubectl(&asked).output().unwrap();
+        let output = self.namespace.kubectl(&asked).output().unwrap();
         let status: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
         status["leader"]["identity"].as_str().map(str::to_owned)
     }
@@ -108,10 +109,10 @@ impl<'a> Release<'a> {
 
     /// The node of a pod.
     pub fn node_of(&self, pod: &str) -> String {
-        self.space.get(&["pod", pod])["spec"]["nodeName"].as_str().unwrap().to_owned()
+        self.namespace.get(&["pod", pod])["spec"]["nodeName"].as_str().unwrap().to_owned()
     }
 
     pub fn candidates(&self) -> Vec<serde_json::Value> {
-        self.space.pods(&format!("app.kubernetes.io/instance=elector,{CANDIDATES}"))
+        self.namespace.pods(&format!("app.kubernetes.io/instance=elector,{CANDIDATES}"))
     }
 }

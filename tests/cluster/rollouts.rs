@@ -4,37 +4,38 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_testkit::alone::Alone;
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::alone::ExclusiveNodes;
+use quorate_testkit::candidate::{boot_time, since};
 use tempfile::TempDir;
 
 use super::kubernetes::{
-    Space, TEST_TIMEOUT, ending_spaces, eventually, is_ready, kubectl, name, package, said, words,
+    TEST_TIMEOUT, TestNamespace, combined_output, eventually, is_ready, kubectl, name, repo_root, stdout_of,
+    terminating_namespaces,
 };
 use super::release::{HELMS, Release};
-use super::watch::Watch;
+use super::watch::LeaderWatch;
 
 pub const LAST_RELEASE: &str = "a3c748b4";
 
-fn installed(space: &Space) -> Release<'_> {
-    Release::install(space, HELMS[1], &[])
+fn installed(namespace: &TestNamespace) -> Release<'_> {
+    Release::install(namespace, HELMS[1], &[])
 }
 
 #[test]
 fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once() {
-    let space = Space::new("rollout");
-    let release = Release::install(&space, HELMS[1], &["--set=gates.podDeletionCost.enabled=true"]);
+    let namespace = TestNamespace::new("rollout");
+    let release = Release::install(&namespace, HELMS[1], &["--set=gates.podDeletionCost.enabled=true"]);
     let before: Vec<_> = release.candidates().iter().map(name).collect();
-    let watch = Watch::over(&space);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
-    space.said(&["rollout", "restart", "deployment/elector-quorate"]);
-    space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
+    namespace.kubectl_stdout(&["rollout", "restart", "deployment/elector-quorate"]);
+    namespace.kubectl_stdout(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
     eventually("one of the new ones leads", TEST_TIMEOUT, || {
         watch.leader().is_some_and(|it| !before.contains(&it))
     });
     let watched = watch.end();
-    println!("measured: without a leader, rollout: {:.0?} at most", watched.longest_without());
-    watched.was_only_handed_over(1..=1);
+    println!("measured: without a leader, rollout: {:.0?} at most", watched.max_leaderless_gap());
+    watched.assert_only_handovers(1..=1);
     let after = release.candidates();
     assert!(after.len() == 3 && after.iter().all(|pod| is_ready(pod) && !before.contains(&name(pod))));
 }
@@ -42,12 +43,17 @@ fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once()
 /// A deletion asks no disruption budget, and neither does a taint or a preemption.
 #[test]
 fn voters_that_are_evicted_together_restart_one_by_one_and_the_leader_stays() {
-    let space = Space::new("voters");
-    let _release = installed(&space);
-    let watch = Watch::over(&space);
+    let namespace = TestNamespace::new("voters");
+    let _release = installed(&namespace);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
-    space.said(&["delete", "pods", "--selector=app.kubernetes.io/component=voter", "--timeout=5m"]);
-    space.said(&[
+    namespace.kubectl_stdout(&[
+        "delete",
+        "pods",
+        "--selector=app.kubernetes.io/component=voter",
+        "--timeout=5m",
+    ]);
+    namespace.kubectl_stdout(&[
         "exec",
         "deploy/elector-quorate",
         "--",
@@ -59,37 +65,37 @@ fn voters_that_are_evicted_together_restart_one_by_one_and_the_leader_stays() {
     let watched = watch.end();
     println!(
         "measured: between two answers of the leader, voters evicted: {:.0?} at most",
-        watched.longest_without()
+        watched.max_leaderless_gap()
     );
-    watched.was_only_handed_over(0..=0);
+    watched.assert_only_handovers(0..=0);
 }
 
 /// The controller does not look at voters with lower numbers before it replaces the last one.
 #[test]
 fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
-    let space = Space::new("rejoining");
-    let _release = installed(&space);
-    let watch = Watch::over(&space);
+    let namespace = TestNamespace::new("rejoining");
+    let _release = installed(&namespace);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
-    space.said(&["delete", "pod", "elector-quorate-voter-0"]);
-    space.said(&["rollout", "restart", "statefulset/elector-quorate-voter"]);
-    space.said(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
-    watch.end().was_only_handed_over(0..=0);
+    namespace.kubectl_stdout(&["delete", "pod", "elector-quorate-voter-0"]);
+    namespace.kubectl_stdout(&["rollout", "restart", "statefulset/elector-quorate-voter"]);
+    namespace.kubectl_stdout(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
+    watch.end().assert_only_handovers(0..=0);
 }
 
 /// The chart of a release; none where the repository's history is missing.
 pub fn released_chart(commit: &str) -> Option<TempDir> {
-    if !package().join(format!("target/cluster-images/{commit}.tar")).exists() {
+    if !repo_root().join(format!("target/cluster-images/{commit}.tar")).exists() {
         quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
     }
     let folder = tempfile::tempdir().unwrap();
     let archive = format!("git archive {commit} charts/quorate | tar --extract --directory \"$0\"");
-    said(
+    stdout_of(
         Command::new("bash")
             .args(["-o", "pipefail", "-c", &archive])
             .arg(folder.path())
-            .current_dir(package()),
+            .current_dir(repo_root()),
     );
     Some(folder)
 }
@@ -127,36 +133,39 @@ fn outlast_dns_cache(chart: &Path) {
 fn upgrade_and_roll_back(commit: &str, prepare_chart: fn(&Path)) {
     let Some(released) = released_chart(commit) else { return };
     prepare_chart(&released.path().join("charts/quorate"));
-    let space = Space::new("upgrade");
-    let release = Release::of(&space, HELMS[1]);
-    release.become_version(&released.path().join("charts/quorate"), commit);
-    let watch = Watch::over(&space);
+    let namespace = TestNamespace::new("upgrade");
+    let release = Release::of(&namespace, HELMS[1]);
+    release.upgrade_to_version(&released.path().join("charts/quorate"), commit);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
-    release.become_version(&package().join("charts/quorate"), "");
+    release.upgrade_to_version(&repo_root().join("charts/quorate"), "");
     release.helm(&["rollback", "elector", "1", "--wait", "--timeout=5m"]);
     release.helm(&["rollback", "elector", "2", "--wait", "--timeout=5m"]);
     eventually("the watch sees the last leader", TEST_TIMEOUT, || {
         watch.leader() == Some(release.await_leader())
     });
     let watched = watch.end();
-    println!("measured: without a leader, upgrade and rollback: {:.0?} at most", watched.longest_without());
+    println!(
+        "measured: without a leader, upgrade and rollback: {:.0?} at most",
+        watched.max_leaderless_gap()
+    );
     // Each of three rollouts replaces the leader once, and may replace the next one, too.
-    watched.was_only_handed_over(3..=9);
+    watched.assert_only_handovers(3..=9);
 }
 
 /// A node without new pods, until the end of a test.
-struct Drained(String);
+struct DrainedNode(String);
 
-impl Drained {
+impl DrainedNode {
     fn new(node: String) -> Self {
         let drained = Self(node);
         let words = ["drain", &drained.0, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m"];
-        said(kubectl().args(words));
+        stdout_of(kubectl().args(words));
         drained
     }
 }
 
-impl Drop for Drained {
+impl Drop for DrainedNode {
     fn drop(&mut self) {
         let _ = kubectl().args(["uncordon", &self.0]).output();
     }
@@ -164,44 +173,47 @@ impl Drop for Drained {
 
 #[test]
 fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_that() {
-    let _alone = Alone::new();
-    let space = Space::new("drain");
-    let release = installed(&space);
-    eventually("no pod of an earlier test can stop a drain", TEST_TIMEOUT, || ending_spaces().is_empty());
+    let _alone = ExclusiveNodes::new();
+    let namespace = TestNamespace::new("drain");
+    let release = installed(&namespace);
+    eventually("no pod of an earlier test can stop a drain", TEST_TIMEOUT, || {
+        terminating_namespaces().is_empty()
+    });
     let drain = |node: &str| {
-        let _drained = Drained::new(node.to_owned());
+        let _drained = DrainedNode::new(node.to_owned());
         eventually("everything is on the other node", TEST_TIMEOUT, || {
-            let pods = space.pods("app.kubernetes.io/instance=elector");
+            let pods = namespace.pods("app.kubernetes.io/instance=elector");
             pods.len() == 6 && pods.iter().all(|pod| is_ready(pod) && pod["spec"]["nodeName"] != node)
         });
     };
-    let watch = Watch::over(&space);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     let node = release.node_of(&watch.leader().unwrap());
     drain(if node == "node-1" { "node-2" } else { "node-1" });
-    watch.end().was_only_handed_over(0..=0);
+    watch.end().assert_only_handovers(0..=0);
     eventually("the status names the node that has all voters now", TEST_TIMEOUT, || {
         let status = ["exec", "deploy/elector-quorate", "--", "/quorate", "status"];
-        words(&space.kubectl(&status).output().unwrap()).contains(&format!("but not the node {node}"))
+        combined_output(&namespace.kubectl(&status).output().unwrap())
+            .contains(&format!("but not the node {node}"))
     });
 
-    let watch = Watch::over(&space);
+    let watch = LeaderWatch::over(&namespace);
     eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     drain(&node);
     let watched = watch.end();
-    println!("measured: without a leader, drain: {:.0?} at most", watched.longest_without());
+    println!("measured: without a leader, drain: {:.0?} at most", watched.max_leaderless_gap());
     // Since the first drain all three candidates run there, and each may be given leadership by the one before.
-    watched.was_only_handed_over(1..=3);
+    watched.assert_only_handovers(1..=3);
 }
 
 /// Never more than one Pod is Ready, and a rollout ends all the same; who waits for all of them waits in vain.
 #[test]
 fn with_readiness_leader_a_rollout_ends_with_one_ready_leader() {
-    let space = Space::new("readiness");
-    let release = Release::install(&space, HELMS[0], &["--set=readiness=leader"]);
+    let namespace = TestNamespace::new("readiness");
+    let release = Release::install(&namespace, HELMS[0], &["--set=readiness=leader"]);
     let before: Vec<_> = release.candidates().iter().map(name).collect();
-    space.said(&["rollout", "restart", "deployment/elector-quorate"]);
-    let begun = boot();
+    namespace.kubectl_stdout(&["rollout", "restart", "deployment/elector-quorate"]);
+    let begun = boot_time();
     eventually("only new ones, and the leader alone is Ready", TEST_TIMEOUT, || {
         let candidates = release.candidates();
         let ready: Vec<_> = candidates.iter().filter(|pod| is_ready(pod)).map(name).collect();
@@ -211,10 +223,17 @@ fn with_readiness_leader_a_rollout_ends_with_one_ready_leader() {
             && release.leader().is_some_and(|leader| leader == ready[0])
     });
     println!("measured: rollout with readiness: leader {:.1?}", since(begun));
-    let reported =
-        Release::of(&space, HELMS[1]).failed(&["--set=log.level=debug", "--wait", "--timeout=15s"]);
+    let reported = Release::of(&namespace, HELMS[1]).upgrade_error(&[
+        "--set=log.level=debug",
+        "--wait",
+        "--timeout=15s",
+    ]);
     assert!(reported.contains("not ready") || reported.contains("deadline"), "{reported}");
     let waited = ["rollout", "status", "deployment/elector-quorate", "--timeout=5s"];
-    let output = space.kubectl(&waited).output().unwrap();
-    assert!(!output.status.success() && words(&output).contains("timed out"), "{}", words(&output));
+    let output = namespace.kubectl(&waited).output().unwrap();
+    assert!(
+        !output.status.success() && combined_output(&output).contains("timed out"),
+        "{}",
+        combined_output(&output)
+    );
 }

@@ -5,23 +5,23 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package, said};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name, repo_root, stdout_of};
 use super::release::{HELMS, Release};
 use super::work::with_voters;
 
 const WORKERS: &str = "app.kubernetes.io/name=orders";
 
-fn install(space: &Space, more: &[&str]) {
+fn install(namespace: &TestNamespace, more: &[&str]) {
     let folder = tempfile::tempdir().unwrap();
     for part in ["charts", "deploy/examples"] {
-        let from = package().join(part);
+        let from = repo_root().join(part);
         let to = folder.path().join(part);
         fs::create_dir_all(to.parent().unwrap()).unwrap();
-        said(Command::new("cp").arg("--recursive").args([&from, &to]));
+        stdout_of(Command::new("cp").arg("--recursive").args([&from, &to]));
     }
     let orders = folder.path().join("deploy/examples/sidecar-chart");
     let orders = orders.to_str().unwrap();
-    let release = Release::of(space, HELMS[1]);
+    let release = Release::of(namespace, HELMS[1]);
     release.helm(&["dependency", "update", orders]);
     let mut values = vec![
         "--set=image=quorate.test/redis:7.0,quorate.auth=null".to_owned(),
@@ -37,20 +37,22 @@ fn install(space: &Space, more: &[&str]) {
 }
 
 /// The pod that leads and has worked, unless it is on its way out.
-fn working(space: &Space) -> Option<String> {
+fn working_leader(namespace: &TestNamespace) -> Option<String> {
     let status = ["--container=quorate", "--", "/opt/quorate/quorate", "status", "--output=json"];
-    let output = space.kubectl(&[&["exec", "deploy/elector-orders"][..], &status].concat()).output().unwrap();
+    let output =
+        namespace.kubectl(&[&["exec", "deploy/elector-orders"][..], &status].concat()).output().unwrap();
     let status: Value = serde_json::from_slice(&output.stdout).ok()?;
-    let leader = space.pods(WORKERS).iter().map(name).find(|pod| status["leader"]["identity"] == **pod)?;
-    let log = space.kubectl(&["logs", &leader, "--container=orders"]).output().unwrap().stdout;
+    let leader =
+        namespace.pods(WORKERS).iter().map(name).find(|pod| status["leader"]["identity"] == **pod)?;
+    let log = namespace.kubectl(&["logs", &leader, "--container=orders"]).output().unwrap().stdout;
     String::from_utf8_lossy(&log).contains("leading").then_some(leader)
 }
 
 /// Waits until a pod other than this one works.
-fn successor(space: &Space, former: &str) -> String {
+fn successor(namespace: &TestNamespace, former: &str) -> String {
     let mut next = None;
     eventually("another pod leads and works", TEST_TIMEOUT, || {
-        next = working(space).filter(|pod| pod != former);
+        next = working_leader(namespace).filter(|pod| pod != former);
         next.is_some()
     });
     next.unwrap()
@@ -58,37 +60,37 @@ fn successor(space: &Space, former: &str) -> String {
 
 #[test]
 fn a_chart_of_ones_own_with_the_sidecar_rolls_out_and_leadership_goes_along() {
-    let space = with_voters("beside");
-    install(&space, &["--wait", "--timeout=5m"]);
-    let first = successor(&space, "");
-    space.said(&["rollout", "restart", "deployment/elector-orders"]);
-    space.said(&["rollout", "status", "deployment/elector-orders", "--timeout=5m"]);
-    successor(&space, &first);
+    let namespace = with_voters("beside");
+    install(&namespace, &["--wait", "--timeout=5m"]);
+    let first = successor(&namespace, "");
+    namespace.kubectl_stdout(&["rollout", "restart", "deployment/elector-orders"]);
+    namespace.kubectl_stdout(&["rollout", "status", "deployment/elector-orders", "--timeout=5m"]);
+    successor(&namespace, &first);
 }
 
 #[test]
 fn with_only_the_leader_ready_a_rollout_ends_and_a_crashing_worker_loses_the_lead() {
-    let space = with_voters("gated");
-    install(&space, &["--set=quorate.readiness=leader"]);
+    let namespace = with_voters("gated");
+    install(&namespace, &["--set=quorate.readiness=leader"]);
     let is_alone_ready = |leader: &str| {
-        space.pods(WORKERS).iter().filter(|pod| is_ready(pod)).map(name).collect::<Vec<_>>() == [leader]
+        namespace.pods(WORKERS).iter().filter(|pod| is_ready(pod)).map(name).collect::<Vec<_>>() == [leader]
     };
-    successor(&space, "");
-    let old: Vec<_> = space.pods(WORKERS).iter().map(name).collect();
-    space.said(&["rollout", "restart", "deployment/elector-orders"]);
+    successor(&namespace, "");
+    let old: Vec<_> = namespace.pods(WORKERS).iter().map(name).collect();
+    namespace.kubectl_stdout(&["rollout", "restart", "deployment/elector-orders"]);
     eventually("all pods are new, and the leader alone is Ready", TEST_TIMEOUT, || {
-        let pods = space.pods(WORKERS);
+        let pods = namespace.pods(WORKERS);
         pods.len() == 2
             && pods.iter().all(|pod| !old.contains(&name(pod)))
-            && working(&space).is_some_and(|leader| is_alone_ready(&leader))
+            && working_leader(&namespace).is_some_and(|leader| is_alone_ready(&leader))
     });
 
     // That image has no shell, so the worker fails at each start. The sidecar runs on.
-    let crashing = successor(&space, "");
-    space.said(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.5.0"]);
-    successor(&space, &crashing);
+    let crashing = successor(&namespace, "");
+    namespace.kubectl_stdout(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.5.0"]);
+    successor(&namespace, &crashing);
     eventually("the next leader alone is Ready", TEST_TIMEOUT, || {
-        working(&space).is_some_and(|leader| leader != crashing && is_alone_ready(&leader))
+        working_leader(&namespace).is_some_and(|leader| leader != crashing && is_alone_ready(&leader))
     });
-    assert_eq!(space.get(&["pod", &crashing])["status"]["initContainerStatuses"][1]["restartCount"], 0);
+    assert_eq!(namespace.get(&["pod", &crashing])["status"]["initContainerStatuses"][1]["restartCount"], 0);
 }

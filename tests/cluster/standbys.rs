@@ -4,21 +4,21 @@ use quorate_testkit::manual::blocks;
 use serde_json::{Value, json};
 
 use super::documented::Terminal;
-use super::injected::OWN_VOTERS;
+use super::injected::EXTERNAL_VOTER_FLAGS;
 use super::kubernetes::{TEST_TIMEOUT, eventually, name};
 use super::prometheus::{self, Prometheus};
 use super::work::with_voters;
 
 #[test]
 fn the_service_and_the_scrapes_follow_the_leader() {
-    let space = with_voters("standbys");
-    let terminal = Terminal::new(&space);
-    prometheus::define_kinds(&space);
+    let namespace = with_voters("standbys");
+    let terminal = Terminal::new(&namespace);
+    prometheus::install_crds(&namespace);
     terminal.run(&format!(
-        "quorate inject {OWN_VOTERS} --replicas 2 --traffic leader tests/cluster/standbys.yaml | kubectl apply -f - \
+        "quorate inject {EXTERNAL_VOTER_FLAGS} --replicas 2 --traffic leader tests/cluster/standbys.yaml | kubectl apply -f - \
          && kubectl rollout status deployment/server"
     ));
-    let prometheus = Prometheus::with_rules(&space, &json!({"groups": []}), "server");
+    let prometheus = Prometheus::with_rules(&namespace, &json!({"groups": []}), "server");
     let for_annotations: Value = serde_yaml::from_str(&blocks("reference/inject.md", "yaml")[0]).unwrap();
     assert_eq!(prometheus.relabelings(), for_annotations, "the manual has the same rule");
 
@@ -26,7 +26,7 @@ fn the_service_and_the_scrapes_follow_the_leader() {
         let mut leader = String::new();
         eventually("only the leader gets requests", TEST_TIMEOUT, || {
             prometheus.discover();
-            leader = space.pods("quorate.dev/role=leader").iter().map(name).collect();
+            leader = namespace.pods("quorate.dev/role=leader").iter().map(name).collect();
             let up: Vec<Value> = prometheus
                 .query("up")
                 .iter()
@@ -38,12 +38,12 @@ fn the_service_and_the_scrapes_follow_the_leader() {
                 "--selector=kubernetes.io/service-name=server",
                 "--output=jsonpath={..targetRef.name}",
             ];
-            leader != former && up == [json!([leader, "1"])] && space.said(&endpoints) == leader
+            leader != former && up == [json!([leader, "1"])] && namespace.kubectl_stdout(&endpoints) == leader
         });
         leader
     };
     let first = await_leader("");
-    space.said(&["exec", &first, "--", "/opt/quorate/quorate", "resign"]);
+    namespace.kubectl_stdout(&["exec", &first, "--", "/opt/quorate/quorate", "resign"]);
     await_leader(&first);
-    assert_eq!(space.pods("app=server").len(), 2);
+    assert_eq!(namespace.pods("app=server").len(), 2);
 }

@@ -7,13 +7,13 @@ mod sites;
 use std::thread::{scope, sleep};
 use std::time::Duration;
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 
 use self::journal::Journal;
 use self::sites::{CLUSTERS, Sites};
-use super::acts::until_old_pods_are_gone;
-use super::gates::routed;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
+use super::acts::await_old_pods_deleted;
+use super::gates::leader_endpoints;
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
 
 /// Two and a half ttls: a leader that could not renew would have been replaced.
 const FAULT_DURATION: Duration = Duration::from_secs(25);
@@ -23,24 +23,24 @@ const TO_EAST: [&str; 2] = ["west", "east"];
 
 #[test]
 fn the_short_drill_moves_the_work_by_hand_and_when_its_cluster_is_cut_off() {
-    let Some(sites) = Sites::or_not_tested() else { return };
+    let Some(sites) = Sites::or_skip() else { return };
     // These are separate elections, and each mostly waits.
     let ledger = scope(|scope| {
         scope.spawn(|| label_the_operator(&sites));
         scope.spawn(|| start_report_in_west_first(&sites));
         deploy(&sites)
     });
-    ledger.moves("switchover", TO_WEST, || switch_over(&sites, "ledger", "west"));
-    ledger.moves("switchover back", TO_EAST, || switch_over(&sites, "ledger", "east"));
+    ledger.assert_moves("switchover", TO_WEST, || switch_over(&sites, "ledger", "west"));
+    ledger.assert_moves("switchover back", TO_EAST, || switch_over(&sites, "ledger", "east"));
     assert_report_ran_once(&sites);
     lose_east(&sites, &ledger);
 }
 
 #[test]
 fn the_whole_drill_never_has_two_at_work() {
-    let Some(mut sites) = Sites::or_not_tested() else { return };
+    let Some(mut sites) = Sites::or_skip() else { return };
     let ledger = deploy(&sites);
-    sites.follow("report.yaml");
+    sites.run_block("report.yaml");
     label_the_operator(&sites);
     switch_over_and_back(&sites, &ledger);
     release(&sites, &ledger);
@@ -51,37 +51,37 @@ fn the_whole_drill_never_has_two_at_work() {
     lose_east(&sites, &ledger);
     await_standbys_elsewhere(&sites.billing[1], 0);
     await_endpoints(&sites, [0, 1]);
-    ledger.moves("failback", TO_EAST, || sites.network.repair());
+    ledger.assert_moves("failback", TO_EAST, || sites.network.repair());
     assert_operator_moves(&sites.billing[1], &sites.billing[0]);
     await_endpoints(&sites, [1, 0]);
-    sites.follow("--voters-back");
+    sites.run_block("--voters-back");
 
-    ledger.stays("link cut", "east", || {
+    ledger.assert_stays("link cut", "east", || {
         sites.network.cut_link();
         schedule_one_report(&sites);
         sleep(FAULT_DURATION);
         assert_one_voter_is_missing(&sites);
         assert_report_ran_once(&sites);
         sites.network.repair();
-        sites.follow("--voters-back");
+        sites.run_block("--voters-back");
     });
-    ledger.stays("third voter stopped", "east", || {
+    ledger.assert_stays("third voter stopped", "east", || {
         sites.stop_third_voter();
         sleep(FAULT_DURATION);
         assert_one_voter_is_missing(&sites);
         sites.start_third_voter();
-        sites.follow("--voters-back");
+        sites.run_block("--voters-back");
     });
-    ledger.stays("certificates renewed", "east", || renew_certificates(&sites));
-    ledger.stays("voters deleted together", "east", || delete_both_voters(&sites));
-    ledger.stays("API server stopped", "east", || stop_api_server(&sites));
+    ledger.assert_stays("certificates renewed", "east", || renew_certificates(&sites));
+    ledger.assert_stays("voters deleted together", "east", || delete_both_voters(&sites));
+    ledger.assert_stays("API server stopped", "east", || stop_api_server(&sites));
 }
 
 fn deploy(sites: &Sites) -> Journal {
-    let status = Shown::on("kubernetes/two-clusters.md", "status");
+    let status = DocumentedOutput::on("kubernetes/two-clusters.md", "status");
     let (deployment, query) = status.commands().trim().rsplit_once('\n').unwrap();
     sites.run(deployment);
-    status.assert_becomes(|| sites.attempt(query).unwrap_or_else(|error| error));
+    status.assert_eventually_matches(|| sites.attempt(query).unwrap_or_else(|error| error));
     sites.journal("ledger")
 }
 
@@ -91,34 +91,35 @@ fn switch_over(sites: &Sites, app: &str, cluster: &str) {
 }
 
 fn switch_over_and_back(sites: &Sites, ledger: &Journal) {
-    ledger.moves("switchover", TO_WEST, || switch_over(sites, "ledger", "west"));
+    ledger.assert_moves("switchover", TO_WEST, || switch_over(sites, "ledger", "west"));
     // The passive cluster now has the higher priority, so no priority protects the leader from a trial.
-    ledger.stays("release in the passive cluster", "west", || {
+    ledger.assert_stays("release in the passive cluster", "west", || {
         let block = sites.terminal.block_with("VERSION=2");
         sites.run(&block.replace("in east west", "in east").replace("VERSION=2", "VERSION=1"));
-        until_old_pods_are_gone(&sites.billing[0], "app=ledger");
+        await_old_pods_deleted(&sites.billing[0], "app=ledger");
     });
-    ledger.moves("switchover back", TO_EAST, || switch_over(sites, "ledger", "east"));
+    ledger.assert_moves("switchover back", TO_EAST, || switch_over(sites, "ledger", "east"));
 }
 
 fn release(sites: &Sites, ledger: &Journal) {
-    let terms = ledger.measure("release in both clusters", ["east"; 2], || sites.follow("VERSION=2"));
+    let terms = ledger.measure("release in both clusters", ["east"; 2], || sites.run_block("VERSION=2"));
     assert!(terms.len() > 1 && !terms.contains(&"west"), "{terms:?}");
 }
 
 fn lose_east(sites: &Sites, ledger: &Journal) {
     let [east, west] = &sites.billing;
     assert_eq!(lease_time(west, "renewTime"), "", "the operator has run in the passive cluster");
-    ledger.moves("active cluster cut off", TO_WEST, || sites.network.cut_east_off());
+    ledger.assert_moves("active cluster cut off", TO_WEST, || sites.network.cut_east_off());
     assert_operator_moves(east, west);
     ledger.assert_one_at_a_time();
 }
 
 /// The alert `QuorateNoStandbyCluster` reads this series.
-fn await_standbys_elsewhere(billing: &Space, count: u8) {
-    until_old_pods_are_gone(billing, "app=ledger");
+fn await_standbys_elsewhere(billing: &TestNamespace, count: u8) {
+    await_old_pods_deleted(billing, "app=ledger");
     eventually(&format!("{count} pods of the other cluster can lead"), TEST_TIMEOUT, || {
-        let metrics = billing.said(&["exec", "deploy/ledger", "--", "curl", "-s", "127.0.0.1:9797/metrics"]);
+        let metrics =
+            billing.kubectl_stdout(&["exec", "deploy/ledger", "--", "curl", "-s", "127.0.0.1:9797/metrics"]);
         let mut series = metrics.lines().filter(|line| line.starts_with("quorate_other_cluster_candidates"));
         let able = series.find(|line| line.contains(r#"state="able""#));
         able.and_then(|line| line.rsplit(' ').next()?.parse().ok()) == Some(f64::from(count))
@@ -139,10 +140,10 @@ fn assert_one_voter_is_missing(sites: &Sites) {
 fn renew_certificates(sites: &Sites) {
     let block = sites.terminal.block_with("openssl rand");
     sites.run(&block[block.find("certify()").unwrap()..]);
-    sites.follow("replace -f -");
+    sites.run_block("replace -f -");
     for release in &sites.releases {
         eventually("the voter has the new certificate", TEST_TIMEOUT, || {
-            release.said(&["logs", "leader-quorate-voter-0"]).contains("loaded the certificate")
+            release.kubectl_stdout(&["logs", "leader-quorate-voter-0"]).contains("loaded the certificate")
         });
     }
 }
@@ -151,12 +152,12 @@ fn renew_certificates(sites: &Sites) {
 fn delete_both_voters(sites: &Sites) {
     let voters = "app.kubernetes.io/component=voter";
     for release in &sites.releases {
-        release.said(&["delete", "pods", "--selector", voters, "--wait=false"]);
+        release.kubectl_stdout(&["delete", "pods", "--selector", voters, "--wait=false"]);
     }
     for release in &sites.releases {
-        until_old_pods_are_gone(release, voters);
+        await_old_pods_deleted(release, voters);
     }
-    sites.follow("--voters-back");
+    sites.run_block("--voters-back");
 }
 
 fn stop_api_server(sites: &Sites) {
@@ -165,7 +166,7 @@ fn stop_api_server(sites: &Sites) {
     sites.east.run(&["stop", "apiserver"]);
     sleep(FAULT_DURATION);
     // The operator has lost its Lease and ended. As the guide warns, its pod takes the election back all the same.
-    west.said(&[
+    west.kubectl_stdout(&[
         "exec",
         "deploy/operator",
         "--",
@@ -188,15 +189,15 @@ fn label_the_operator(sites: &Sites) {
     for billing in &sites.billing {
         billing.apply(include_str!("two_clusters/operator.yaml"));
     }
-    sites.follow("patch deployment operator");
+    sites.run_block("patch deployment operator");
     eventually("the operator has its Lease", TEST_TIMEOUT, || {
         !lease_time(&sites.billing[0], "renewTime").is_empty()
     });
 }
 
 /// A time of the operator's own Lease, which compares as text. It is empty if the operator has never run there.
-fn lease_time(billing: &Space, field: &str) -> String {
-    billing.said(&[
+fn lease_time(billing: &TestNamespace, field: &str) -> String {
+    billing.kubectl_stdout(&[
         "get",
         "lease/operator",
         "--ignore-not-found",
@@ -205,7 +206,7 @@ fn lease_time(billing: &Space, field: &str) -> String {
 }
 
 /// An operator that still ran in the former cluster would renew its Lease there.
-fn assert_operator_moves(from: &Space, to: &Space) {
+fn assert_operator_moves(from: &TestNamespace, to: &TestNamespace) {
     let has_moved = || lease_time(to, "acquireTime") > lease_time(from, "renewTime");
     eventually("the operator has moved", TEST_TIMEOUT, has_moved);
     for _ in 0..2 {
@@ -229,10 +230,10 @@ fn schedule_one_report(sites: &Sites) {
 fn start_report_in_west_first(sites: &Sites) {
     let [east, west] = &sites.billing;
     let create = ["create", "job", "report-now", "--from=cronjob/report"];
-    sites.follow("report.yaml");
-    west.said(&create);
-    eventually("the report has run", TEST_TIMEOUT, || !sites.journal("report").acts().is_empty());
-    east.said(&create);
+    sites.run_block("report.yaml");
+    west.kubectl_stdout(&create);
+    eventually("the report has run", TEST_TIMEOUT, || !sites.journal("report").records().is_empty());
+    east.kubectl_stdout(&create);
 }
 
 fn assert_report_ran_once(sites: &Sites) {
@@ -244,7 +245,7 @@ fn assert_report_ran_once(sites: &Sites) {
             status["succeeded"] == 1
         });
     }
-    let runs = sites.journal("report").acts();
+    let runs = sites.journal("report").records();
     assert_eq!(runs.len(), 1, "{runs:?}");
 }
 
@@ -262,6 +263,6 @@ fn install_candidates_with_a_service(sites: &Sites) {
 /// Waits until the Service of that release has so many endpoints in east and in west.
 fn await_endpoints(sites: &Sites, counts: [usize; 2]) {
     eventually("only the active cluster has an endpoint", TEST_TIMEOUT, || {
-        sites.billing.each_ref().map(|billing| routed(billing).len()) == counts
+        sites.billing.each_ref().map(|billing| leader_endpoints(billing).len()) == counts
     });
 }

@@ -1,12 +1,12 @@
 //! What happens to an installation later: another sync, a new password, a reinstallation. Each test begins with the released
 //! chart under a leader, on the default voters and at the default ttl.
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::process::outcome;
 
-use super::acts::Acts;
+use super::acts::WorkLog;
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
 use super::rollouts::{LAST_RELEASE, released_chart};
 
 /// The nodes share one machine with everything else.
@@ -14,32 +14,32 @@ const VALUES: &str = "--set replicas=0,timing.voterTimeout=2s,bundledVoters.read
 const VOTERS: &str = "app.kubernetes.io/component=voter";
 const AWAIT_ROLLOUT: &str = "kubectl rollout status statefulset/leader-quorate-voter --timeout=12m";
 
-fn start_work<'a>(terminal: &Terminal, space: &'a Space) -> Acts<'a> {
-    let acts = Acts::start(space);
+fn start_work<'a>(terminal: &Terminal, namespace: &'a TestNamespace) -> WorkLog<'a> {
+    let acts = WorkLog::start(namespace);
     terminal
         .run("quorate inject --release leader --replicas 1 tests/cluster/billing.yaml | kubectl apply -f -");
-    acts.after(0);
+    acts.await_term_after(0);
     terminal.run(AWAIT_ROLLOUT);
     acts
 }
 
 /// Changes the password by a command, and replaces the leader at once. No voter may restart.
-fn change_password(terminal: &Terminal, acts: &Acts<'_>, command: &str) {
-    let password = || acts.space.get(&["secret/leader-quorate-voters"])["data"]["password"].clone();
+fn change_password(terminal: &Terminal, acts: &WorkLog<'_>, command: &str) {
+    let password = || acts.namespace.get(&["secret/leader-quorate-voters"])["data"]["password"].clone();
     let containers = || {
         terminal.run(&format!("kubectl get pods --selector {VOTERS} --output 'jsonpath={{..containerID}}'"))
     };
     let former_password = password();
     let former_containers = containers();
-    let (term, pod) = acts.after(0);
+    let (term, pod) = acts.await_term_after(0);
     terminal.run(command);
     assert!(password() != former_password, "the password has not changed");
-    let begun = boot();
-    acts.space.said(&["delete", "pod", &pod]);
-    acts.after(term);
+    let begun = boot_time();
+    acts.namespace.kubectl_stdout(&["delete", "pod", &pod]);
+    acts.await_term_after(term);
     println!("measured: a pod with the new password works after {:.0?}", since(begun));
     eventually("all voters have the new password", TEST_TIMEOUT, || {
-        let logs = acts.space.said(&["logs", "--selector", VOTERS]);
+        let logs = acts.namespace.kubectl_stdout(&["logs", "--selector", VOTERS]);
         logs.matches("quorate: loaded the passwords").count() == 3
     });
     terminal.run(AWAIT_ROLLOUT);
@@ -58,20 +58,20 @@ fn a_rendered_chart_of_00119d87_survives_syncs_that_make_new_passwords() {
 
 fn sync_from(commit: &str) {
     let Some(released) = released_chart(commit) else { return };
-    let space = Space::new("synced");
-    let terminal = Terminal::new(&space);
+    let namespace = TestNamespace::new("synced");
+    let terminal = Terminal::new(&namespace);
     let sync = |root: &str| {
         format!(
             "helm template leader {root}/charts/quorate --no-hooks {VALUES},bundledVoters.enabled=true | kubectl apply -f -"
         )
     };
     terminal.run(&sync(released.path().to_str().unwrap()));
-    let acts = start_work(&terminal, &space);
-    let begun = boot();
+    let acts = start_work(&terminal, &namespace);
+    let begun = boot_time();
     terminal.run(&sync("."));
     terminal.run(AWAIT_ROLLOUT);
     println!("measured: the sync from the released chart takes {:.0?}", since(begun));
-    acts.assert_first_term_goes_on();
+    acts.assert_first_term_continues();
     change_password(&terminal, &acts, &sync("."));
 }
 
@@ -87,17 +87,17 @@ fn a_rotation_after_an_upgrade_from_00119d87_restarts_no_voter() {
 
 fn rotate_after_upgrade_from(commit: &str) {
     let Some(released) = released_chart(commit) else { return };
-    let space = Space::new("rotated");
-    let terminal = Terminal::new(&space);
+    let namespace = TestNamespace::new("rotated");
+    let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
-    let acts = start_work(&terminal, &space);
+    let acts = start_work(&terminal, &namespace);
     let upgrade = "helm upgrade leader charts/quorate --reuse-values --set bundledVoters.passwordRotation";
-    let begun = boot();
+    let begun = boot_time();
     terminal.run(&format!("{upgrade}=1,bundledVoters.resources.limits.memory=192Mi && {AWAIT_ROLLOUT}"));
     println!("measured: the upgrade with a rotation takes {:.0?}", since(begun));
-    acts.assert_first_term_goes_on();
+    acts.assert_first_term_continues();
     let info = "REDISCLI_AUTH=$(cat $SECRETS/password) valkey-cli --user probe info memory";
-    let memory = space.said(&["exec", "leader-quorate-voter-0", "--", "sh", "-c", info]);
+    let memory = namespace.kubectl_stdout(&["exec", "leader-quorate-voter-0", "--", "sh", "-c", info]);
     assert!(memory.contains("maxmemory_human:128.00M"), "{memory}");
     change_password(&terminal, &acts, &format!("{upgrade}=2"));
 }
@@ -105,25 +105,25 @@ fn rotate_after_upgrade_from(commit: &str) {
 #[test]
 fn a_reinstallation_that_follows_the_refusal_meets_no_old_voter() {
     let Some(released) = released_chart(LAST_RELEASE) else { return };
-    let space = Space::new("reinstalled");
-    let terminal = Terminal::new(&space);
+    let namespace = TestNamespace::new("reinstalled");
+    let terminal = Terminal::new(&namespace);
     terminal.run(&format!("helm install leader {}/charts/quorate {VALUES}", released.path().display()));
-    let acts = start_work(&terminal, &space);
-    let (term, _) = acts.after(0);
+    let acts = start_work(&terminal, &namespace);
+    let (term, _) = acts.await_term_after(0);
     terminal.run("helm uninstall leader --wait");
     let install = format!("helm install leader charts/quorate {VALUES}");
     let refusal = outcome(terminal.command(&install).output().unwrap()).unwrap_err();
     println!("{refusal}");
     let wait = refusal[refusal.find("kubectl ").unwrap()..].lines().next().unwrap();
-    let begun = boot();
+    let begun = boot_time();
     // The command also succeeds once the voters are gone.
     terminal.run(&format!("{wait} && {wait}"));
     println!("measured: the old voters are gone after {:.0?}", since(begun));
-    assert_eq!(space.said(&["get", "pods", "--selector", VOTERS, "--output=name"]), "");
-    let begun = boot();
+    assert_eq!(namespace.kubectl_stdout(&["get", "pods", "--selector", VOTERS, "--output=name"]), "");
+    let begun = boot_time();
     let notes = terminal.run(&format!("{install},bundledVoters.enabled=true"));
     assert!(notes.contains("An uninstall stops all singletons") && notes.contains(wait), "{notes}");
-    acts.after(term);
+    acts.await_term_after(term);
     println!("measured: the work runs {:.0?} after the installation", since(begun));
     acts.assert_one_at_a_time();
 }

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::documented::Terminal;
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name, repo_root};
 use super::release::{HELMS, Release, VALUES};
-use super::watch::Watch;
-use super::work::Team;
+use super::watch::LeaderWatch;
+use super::work::WorkerFixture;
 
 /// Generous: the watch may lose 2 s with a pod that is starting. That no lease had to expire, the leaders say themselves.
 const MAX_HANDOVER: Duration = Duration::from_secs(10);
@@ -15,64 +15,66 @@ const WORK: [&str; 3] = [
     "--set-string=work.image.tag=7.0",
     r#"--set-json=work.command=["sh", "-c", "while :; do redis-cli -h sink rpush acts \"$QUORATE_TERM $HOSTNAME acts\"; sleep 0.2; done"]"#,
 ];
-const OWN: &str = r#"--set-json=voters=[{"name": "a", "url": "redis://voter-0.voters"},
+const EXTERNAL_VOTERS: &str = r#"--set-json=voters=[{"name": "a", "url": "redis://voter-0.voters"},
     {"name": "b", "url": "redis://voter-1.voters"}, {"name": "c", "url": "redis://voter-2.voters"}]"#;
 
 /// The list that a voter stores; empty while it restarts.
-fn stored(space: &Space, release: &str) -> String {
+fn stored_voter_list(namespace: &TestNamespace, release: &str) -> String {
     let read =
         "redis-cli --user probe --pass \"$(cat /etc/quorate-secrets/password)\" hget quorate:memory :voters";
     let words = ["exec", &format!("{release}-quorate-voter-0"), "--", "sh", "-c", read];
-    String::from_utf8_lossy(&space.kubectl(&words).output().unwrap().stdout).trim().to_owned()
+    String::from_utf8_lossy(&namespace.kubectl(&words).output().unwrap().stdout).trim().to_owned()
 }
 
 #[test]
 fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over() {
-    let chart = package().join("charts/quorate");
-    let team = Team::of("change", |space| {
-        Release::of(space, HELMS[0]).install_chart(&chart, &[&VALUES[..], &WORK].concat());
+    let chart = repo_root().join("charts/quorate");
+    let fixture = WorkerFixture::of("change", |namespace| {
+        Release::of(namespace, HELMS[0]).install_chart(&chart, &[&VALUES[..], &WORK].concat());
     });
-    let space = &team.space;
+    let namespace = &fixture.namespace;
     let upgrade = |helm: &'static str, values: &[&str]| {
-        let watch = Watch::over(space);
+        let watch = LeaderWatch::over(namespace);
         eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
         let words = ["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"];
-        Release::of(space, helm).helm(&[&words[..], values].concat());
-        space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
+        Release::of(namespace, helm).helm(&[&words[..], values].concat());
+        namespace.kubectl_stdout(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
         eventually("a pod that stays leads and works", TEST_TIMEOUT, || {
             let leader = watch.leader().unwrap();
-            Release::of(space, helm).candidates().iter().any(|pod| name(pod) == leader)
-                && team.last().is_some_and(|act| act.pod == leader)
+            Release::of(namespace, helm).candidates().iter().any(|pod| name(pod) == leader)
+                && fixture.last().is_some_and(|act| act.pod == leader)
         });
         let watched = watch.end();
-        println!("measured: without a leader, {}: {:.0?} at most", values[0], watched.longest_without());
+        println!("measured: without a leader, {}: {:.0?} at most", values[0], watched.max_leaderless_gap());
         // The rollout replaces the leader, and may replace the next one. The command costs no term.
-        watched.was_only_handed_over(1..=2);
-        assert!(watched.longest_without() < MAX_HANDOVER);
+        watched.assert_only_handovers(1..=2);
+        assert!(watched.max_leaderless_gap() < MAX_HANDOVER);
     };
-    let bundled = || space.pods("app.kubernetes.io/component=voter").len();
-    let release = Release::of(space, HELMS[0]);
+    let bundled = || namespace.pods("app.kubernetes.io/component=voter").len();
+    let release = Release::of(namespace, HELMS[0]);
 
-    assert!(release.failed(&["--set=bundledVoters.replicas=5"]).contains("formerReplicas=3"));
+    assert!(release.upgrade_error(&["--set=bundledVoters.replicas=5"]).contains("formerReplicas=3"));
     upgrade(HELMS[0], &["--set=bundledVoters.formerReplicas=3,bundledVoters.replicas=5", "--wait"]);
-    assert_eq!(stored(space, "elector"), "3 voter-0,voter-1,voter-2,voter-3,voter-4");
+    assert_eq!(stored_voter_list(namespace, "elector"), "3 voter-0,voter-1,voter-2,voter-3,voter-4");
     upgrade(HELMS[0], &["--set=bundledVoters.formerReplicas=0", "--wait"]);
 
     // Without --wait the hook starts while old pods lead.
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=5,bundledVoters.replicas=3"]);
-    assert_eq!((&*stored(space, "elector"), bundled()), ("5 voter-0,voter-1,voter-2", 5));
+    assert_eq!((&*stored_voter_list(namespace, "elector"), bundled()), ("5 voter-0,voter-1,voter-2", 5));
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
     eventually("the retired voters are gone", TEST_TIMEOUT, || bundled() <= 3);
 
     // The other three are still restarting, one by one.
-    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=3,bundledVoters.enabled=false", OWN]);
+    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=3,bundledVoters.enabled=false", EXTERNAL_VOTERS]);
     assert_eq!(
-        space.said(&["exec", "voter-0", "--", "redis-cli", "hget", "quorate:memory", ":voters"]).trim(),
+        namespace
+            .kubectl_stdout(&["exec", "voter-0", "--", "redis-cli", "hget", "quorate:memory", ":voters"])
+            .trim(),
         "7 a,b,c"
     );
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
     eventually("the bundled voters are gone", TEST_TIMEOUT, || bundled() == 0);
-    assert_eq!(team.late(), []);
+    assert_eq!(fixture.stale_records(), []);
 }
 
 fn list_of(names: &str) -> String {
@@ -84,10 +86,10 @@ fn list_of(names: &str) -> String {
 #[test]
 fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
     const KEEP_ALL: &str = "--history-max=0";
-    let chart = package().join("charts/quorate");
+    let chart = repo_root().join("charts/quorate");
     for helm in HELMS {
-        let space = Space::new(&format!("back-{helm}"));
-        let release = Release::of(&space, helm);
+        let namespace = TestNamespace::new(&format!("back-{helm}"));
+        let release = Release::of(&namespace, helm);
         let upgrade = |former: &str, voters: &str, stage: &str| {
             let lists = format!("--set-json=formerVoters={},voters={}", list_of(former), list_of(voters));
             let values = format!(
@@ -103,11 +105,11 @@ fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
                 KEEP_ALL,
             ]);
         };
-        let installed = || space.get(&["configmap", "elector-quorate"])["data"].clone();
+        let installed = || namespace.get(&["configmap", "elector-quorate"])["data"].clone();
         let roll_back = |revision: &str| release.helm(&["rollback", "elector", revision, KEEP_ALL]);
         let is_refused = |revision: &str| {
             let before = installed();
-            let error = release.refused(&["rollback", "elector", revision, KEEP_ALL]);
+            let error = release.helm_error(&["rollback", "elector", revision, KEEP_ALL]);
             assert!(error.contains("voters-have-changed-since-this-revision"), "{error}");
             assert_eq!(installed(), before);
         };
@@ -132,14 +134,14 @@ fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
 
         roll_back("14");
         release.helm(&["uninstall", "elector"]);
-        assert!(!space.said(&["get", "configmaps"]).contains("elector"));
+        assert!(!namespace.kubectl_stdout(&["get", "configmaps"]).contains("elector"));
     }
 }
 
 #[test]
 fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
-    let space = Space::new("reset");
-    let terminal = Terminal::new(&space).at_page("../charts/quorate/README.md");
+    let namespace = TestNamespace::new("reset");
+    let terminal = Terminal::new(&namespace).at_page("../charts/quorate/README.md");
     terminal.run(&format!("helm install leader charts/quorate --wait {}", VALUES.join(" ")));
     let leads = || {
         let status = "kubectl exec deploy/leader-quorate -- /quorate status --output json";
@@ -147,7 +149,9 @@ fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
         serde_json::from_slice::<serde_json::Value>(&status).is_ok_and(|it| it["leader"].is_object())
     };
     eventually("a leader", TEST_TIMEOUT, leads);
-    terminal.follow("resetVoters");
+    terminal.run_block("resetVoters");
     eventually("a leader of the new voters", TEST_TIMEOUT, leads);
-    eventually("they have the new list", TEST_TIMEOUT, || stored(&space, "leader").ends_with("voter-4"));
+    eventually("they have the new list", TEST_TIMEOUT, || {
+        stored_voter_list(&namespace, "leader").ends_with("voter-4")
+    });
 }

@@ -11,18 +11,18 @@ use std::thread::{JoinHandle, sleep, spawn};
 use std::time::Duration;
 
 use nix::sched::{CloneFlags, setns};
-use quorate_testkit::candidate::boot;
+use quorate_testkit::candidate::boot_time;
 use quorate_testkit::process::Process;
 use serde_json::Value;
 
-use super::kubernetes::{Space, kubectl, name};
+use super::kubernetes::{TestNamespace, kubectl, name};
 
 pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
 const PORT: u16 = 9797;
 /// Between two requests to the same candidate.
-const PACE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// A pod that is gone does not answer; anyone who asks goes on.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// `kubectl proxy`: a plain way to the API server, and through it to pods.
 struct Proxy {
@@ -44,8 +44,8 @@ impl Proxy {
 }
 
 fn get(address: SocketAddr, path: &str) -> Option<Value> {
-    let mut stream = TcpStream::connect_timeout(&address, ANSWERED_WITHIN).ok()?;
-    stream.set_read_timeout(Some(ANSWERED_WITHIN)).ok()?;
+    let mut stream = TcpStream::connect_timeout(&address, RESPONSE_TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
     write!(stream, "GET {path} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").ok()?;
     let mut response = String::new();
     stream.read_to_string(&mut response).ok()?;
@@ -54,77 +54,82 @@ fn get(address: SocketAddr, path: &str) -> Option<Value> {
 
 /// An answer of a candidate that says it leads; true at some time between the request and the response.
 #[derive(Debug)]
-struct Yes {
-    asked: Duration,
-    answered: Duration,
+struct LeaderSample {
+    requested_at: Duration,
+    responded_at: Duration,
     pod: String,
     term: u64,
     reason: String,
 }
 
 /// Asks until it is ended.
-pub struct Watch {
+pub struct LeaderWatch {
     ended: Arc<AtomicBool>,
-    seen: Arc<Mutex<Vec<Yes>>>,
-    asking: Option<JoinHandle<()>>,
+    samples: Arc<Mutex<Vec<LeaderSample>>>,
+    poll_thread: Option<JoinHandle<()>>,
 }
 
-impl Watch {
-    pub fn over(space: &Space) -> Self {
+impl LeaderWatch {
+    pub fn over(namespace: &TestNamespace) -> Self {
         let ended = Arc::new(AtomicBool::new(false));
-        let seen = Arc::default();
-        let asker = Asker {
-            space: space.name.clone(),
-            network: space.ours().map(|ours| ours.network()),
+        let samples = Arc::default();
+        let poller = Poller {
+            namespace: namespace.name.clone(),
+            network: namespace.local_cluster().map(|local_cluster| local_cluster.network()),
             present: Mutex::default(),
             ended: Arc::clone(&ended),
-            seen: Arc::clone(&seen),
+            samples: Arc::clone(&samples),
         };
-        Self { ended, seen, asking: Some(spawn(move || asker.ask_all())) }
+        Self { ended, samples, poll_thread: Some(spawn(move || poller.poll_all())) }
     }
 
     /// Who leads by the newest answer.
     pub fn leader(&self) -> Option<String> {
-        self.seen.lock().unwrap().iter().max_by_key(|yes| yes.answered).map(|yes| yes.pod.clone())
+        self.samples
+            .lock()
+            .unwrap()
+            .iter()
+            .max_by_key(|sample| sample.responded_at)
+            .map(|sample| sample.pod.clone())
     }
 
-    pub fn end(mut self) -> Watched {
+    pub fn end(mut self) -> LeaderHistory {
         self.stop();
-        let mut seen = std::mem::take(&mut *self.seen.lock().unwrap());
-        seen.sort_by_key(|yes| yes.asked);
-        Watched { seen }
+        let mut samples = std::mem::take(&mut *self.samples.lock().unwrap());
+        samples.sort_by_key(|sample| sample.requested_at);
+        LeaderHistory { samples }
     }
 
     fn stop(&mut self) {
         self.ended.store(true, Ordering::Relaxed);
-        if let Some(asking) = self.asking.take() {
-            let _ = asking.join();
+        if let Some(poll_thread) = self.poll_thread.take() {
+            let _ = poll_thread.join();
         }
     }
 }
 
 /// Also where a test failed: what it asks through is a process.
-impl Drop for Watch {
+impl Drop for LeaderWatch {
     fn drop(&mut self) {
         self.stop();
     }
 }
 
-struct Asker {
-    space: String,
+struct Poller {
+    namespace: String,
     /// In which pods are reached directly.
     network: Option<File>,
     /// The pods that had an address in the last list.
     present: Mutex<HashSet<String>>,
     ended: Arc<AtomicBool>,
-    seen: Arc<Mutex<Vec<Yes>>>,
+    samples: Arc<Mutex<Vec<LeaderSample>>>,
 }
 
-impl Asker {
+impl Poller {
     /// One thread for each candidate, so that none waits for the silence of another one.
-    fn ask_all(&self) {
+    fn poll_all(&self) {
         let proxy = Proxy::start();
-        let listed = format!("/api/v1/namespaces/{}/pods?labelSelector={CANDIDATES}", self.space);
+        let listed = format!("/api/v1/namespaces/{}/pods?labelSelector={CANDIDATES}", self.namespace);
         std::thread::scope(|scope| {
             while !self.ended.load(Ordering::Relaxed) {
                 if let Some(pods) = get(proxy.address, &listed).unwrap_or_default()["items"].as_array() {
@@ -138,7 +143,7 @@ impl Asker {
                         }
                     }
                 }
-                sleep(PACE * 10);
+                sleep(POLL_INTERVAL * 10);
             }
         });
     }
@@ -149,19 +154,25 @@ impl Asker {
             setns(network, CloneFlags::CLONE_NEWNET).unwrap();
             (SocketAddr::new(address, PORT), "/status".to_owned())
         } else {
-            (proxy, format!("/api/v1/namespaces/{}/pods/{pod}:{PORT}/proxy/status", self.space))
+            (proxy, format!("/api/v1/namespaces/{}/pods/{pod}:{PORT}/proxy/status", self.namespace))
         };
         while !self.ended.load(Ordering::Relaxed) && self.present.lock().unwrap().contains(pod) {
-            let asked = boot();
+            let requested_at = boot_time();
             let status = get(server, &path).unwrap_or_default();
             // Another pod may have got the address.
             if status["role"] == "leader" && status["identity"] == pod {
-                let answered = boot();
+                let responded_at = boot_time();
                 let term = status["term"].as_u64().unwrap();
-                let reason = elected_for(&status, term);
-                self.seen.lock().unwrap().push(Yes { asked, answered, pod: pod.to_owned(), term, reason });
+                let reason = election_reason(&status, term);
+                self.samples.lock().unwrap().push(LeaderSample {
+                    requested_at,
+                    responded_at,
+                    pod: pod.to_owned(),
+                    term,
+                    reason,
+                });
             }
-            sleep(PACE);
+            sleep(POLL_INTERVAL);
         }
     }
 }
@@ -171,7 +182,7 @@ fn name_and_address(pod: &Value) -> Option<(String, IpAddr)> {
 }
 
 /// Why its term began.
-pub fn elected_for(status: &Value, term: u64) -> String {
+pub fn election_reason(status: &Value, term: u64) -> String {
     let is_it = |reported: &&Value| reported["event"] == "elected" && reported["term"] == term;
     let reported = status["lastTransitions"].as_array().and_then(|all| all.iter().rev().find(is_it));
     reported.map_or_else(
@@ -181,23 +192,23 @@ pub fn elected_for(status: &Value, term: u64) -> String {
 }
 
 /// All that was answered, by time.
-pub struct Watched {
-    seen: Vec<Yes>,
+pub struct LeaderHistory {
+    samples: Vec<LeaderSample>,
 }
 
-impl Watched {
+impl LeaderHistory {
     /// Pods and why they were elected, in order; nobody said to lead after somebody with a newer term had.
     pub fn leaders(&self) -> Vec<(String, String)> {
-        let mut terms: BTreeMap<u64, Vec<&Yes>> = BTreeMap::new();
-        for yes in &self.seen {
-            terms.entry(yes.term).or_default().push(yes);
+        let mut terms: BTreeMap<u64, Vec<&LeaderSample>> = BTreeMap::new();
+        for sample in &self.samples {
+            terms.entry(sample.term).or_default().push(sample);
         }
         let terms: Vec<_> = terms.into_values().collect();
         for pair in terms.windows(2) {
-            let last_of_former = pair[0].iter().max_by_key(|yes| yes.asked).unwrap();
-            let first_of_next = pair[1].iter().min_by_key(|yes| yes.answered).unwrap();
+            let last_of_former = pair[0].iter().max_by_key(|sample| sample.requested_at).unwrap();
+            let first_of_next = pair[1].iter().min_by_key(|sample| sample.responded_at).unwrap();
             assert!(
-                last_of_former.asked < first_of_next.answered,
+                last_of_former.requested_at < first_of_next.responded_at,
                 "{last_of_former:?} after {first_of_next:?}"
             );
         }
@@ -205,14 +216,15 @@ impl Watched {
     }
 
     /// The longest time for which nobody may have led; the truth is up to two requests shorter.
-    pub fn longest_without(&self) -> Duration {
-        let gaps = self.seen.windows(2).map(|pair| pair[1].answered.saturating_sub(pair[0].asked));
+    pub fn max_leaderless_gap(&self) -> Duration {
+        let gaps =
+            self.samples.windows(2).map(|pair| pair[1].responded_at.saturating_sub(pair[0].requested_at));
         gaps.max().unwrap_or_else(|| panic!("nobody was seen to lead"))
     }
 
     /// One leadership, or several of which each was handed on. A pod that starts just after a release finds the
     /// election vacant; after an expiry it would have seen the lease that it had to wait for.
-    pub fn was_only_handed_over(&self, times: std::ops::RangeInclusive<usize>) {
+    pub fn assert_only_handovers(&self, times: std::ops::RangeInclusive<usize>) {
         let leaders = self.leaders();
         let handed_on = leaders.iter().skip(1).all(|(_, reason)| reason == "released" || reason == "vacant");
         assert!(handed_on && times.contains(&(leaders.len() - 1)), "{leaders:?}");

@@ -7,69 +7,69 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use serde_json::{Value, json};
 
-use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
-use super::ours::Ours;
-use super::watch::elected_for;
+use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
+use super::ours::LocalCluster;
+use super::watch::election_reason;
 
 /// If the freezer of control groups of version 1 is mounted.
 const FREEZER_V1: &str = "/sys/fs/cgroup/freezer";
 
 /// One line of the sink.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Act {
+pub struct WorkRecord {
     pub term: u64,
     pub pod: String,
     what: String,
 }
 
 /// Voters and a sink.
-pub fn with_voters(test: &str) -> Space {
-    let space = Space::new(test);
-    space.apply(include_str!("voters.yaml"));
-    space.said(&["rollout", "status", "statefulset/voter", "--timeout=5m"]);
-    space
+pub fn with_voters(test: &str) -> TestNamespace {
+    let namespace = TestNamespace::new(test);
+    namespace.apply(include_str!("voters.yaml"));
+    namespace.kubectl_stdout(&["rollout", "status", "statefulset/voter", "--timeout=5m"]);
+    namespace
 }
 
 /// Voters, a sink, and pods of a kind that work.
-pub struct Team {
-    pub space: Space,
+pub struct WorkerFixture {
+    pub namespace: TestNamespace,
 }
 
-impl Team {
+impl WorkerFixture {
     fn new(test: &str, workers: &str) -> Self {
-        Self::of(test, |space| space.apply(workers))
+        Self::of(test, |namespace| namespace.apply(workers))
     }
 
-    pub fn of(test: &str, workers: impl FnOnce(&Space)) -> Self {
-        let team = Self { space: with_voters(test) };
-        workers(&team.space);
-        eventually("somebody acts", TEST_TIMEOUT, || team.last().is_some());
-        team
+    pub fn of(test: &str, workers: impl FnOnce(&TestNamespace)) -> Self {
+        let fixture = Self { namespace: with_voters(test) };
+        workers(&fixture.namespace);
+        eventually("somebody acts", TEST_TIMEOUT, || fixture.last().is_some());
+        fixture
     }
 
-    fn acts(&self) -> Vec<Act> {
+    fn records(&self) -> Vec<WorkRecord> {
         let said = self
-            .space
+            .namespace
             .kubectl(&["exec", "sink", "--", "redis-cli", "lrange", "acts", "0", "-1"])
             .output()
             .unwrap();
         let parsed = |line: &str| {
             let mut words = line.split(' ');
             let term = words.next()?.parse().ok()?;
-            Some(Act { term, pod: words.next()?.to_owned(), what: words.next()?.to_owned() })
+            Some(WorkRecord { term, pod: words.next()?.to_owned(), what: words.next()?.to_owned() })
         };
         String::from_utf8(said.stdout).unwrap().lines().filter_map(parsed).collect()
     }
 
-    pub fn last(&self) -> Option<Act> {
-        self.acts().pop()
+    pub fn last(&self) -> Option<WorkRecord> {
+        self.records().pop()
     }
 
     /// Waits for an act of a later term than this, and tells how long it took.
-    fn succeeded(&self, former: &Act, injected: Duration) -> Duration {
+    fn await_successor(&self, former: &WorkRecord, injected: Duration) -> Duration {
         eventually("the next one acts", TEST_TIMEOUT, || {
             self.last().is_some_and(|act| act.term > former.term)
         });
@@ -77,9 +77,9 @@ impl Team {
     }
 
     /// What was done in an older term after the first act of a newer one.
-    pub fn late(&self) -> Vec<Act> {
+    pub fn stale_records(&self) -> Vec<WorkRecord> {
         let mut newest = 0;
-        let acts = self.acts().into_iter();
+        let acts = self.records().into_iter();
         acts.filter(|act| {
             newest = newest.max(act.term);
             act.term < newest
@@ -94,8 +94,8 @@ struct Container {
 }
 
 impl Container {
-    fn of(space: &Space, pod: &str) -> Self {
-        let pod = space.get(&["pod", pod]);
+    fn of(namespace: &TestNamespace, pod: &str) -> Self {
+        let pod = namespace.get(&["pod", pod]);
         let id = pod["status"]["containerStatuses"][0]["containerID"].as_str().unwrap();
         Self { name: id.rsplit('/').next().unwrap().to_owned() }
     }
@@ -130,7 +130,7 @@ impl Container {
         // 0 stands for anyone who cannot be seen from here, and for `kill` it would be ourselves.
         let seen = listed.lines().map(|line| line.parse().unwrap()).filter(|&pid| pid > 0);
         let mut processes: Vec<_> = seen.map(Pid::from_raw).collect();
-        processes.sort_by_key(|&pid| began(pid));
+        processes.sort_by_key(|&pid| start_time(pid));
         processes
     }
 
@@ -152,7 +152,7 @@ impl Container {
 }
 
 /// When a process began, in ticks since the machine did; the 22nd field, counted from behind its name.
-fn began(pid: Pid) -> Option<u64> {
+fn start_time(pid: Pid) -> Option<u64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     stat.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()
 }
@@ -169,8 +169,8 @@ enum InjectedFault {
 }
 
 impl InjectedFault {
-    fn apply_to(self, team: &Team, pod: &str) -> Container {
-        let container = Container::of(&team.space, pod);
+    fn apply_to(self, fixture: &WorkerFixture, pod: &str) -> Container {
+        let container = Container::of(&fixture.namespace, pod);
         match self {
             Self::KillAll => container.signal(Signal::SIGKILL),
             Self::KillElector => kill(container.elector(), Signal::SIGKILL).unwrap(),
@@ -183,13 +183,13 @@ impl InjectedFault {
             Self::FillMemory => {
                 // Who fills it is killed with the rest, and says so.
                 let fill = ["exec", pod, "--container=work", "--", "sh", "-c", "cat /dev/zero >/memory/all"];
-                drop(team.space.kubectl(&fill).output().unwrap());
+                drop(fixture.namespace.kubectl(&fill).output().unwrap());
             }
         }
         container
     }
 
-    fn is_over(self, container: &Container) {
+    fn undo(self, container: &Container) {
         match self {
             Self::Freeze => {
                 let (state, [thawed, _]) = container.freezer();
@@ -204,7 +204,7 @@ impl InjectedFault {
 /// The candidate is not process 1 there, so its exit leaves the work to the container runtime.
 #[test]
 fn in_a_shared_pid_namespace_work_that_may_not_be_killed_ends_with_its_container() {
-    if Ours::or_not_tested("what a node does to a container").is_none() {
+    if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
     }
     let mut manifest: Value = serde_yaml::from_str(include_str!("exec.yaml")).unwrap();
@@ -220,81 +220,81 @@ fn in_a_shared_pid_namespace_work_that_may_not_be_killed_ends_with_its_container
         json!({"name": "QUORATE_TIMING_FENCE_MARGIN", "value": "2500ms"}),
         json!({"name": "QUORATE_TIMING_STOP_GRACE", "value": "500ms"}),
     ]);
-    let team = Team::new("shared-pids", &manifest.to_string());
-    let former = team.last().unwrap();
-    InjectedFault::StopElector.apply_to(&team, &former.pod);
-    team.succeeded(&former, boot());
+    let fixture = WorkerFixture::new("shared-pids", &manifest.to_string());
+    let former = fixture.last().unwrap();
+    InjectedFault::StopElector.apply_to(&fixture, &former.pod);
+    fixture.await_successor(&former, boot_time());
     eventually("the container has ended", TEST_TIMEOUT, || {
-        let pod = team.space.get(&["pod", &former.pod]);
+        let pod = fixture.namespace.get(&["pod", &former.pod]);
         pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 75
     });
-    assert_eq!(team.late(), []);
+    assert_eq!(fixture.stale_records(), []);
 }
 
-fn nothing_acts_late(injected_fault: InjectedFault) {
-    if Ours::or_not_tested("what a node does to a container").is_none() {
+fn assert_no_stale_work(injected_fault: InjectedFault) {
+    if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
     }
-    let team = Team::new("exec", include_str!("exec.yaml"));
-    let former = team.last().unwrap();
-    let injected = boot();
-    let container = injected_fault.apply_to(&team, &former.pod);
-    let took = team.succeeded(&former, injected);
-    injected_fault.is_over(&container);
+    let fixture = WorkerFixture::new("exec", include_str!("exec.yaml"));
+    let former = fixture.last().unwrap();
+    let injected = boot_time();
+    let container = injected_fault.apply_to(&fixture, &former.pod);
+    let took = fixture.await_successor(&former, injected);
+    injected_fault.undo(&container);
     // The old one would act now, if it could.
     std::thread::sleep(Duration::from_secs(3));
     println!("measured: {injected_fault:?}: the next one was seen to act after {took:.1?}");
     // The container has no PID namespace for the command. Its one child, which was held with the guardian, may send its one act
     // before it is killed (docs/reference/exec.md, "What can survive"). A resource that compares terms refuses it.
     let were_all_held = matches!(injected_fault, InjectedFault::Freeze | InjectedFault::StopAll);
-    let late = team.late();
+    let late = fixture.stale_records();
     assert!(late.len() <= usize::from(were_all_held), "{injected_fault:?}: {late:?}");
 }
 
 #[test]
 fn exec_whose_container_is_killed_from_the_node_acts_no_more() {
-    nothing_acts_late(InjectedFault::KillAll);
+    assert_no_stale_work(InjectedFault::KillAll);
 }
 
 #[test]
 fn exec_whose_elector_is_killed_or_stopped_acts_no_more() {
-    nothing_acts_late(InjectedFault::KillElector);
-    nothing_acts_late(InjectedFault::StopElector);
+    assert_no_stale_work(InjectedFault::KillElector);
+    assert_no_stale_work(InjectedFault::StopElector);
 }
 
 #[test]
 fn exec_whose_container_is_frozen_or_stopped_past_its_ttl_acts_at_most_once_more() {
-    nothing_acts_late(InjectedFault::Freeze);
-    nothing_acts_late(InjectedFault::StopAll);
+    assert_no_stale_work(InjectedFault::Freeze);
+    assert_no_stale_work(InjectedFault::StopAll);
 }
 
 #[test]
 fn exec_whose_container_runs_out_of_memory_acts_no_more() {
-    nothing_acts_late(InjectedFault::FillMemory);
+    assert_no_stale_work(InjectedFault::FillMemory);
 }
 
 #[test]
 fn next_to_a_native_sidecar_the_worker_stops_before_the_lease_is_released() {
-    let team = Team::new("sidecar", include_str!("sidecar.yaml"));
-    team.space.said(&["rollout", "status", "deployment/work", "--timeout=5m"]);
+    let fixture = WorkerFixture::new("sidecar", include_str!("sidecar.yaml"));
+    fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
     // A replacement could start just in time to win, without having seen how the lease ended.
     for owner in ["deployment", "replicaset"] {
-        team.space.said(&["delete", owner, "--all", "--cascade=orphan"]);
+        fixture.namespace.kubectl_stdout(&["delete", owner, "--all", "--cascade=orphan"]);
     }
-    let former = team.last().unwrap();
-    let asked = boot();
-    team.space.said(&["delete", "pod", &former.pod, "--wait=false"]);
-    let took = team.succeeded(&former, asked);
-    let acts = team.acts();
+    let former = fixture.last().unwrap();
+    let asked = boot_time();
+    fixture.namespace.kubectl_stdout(&["delete", "pod", &former.pod, "--wait=false"]);
+    let took = fixture.await_successor(&former, asked);
+    let acts = fixture.records();
     let last_of_former = acts.iter().rev().find(|act| act.term == former.term).unwrap();
     assert_eq!(last_of_former.what, "stopped", "it drained, and its candidate still led");
-    assert_eq!(team.late(), []);
+    assert_eq!(fixture.stale_records(), []);
     println!(
         "measured: the pod of a worker that drains for a second deleted: the next one was seen to act after {took:.1?}"
     );
-    let next = team.last().unwrap();
-    let path = format!("/api/v1/namespaces/{}/pods/{}:9797/proxy/status", team.space.name, next.pod);
-    let status = serde_json::from_str(&team.space.said(&["get", "--raw", &path])).unwrap();
-    assert_eq!(elected_for(&status, next.term), "released", "nobody had to wait for a lease to lapse");
-    assert!(team.space.pods("app=work").iter().all(|pod| name(pod) != former.pod));
+    let next = fixture.last().unwrap();
+    let path = format!("/api/v1/namespaces/{}/pods/{}:9797/proxy/status", fixture.namespace.name, next.pod);
+    let status = serde_json::from_str(&fixture.namespace.kubectl_stdout(&["get", "--raw", &path])).unwrap();
+    assert_eq!(election_reason(&status, next.term), "released", "nobody had to wait for a lease to lapse");
+    assert!(fixture.namespace.pods("app=work").iter().all(|pod| name(pod) != former.pod));
 }

@@ -4,7 +4,7 @@
 
 use proc_macro2::{TokenStream, TokenTree};
 
-use crate::texts;
+use crate::read_files;
 
 /// Names that belong to the command line: the standard streams, what writes to them, styles and exit codes.
 const FORBIDDEN: &[&str] =
@@ -21,7 +21,7 @@ fn names(tokens: TokenStream) -> Vec<String> {
 
 #[test]
 fn the_admin_crate_uses_no_terminal_and_no_exit_code() {
-    let sources = texts(&["crates/program/admin/src"]);
+    let sources = read_files(&["crates/program/admin/src"]);
     assert!(sources.len() > 20);
     for (path, source) in sources {
         let mut found = names(source.parse().unwrap());

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use crate::package;
+use crate::repo_root;
 
 /// The packages that are built into this one, with all its features, directly or not.
 fn dependencies(name: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--all-features", "--edges=normal,build", "--prefix=none"])
         .args(["--package", name])
-        .current_dir(package())
+        .current_dir(repo_root())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -22,7 +22,7 @@ fn dependencies(name: &str) -> BTreeSet<String> {
 
 /// The packages in a folder of `crates`.
 fn packages(folder: &str) -> BTreeSet<String> {
-    let entries = fs::read_dir(package().join("crates").join(folder)).unwrap();
+    let entries = fs::read_dir(repo_root().join("crates").join(folder)).unwrap();
     let manifests =
         entries.filter_map(|entry| fs::read_to_string(entry.unwrap().path().join("Cargo.toml")).ok());
     let name = |manifest: String| {

@@ -6,10 +6,10 @@
 
 use std::fs;
 
-use crate::{package, texts};
+use crate::{read_files, repo_root};
 
 /// Whether a text comes from a pattern, in which `…` or `{name}` stands for what varies.
-fn fits(text: &str, pattern: &str) -> bool {
+fn matches_pattern(text: &str, pattern: &str) -> bool {
     let varies = ['…', '{', '}'];
     let (Some((start, _)), Some((_, end))) = (pattern.split_once(varies), pattern.rsplit_once(varies)) else {
         return text == pattern;
@@ -45,25 +45,26 @@ fn has_fields(code: &str, wanted: &str) -> bool {
 
 #[test]
 fn every_released_log_message_has_its_fields_and_its_text_or_is_listed_as_reworded() {
-    let sources: String = texts(&["src", "crates"]).into_values().collect();
+    let sources: String = read_files(&["src", "crates"]).into_values().collect();
     let sources: String = sources.split("\\\n").map(str::trim_start).collect();
     let messages = log_messages(&sources);
-    let reworded = fs::read_to_string(package().join("tests/documents/reworded_log.txt")).unwrap();
+    let reworded = fs::read_to_string(repo_root().join("tests/documents/reworded_log.txt")).unwrap();
     let changes: Vec<(&str, &str)> = reworded.lines().map(|line| line.split_once(" => ").unwrap()).collect();
 
-    let released = fs::read_to_string(package().join("tests/documents/released_log.txt")).unwrap();
+    let released = fs::read_to_string(repo_root().join("tests/documents/released_log.txt")).unwrap();
     let released: Vec<(&str, &str)> = released.lines().filter_map(|line| line.split_once(": ")).collect();
     let is_missing = |(fields, text): &&(&str, &str)| {
-        let change = changes.iter().find(|(before, _)| fits(text, before));
+        let change = changes.iter().find(|(before, _)| matches_pattern(text, before));
         let now = change.map_or(*text, |(_, now)| *now);
-        let is_message =
-            |(text, code): &(&str, String)| (fits(text, now) || fits(now, text)) && has_fields(code, fields);
+        let is_message = |(text, code): &(&str, String)| {
+            (matches_pattern(text, now) || matches_pattern(now, text)) && has_fields(code, fields)
+        };
         let is_part = || fields.is_empty() && sources.contains(&format!("\"{}", now.trim_end_matches('…')));
         !(messages.iter().any(is_message) || is_part())
     };
     let missing: Vec<_> = released.iter().filter(is_missing).collect();
     assert!(released.len() > 60 && missing.is_empty(), "{missing:#?}");
     for (before, _) in changes {
-        assert!(released.iter().any(|(_, text)| fits(text, before)), "{before} was not released");
+        assert!(released.iter().any(|(_, text)| matches_pattern(text, before)), "{before} was not released");
     }
 }

@@ -14,16 +14,16 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-fn package() -> &'static Path {
+fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Files below these folders, and those next to them, by their paths from the package's root.
-fn texts(folders: &[&str]) -> BTreeMap<PathBuf, String> {
-    texts_below(package(), folders)
+fn read_files(folders: &[&str]) -> BTreeMap<PathBuf, String> {
+    read_files_below(repo_root(), folders)
 }
 
-fn texts_below(root: &Path, folders: &[&str]) -> BTreeMap<PathBuf, String> {
+fn read_files_below(root: &Path, folders: &[&str]) -> BTreeMap<PathBuf, String> {
     let mut found = BTreeMap::new();
     let mut open: Vec<PathBuf> = folders.iter().map(|folder| root.join(folder)).collect();
     while let Some(path) = open.pop() {
@@ -37,9 +37,16 @@ fn texts_below(root: &Path, folders: &[&str]) -> BTreeMap<PathBuf, String> {
 }
 
 fn pages() -> BTreeMap<PathBuf, String> {
-    let mut pages =
-        texts(&["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "docs", "charts", "deploy"]);
-    pages.extend(texts(&["proof/README.md", "tests/README.md"]));
+    let mut pages = read_files(&[
+        "README.md",
+        "CONTRIBUTING.md",
+        "CHANGELOG.md",
+        "SECURITY.md",
+        "docs",
+        "charts",
+        "deploy",
+    ]);
+    pages.extend(read_files(&["proof/README.md", "tests/README.md"]));
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "md"));
     pages
 }
@@ -48,7 +55,7 @@ fn pages() -> BTreeMap<PathBuf, String> {
 #[test]
 fn every_server_that_a_page_a_chart_or_a_script_starts_keeps_its_replication_backlog() {
     let mut found = 0;
-    for (path, text) in texts(&["README.md", "docs", "charts", "deploy", "scripts"]) {
+    for (path, text) in read_files(&["README.md", "docs", "charts", "deploy", "scripts"]) {
         // In YAML the options are the elements of a list.
         let text = text.replace(", \"", " ");
         let count = text.matches("--save").count();
@@ -92,7 +99,7 @@ fn links(page: &str) -> Vec<String> {
 }
 
 /// A path without its `..`.
-fn tidy(path: &Path) -> PathBuf {
+fn normalize_path(path: &Path) -> PathBuf {
     let mut tidied = PathBuf::new();
     for part in path.components() {
         if part.as_os_str() == ".." {
@@ -108,7 +115,7 @@ fn tidy(path: &Path) -> PathBuf {
 fn every_link_leads_to_a_file_and_a_heading_that_exist() {
     let pages = pages();
     assert!(pages.len() > 20);
-    assert_eq!(dead_links(package(), &pages), [""; 0]);
+    assert_eq!(dead_links(repo_root(), &pages), [""; 0]);
 }
 
 /// A link to a folder counts as dead, because the site cannot show a folder.
@@ -117,8 +124,11 @@ fn dead_links(root: &Path, pages: &BTreeMap<PathBuf, String>) -> Vec<String> {
     for (path, page) in pages {
         for link in links(page).into_iter().filter(|link| !link.contains("://")) {
             let (file, anchor) = link.split_once('#').unwrap_or((&link, ""));
-            let target =
-                if file.is_empty() { path.clone() } else { tidy(&path.parent().unwrap().join(file)) };
+            let target = if file.is_empty() {
+                path.clone()
+            } else {
+                normalize_path(&path.parent().unwrap().join(file))
+            };
             let has_heading =
                 || pages.get(&target).is_some_and(|page| anchors(page).iter().any(|one| one == anchor));
             if !root.join(&target).is_file() || !(anchor.is_empty() || has_heading()) {
@@ -131,7 +141,7 @@ fn dead_links(root: &Path, pages: &BTreeMap<PathBuf, String>) -> Vec<String> {
 
 #[test]
 fn every_page_that_the_sources_name_exists() {
-    let sources = texts(&[
+    let sources = read_files(&[
         "src",
         "crates",
         "tests",
@@ -157,7 +167,7 @@ fn every_page_that_the_sources_name_exists() {
                 rest.find(|c: char| !(c.is_ascii_alphanumeric() || "/-.".contains(c))).unwrap_or(rest.len());
             let Some((name, _)) = rest[..end].split_once(".md") else { continue };
             named += 1;
-            if !package().join(format!("{name}.md")).exists() {
+            if !repo_root().join(format!("{name}.md")).exists() {
                 missing.push(format!("{}: {name}.md", path.display()));
             }
         }
@@ -167,15 +177,15 @@ fn every_page_that_the_sources_name_exists() {
 
 #[test]
 fn every_function_of_the_architecture_exists() {
-    let page = fs::read_to_string(package().join("docs/design/architecture.md")).unwrap();
+    let page = fs::read_to_string(repo_root().join("docs/design/architecture.md")).unwrap();
     let mut named = 0;
     let mut missing = Vec::new();
     for row in page.lines().filter(|line| line.starts_with("| ")) {
         let cells: Vec<&str> = row.trim_matches('|').split(" | ").map(str::trim).collect();
         let [_, function, file] = cells[..] else { continue };
-        let (Some(function), Some(file)) = (code(function), code(file)) else { continue };
+        let (Some(function), Some(file)) = (inline_code(function), inline_code(file)) else { continue };
         named += 1;
-        let text = fs::read_to_string(package().join(file)).unwrap_or_default();
+        let text = fs::read_to_string(repo_root().join(file)).unwrap_or_default();
         let is_there =
             [format!("fn {function}("), format!("fn {function}<"), format!("function {function}(")]
                 .iter()
@@ -188,15 +198,15 @@ fn every_function_of_the_architecture_exists() {
 }
 
 /// What stands between two backticks, if that is all.
-fn code(cell: &str) -> Option<&str> {
+fn inline_code(cell: &str) -> Option<&str> {
     cell.strip_prefix('`')?.strip_suffix('`')
 }
 
 /// The table explains what stands there.
 #[test]
 fn every_line_of_the_systemd_unit_that_docs_hosts_explains_is_in_it() {
-    let page = fs::read_to_string(package().join("docs/hosts/systemd.md")).unwrap();
-    let unit = fs::read_to_string(package().join("deploy/quorate@.service")).unwrap();
+    let page = fs::read_to_string(repo_root().join("docs/hosts/systemd.md")).unwrap();
+    let unit = fs::read_to_string(repo_root().join("deploy/quorate@.service")).unwrap();
     let (_, table) = page.split_once("| line of the unit |").unwrap();
     let rows = table.lines().skip(2).take_while(|row| row.starts_with('|'));
     let explained: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
@@ -209,7 +219,7 @@ fn every_line_of_the_systemd_unit_that_docs_hosts_explains_is_in_it() {
 /// systemd.unit(5): `%i` is what stands between `@` and `.service`; `%I` is that unescaped, with `/` for each `-`.
 #[test]
 fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign() {
-    let unit = fs::read_to_string(package().join("deploy/quorate@.service")).unwrap();
+    let unit = fs::read_to_string(repo_root().join("deploy/quorate@.service")).unwrap();
     let unit = unit.replace("%i", "orders-writer").replace("%I", "orders/writer");
     for setting in ["Description=", "EnvironmentFile=", "ExecStart="] {
         let line = unit.lines().find(|line| line.starts_with(setting)).unwrap();
@@ -220,9 +230,9 @@ fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign
 
 #[test]
 fn every_test_that_tries_what_cannot_happen_exists() {
-    let page = fs::read_to_string(package().join("proof/README.md")).unwrap();
+    let page = fs::read_to_string(repo_root().join("proof/README.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with("What cannot happen")).unwrap();
-    let sources: String = texts(&["src", "crates", "tests", "proof/tests"]).into_values().collect();
+    let sources: String = read_files(&["src", "crates", "tests", "proof/tests"]).into_values().collect();
     let last_cells = section.lines().filter_map(|row| row.strip_suffix("` |")?.rsplit(" | ").next());
     let tests: Vec<_> =
         last_cells.flat_map(|cell| cell.split(", ")).map(|test| test.trim_matches('`')).collect();

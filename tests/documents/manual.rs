@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use quorate_testkit::manual::{Shown, page};
+use quorate_testkit::manual::{DocumentedOutput, page};
 
-use super::{anchors, links, pages, texts, tidy};
+use super::{anchors, links, normalize_path, pages, read_files};
 
 fn is_in_manual(path: &Path) -> bool {
     path.starts_with("docs") && !path.starts_with("docs/design/adr")
@@ -15,7 +15,7 @@ fn is_in_manual(path: &Path) -> bool {
 fn the_contents_list_every_page() {
     let listed_in = |folder| {
         let links = links(&page(&format!("../{folder}/README.md")));
-        links.into_iter().map(move |link| tidy(&Path::new(folder).join(link)))
+        links.into_iter().map(move |link| normalize_path(&Path::new(folder).join(link)))
     };
     let listed: Vec<_> = ["docs", "docs/design/adr"].into_iter().flat_map(listed_in).collect();
     for path in pages().keys().filter(|&path| path != "README.md" && path != "docs/README.md") {
@@ -25,7 +25,7 @@ fn the_contents_list_every_page() {
 
 #[test]
 fn a_test_compares_every_example_of_output_with_the_program() {
-    let tests = texts(&["tests", "python/tests"]);
+    let tests = read_files(&["tests", "python/tests"]);
     let mut found = 0;
     for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
         let name = path.strip_prefix("docs").map_or("../README.md", |name| name.to_str().unwrap());
@@ -53,14 +53,14 @@ fn a_test_compares_every_example_of_output_with_the_program() {
 
 #[test]
 fn the_comparison_ignores_times_and_terms_and_nothing_else() {
-    let shown = Shown::on("operate/pause-and-switchover.md", "switchover");
+    let shown = DocumentedOutput::on("operate/pause-and-switchover.md", "switchover");
     let printed = "election orders: host-2 leads term 1800000000002, after host-1 with term 1800000000001; nobody led for 1.2 s\n";
     assert!(shown.is(printed));
     for other in [printed.replace("leads", "led"), printed.replace("host-1", "host-3"), printed.repeat(2)] {
         assert!(!shown.is(&other), "{other}");
     }
     assert!(
-        !Shown::on("kubernetes/rollouts.md", "proven")
+        !DocumentedOutput::on("kubernetes/rollouts.md", "proven")
             .is("work ready\nrollout revision 579f4cb4c4 is untried\n")
     );
 }
@@ -70,7 +70,7 @@ fn the_comparison_ignores_times_and_terms_and_nothing_else() {
 fn every_heading_that_a_message_names_exists() {
     let pages = pages();
     let mut named = 0;
-    for (path, text) in texts(&["src", "crates", "charts", "deploy", "go", "python/package"]) {
+    for (path, text) in read_files(&["src", "crates", "charts", "deploy", "go", "python/package"]) {
         for (place, _) in text.match_indices("docs/") {
             let Some((name, rest)) = text[place..].split_once(".md") else { continue };
             let Some(page) = pages.get(Path::new(&format!("{name}.md"))) else { continue };

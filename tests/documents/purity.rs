@@ -7,7 +7,7 @@ use std::fs;
 
 use proc_macro2::{TokenStream, TokenTree};
 
-use crate::{package, texts};
+use crate::{read_files, repo_root};
 
 /// The parts of the standard library that do I/O or make threads.
 const IMPURE_STD: &[&str] = &["env", "fs", "io", "net", "os", "process", "sync", "thread"];
@@ -37,7 +37,7 @@ fn impurities(tokens: TokenStream, is_in_std: bool) -> Vec<String> {
 
 #[test]
 fn the_core_uses_nothing_impure_of_the_standard_library() {
-    let sources = texts(&["crates/library/proto/src"]);
+    let sources = read_files(&["crates/library/proto/src"]);
     assert!(sources.len() > 20);
     for (path, source) in sources.iter().filter(|(path, _)| !path.ends_with("tests.rs")) {
         let found = impurities(source.parse().unwrap(), false);
@@ -47,7 +47,7 @@ fn the_core_uses_nothing_impure_of_the_standard_library() {
 
 #[test]
 fn the_core_has_no_dependencies() {
-    let manifest = fs::read_to_string(package().join("crates/library/proto/Cargo.toml")).unwrap();
+    let manifest = fs::read_to_string(repo_root().join("crates/library/proto/Cargo.toml")).unwrap();
     let tables: Vec<&str> = manifest.lines().filter(|line| line.starts_with('[')).collect();
     assert_eq!(tables, ["[package]", "[features]", "[dev-dependencies]", "[lints]"]);
 }

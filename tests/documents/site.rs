@@ -5,11 +5,11 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::{dead_links, package, texts_below, tidy};
+use super::{dead_links, normalize_path, read_files_below, repo_root};
 
-fn written_by(script: &str) -> TempDir {
+fn output_dir_of(script: &str) -> TempDir {
     let folder = TempDir::new().unwrap();
-    let output = Command::new(package().join(script)).arg(folder.path()).output().unwrap();
+    let output = Command::new(repo_root().join(script)).arg(folder.path()).output().unwrap();
     let log = String::from_utf8_lossy(&output.stderr);
     // mdBook only warns about a placeholder in angle brackets, which browsers hide.
     assert!(output.status.success() && !log.contains("WARN"), "{log}");
@@ -19,8 +19,8 @@ fn written_by(script: &str) -> TempDir {
 #[test]
 #[ignore = "slow"]
 fn the_installed_manual_has_no_dead_link() {
-    let folder = written_by("scripts/manual.sh");
-    let mut pages = texts_below(folder.path(), &[""]);
+    let folder = output_dir_of("scripts/manual.sh");
+    let mut pages = read_files_below(folder.path(), &[""]);
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "md"));
     assert!(pages.len() > 40);
     assert_eq!(dead_links(folder.path(), &pages), [""; 0]);
@@ -29,15 +29,16 @@ fn the_installed_manual_has_no_dead_link() {
 #[test]
 #[ignore = "needs mdBook and a browser"]
 fn the_site_has_no_dead_link_and_its_search_finds_the_guides() {
-    let site = written_by("scripts/site.sh");
-    let mut pages = texts_below(site.path(), &[""]);
+    let site = output_dir_of("scripts/site.sh");
+    let mut pages = read_files_below(site.path(), &[""]);
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "html"));
     let mut dead = Vec::new();
     for (path, page) in &pages {
         let links = page.split("<a href=\"").skip(1).filter_map(|rest| rest.split('"').next());
         for link in links.filter(|link| !link.contains("://")) {
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
-            let target = if file.is_empty() { path.clone() } else { tidy(&path.with_file_name(file)) };
+            let target =
+                if file.is_empty() { path.clone() } else { normalize_path(&path.with_file_name(file)) };
             let has_anchor = || anchor.is_empty() || pages[&target].contains(&format!(" id=\"{anchor}\""));
             if !(target.starts_with("api") || site.path().join(&target).is_file() && has_anchor()) {
                 dead.push(format!("{}: {link}", path.display()));

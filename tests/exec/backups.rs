@@ -7,8 +7,8 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::back_up;
 use quorate_testkit::candidate::{Agent, count, eventually, record};
 
-use crate::harness::Stage;
-use crate::{STEADY, TTL};
+use crate::harness::ExecFixture;
+use crate::{LONG_TTL, TTL};
 
 /// Backs all of them up at the same time, and waits until the leader has renewed its lease at each.
 fn back_up_together(servers: &[LocalServer]) {
@@ -24,20 +24,20 @@ fn back_up_together(servers: &[LocalServer]) {
 }
 
 /// The work that began first still runs, in the same term. Returns how often a voter counted as having lost its data.
-fn losses(stage: &Stage, agent: Agent, term: Option<u64>) -> usize {
-    eventually("it runs", || !stage.text("runs").is_empty());
+fn finish_and_count_data_losses(fixture: &ExecFixture, agent: Agent, term: Option<u64>) -> usize {
+    eventually("it runs", || !fixture.read_file("runs").is_empty());
     assert_eq!((agent.leads(), agent.term()), (true, term));
-    let (_, log) = agent.end();
-    assert_eq!((count(&log, "lost"), stage.text("runs").lines().count()), (0, 1), "{log}");
+    let (_, log) = agent.terminate();
+    assert_eq!((count(&log, "lost"), fixture.read_file("runs").lines().count()), (0, 1), "{log}");
     count(&log, "voter lost its data")
 }
 
 #[test]
 #[ignore = "slow"]
 fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_together() {
-    let stage = Stage::new(TTL);
-    let servers = &stage.voters.servers;
-    let agent = stage.exec("one", &[], "echo ran >> runs; exec sleep 600");
+    let fixture = ExecFixture::new(TTL);
+    let servers = &fixture.voters.servers;
+    let agent = fixture.exec("one", &[], "echo ran >> runs; exec sleep 600");
     eventually("all three held", || agent.holds(3));
     let term = agent.term();
     for (number, server) in servers.iter().enumerate() {
@@ -47,24 +47,28 @@ fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_toge
     }
     back_up_together(servers);
     back_up_together(servers);
-    assert_eq!(losses(&stage, agent, term), 3, "only the first backup of each counts");
+    assert_eq!(
+        finish_and_count_data_losses(&fixture, agent, term),
+        3,
+        "only the first backup of each counts"
+    );
 }
 
 /// The line of docs/reference/redis.md, typed when the servers have started.
 #[test]
 fn no_backup_counts_if_each_server_was_copied_once_before() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let page = std::fs::read_to_string("docs/reference/redis.md").unwrap();
     assert!(page.contains("`redis-cli --pass SECRET --rdb - >/dev/null`"), "what is tried here");
-    for server in &stage.voters.servers {
+    for server in &fixture.voters.servers {
         let copied =
             Command::new("redis-cli").args(["-p", &server.port().to_string(), "--rdb", "-"]).output();
         assert!(copied.unwrap().status.success());
     }
-    stage.voters.educate(STEADY);
-    let agent = stage.exec("one", &[], "echo ran >> runs; exec sleep 600");
+    fixture.voters.warm_up(LONG_TTL);
+    let agent = fixture.exec("one", &[], "echo ran >> runs; exec sleep 600");
     eventually("all three held", || agent.holds(3));
     let term = agent.term();
-    back_up_together(&stage.voters.servers);
-    assert_eq!(losses(&stage, agent, term), 0);
+    back_up_together(&fixture.voters.servers);
+    assert_eq!(finish_and_count_data_losses(&fixture, agent, term), 0);
 }

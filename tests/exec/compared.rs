@@ -10,11 +10,11 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Agent, Voters, boot, children, count, eventually, lines, since};
+use quorate_testkit::candidate::{Agent, Voters, boot_time, children, count, eventually, log_lines, since};
 use quorate_testkit::process::Process;
 
-use crate::harness::{GROUP, Stage, TAG, send, shelters};
-use crate::under::ENTRY_POINT;
+use crate::harness::{ExecFixture, PROCESS_GROUP, TAG_VARIABLE, isolation_modes, send_signal};
+use crate::under::UNSHARE_AS_PID_1;
 
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -28,7 +28,7 @@ enum Program {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Start {
+enum Wrapping {
     Directly,
     BelowShell,
     BelowScripts,
@@ -41,14 +41,14 @@ enum Kind {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Place {
+enum Environment {
     Host,
     /// `exec` is process 1.
     Container,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum End {
+enum StopCause {
     Exit,
     Sigterm,
     Handover,
@@ -58,10 +58,10 @@ enum End {
 #[derive(Clone, Copy)]
 struct Row {
     program: Program,
-    start: Start,
+    start: Wrapping,
     kind: Kind,
-    place: Place,
-    end: End,
+    place: Environment,
+    end: StopCause,
     ttl: Duration,
 }
 
@@ -87,10 +87,10 @@ macro_rules! table {
             fn $name() {
                 compare(Row {
                     program: Program::$program,
-                    start: Start::$start,
+                    start: Wrapping::$start,
                     kind: Kind::$kind,
-                    place: Place::$place,
-                    end: End::$end,
+                    place: Environment::$place,
+                    end: StopCause::$end,
                     ttl: Duration::from_secs($ttl),
                 });
             }
@@ -160,7 +160,7 @@ fn table_covers_all_pairs() {
 }
 
 fn compare(row: Row) {
-    if row.place == Place::Container && shelters().len() < 2 {
+    if row.place == Environment::Container && isolation_modes().len() < 2 {
         return;
     }
     let bare = row.run_bare();
@@ -170,13 +170,13 @@ fn compare(row: Row) {
 
 /// Applies the table in docs/reference/exec.md, "Differences from running without `exec`".
 fn with_intended_differences(row: Row, mut outcome: Outcome) -> Outcome {
-    if row.end == End::Exit {
+    if row.end == StopCause::Exit {
         return outcome;
     }
-    if row.start != Start::Directly || row.program == Program::Pipeline {
+    if row.start != Wrapping::Directly || row.program == Program::Pipeline {
         outcome.code = 128 + Signal::SIGTERM as i32;
     }
-    if row.program == Program::Trap && row.start == Start::Directly {
+    if row.program == Program::Trap && row.start == Wrapping::Directly {
         outcome.finished.clear();
         outcome.output.clear();
         outcome.code = 128 + Signal::SIGKILL as i32;
@@ -185,10 +185,10 @@ fn with_intended_differences(row: Row, mut outcome: Outcome) -> Outcome {
     if row.program == Program::Pipeline {
         outcome.output.clear();
     }
-    if row.end == End::NoQuorum && row.start != Start::Directly {
+    if row.end == StopCause::NoQuorum && row.start != Wrapping::Directly {
         outcome.finished.remove("task");
     }
-    if row.kind == Kind::Job && row.end != End::Sigterm {
+    if row.kind == Kind::Job && row.end != StopCause::Sigterm {
         outcome.code = 75;
     }
     outcome
@@ -196,7 +196,7 @@ fn with_intended_differences(row: Row, mut outcome: Outcome) -> Outcome {
 
 impl Row {
     /// Writes the program's files, and returns a line of shell that becomes the command. `lock` takes the inner lock.
-    fn prepare(self, stage: &Stage, lock: &str) -> String {
+    fn prepare(self, fixture: &ExecFixture, lock: &str) -> String {
         let worker = "python3 -IS worker.py";
         let program = match self.program {
             Program::Worker => worker.to_owned(),
@@ -213,99 +213,103 @@ impl Row {
             ("entry.sh", "bash run.sh; exit"),
             ("run.sh", &format!("{program}; exit")),
         ] {
-            fs::write(stage.path(name), text).unwrap();
+            fs::write(fixture.path(name), text).unwrap();
         }
         let command = match self.start {
-            Start::Directly => program,
-            Start::BelowShell => format!("sh -c '{program}; exit'"),
-            Start::BelowScripts => "sh entry.sh".to_owned(),
+            Wrapping::Directly => program,
+            Wrapping::BelowShell => format!("sh -c '{program}; exit'"),
+            Wrapping::BelowScripts => "sh entry.sh".to_owned(),
         };
         format!("exec {command} >output")
     }
 
     fn run_bare(self) -> Outcome {
-        let stage = Stage::new(self.ttl);
+        let fixture = ExecFixture::new(self.ttl);
         let mut command = Command::new("env");
         if self.kind == Kind::Job {
             command.args(["flock", "outer.lock"]);
         }
-        command.args(["sh", "-c", &self.prepare(&stage, "flock inner.lock")]).current_dir(stage.path(""));
-        let mut process =
-            Process(command.env(TAG, stage.tag("one")).env("SECONDS_TO_STOP", "0").spawn().unwrap());
-        eventually("the worker runs", || !stage.text("pid").is_empty());
-        if self.end == End::Exit {
-            fs::write(stage.path("exit"), "").unwrap();
+        command.args(["sh", "-c", &self.prepare(&fixture, "flock inner.lock")]).current_dir(fixture.path(""));
+        let mut process = Process(
+            command.env(TAG_VARIABLE, fixture.tag("one")).env("SECONDS_TO_STOP", "0").spawn().unwrap(),
+        );
+        eventually("the worker runs", || !fixture.read_file("pid").is_empty());
+        if self.end == StopCause::Exit {
+            fs::write(fixture.path("exit"), "").unwrap();
         } else {
-            send(Pid::from_raw(stage.text("pid").parse().unwrap()), Signal::SIGTERM);
+            send_signal(Pid::from_raw(fixture.read_file("pid").parse().unwrap()), Signal::SIGTERM);
         }
-        Outcome::read(&stage, process.wait().unwrap().code().unwrap(), false)
+        Outcome::read(&fixture, process.wait().unwrap().code().unwrap(), false)
     }
 
-    fn start_exec(self, stage: &Stage, lock: &str) -> Agent {
+    fn start_exec(self, fixture: &ExecFixture, lock: &str) -> Agent {
         let mut options = match self.kind {
             Kind::Service => vec!["--on-exit=exit"],
             Kind::Job => vec!["--once", "--hold-at-least=0"],
         };
-        if self.place == Place::Container {
-            options.extend(GROUP);
+        if self.place == Environment::Container {
+            options.extend(PROCESS_GROUP);
         }
         // An orderly stop has to allow more than the stop grace of 3 s.
-        let seconds_to_stop = if self.end == End::NoQuorum { "0.5" } else { "4" };
-        let mut launch = stage
-            .launch("one", &options, &self.prepare(stage, lock))
+        let seconds_to_stop = if self.end == StopCause::NoQuorum { "0.5" } else { "4" };
+        let mut launch = fixture
+            .launch("one", &options, &self.prepare(fixture, lock))
             .environment("SECONDS_TO_STOP", seconds_to_stop);
         for name in ["STOP_GRACE", "FENCE_MARGIN", "DRAIN_TIMEOUT", "RENEW_INTERVAL", "OBSERVE_INTERVAL"] {
             launch = launch.environment(&format!("QUORATE_TIMING_{name}"), "");
         }
-        if self.place == Place::Container {
-            launch = launch.under("unshare", &ENTRY_POINT);
+        if self.place == Environment::Container {
+            launch = launch.wrapped_in("unshare", &UNSHARE_AS_PID_1);
         }
         launch.start()
     }
 
     fn run_under_exec(self) -> Outcome {
-        let stage = Stage::new(self.ttl);
+        let fixture = ExecFixture::new(self.ttl);
         // The inner lock keeps its quorum, so that only the outer `exec` stops the work.
-        let inner = Voters::experienced(1, self.ttl);
+        let inner = Voters::warmed_up(1, self.ttl);
         let lock = format!(
             "{} exec --election=inner --voter=a={} --allow-single-voter --ttl={:?} --listen=127.0.0.1:0 --on-exit=exit --",
             quorate_testkit::program().display(),
             inner.servers[0].url(),
             self.ttl,
         );
-        let agent = self.start_exec(&stage, &lock);
-        stage.settled("pid");
+        let agent = self.start_exec(&fixture, &lock);
+        fixture.wait_for_file("pid");
         match (self.end, self.place) {
-            (End::Exit, _) => fs::write(stage.path("exit"), "").unwrap(),
-            (End::Sigterm, Place::Host) => agent.signal(Signal::SIGTERM),
-            (End::Sigterm, Place::Container) => send(children(agent.pid())[0], Signal::SIGTERM),
-            (End::Handover, _) => drop(agent.resign(&["--for=10m"])),
-            (End::NoQuorum, _) => stage.voters.stop(0..2),
+            (StopCause::Exit, _) => fs::write(fixture.path("exit"), "").unwrap(),
+            (StopCause::Sigterm, Environment::Host) => agent.signal(Signal::SIGTERM),
+            (StopCause::Sigterm, Environment::Container) => {
+                send_signal(children(agent.pid())[0], Signal::SIGTERM);
+            }
+            (StopCause::Handover, _) => drop(agent.resign(&["--for=10m"])),
+            (StopCause::NoQuorum, _) => fixture.voters.stop(0..2),
         }
-        let begun = boot();
+        let begun = boot_time();
         while count(&agent.log(), "command ended") == 0 {
             assert!(since(begun) < self.ttl + DRAIN_TIMEOUT + TEST_TIMEOUT, "the command never ends");
             std::thread::sleep(Duration::from_millis(200));
         }
-        let ended = lines(&agent.log(), "command ended").remove(0);
-        let code = if self.kind == Kind::Service && matches!(self.end, End::Handover | End::NoQuorum) {
-            assert_eq!(agent.code("/livez"), 200, "a service stays as a standby");
-            serde_json::from_value(ended["code"].clone()).unwrap()
-        } else {
-            agent.ended().0.unwrap()
-        };
-        Outcome::read(&stage, code, ended["how"] == "killed")
+        let ended = log_lines(&agent.log(), "command ended").remove(0);
+        let code =
+            if self.kind == Kind::Service && matches!(self.end, StopCause::Handover | StopCause::NoQuorum) {
+                assert_eq!(agent.code("/livez"), 200, "a service stays as a standby");
+                serde_json::from_value(ended["code"].clone()).unwrap()
+            } else {
+                agent.wait_for_exit().0.unwrap()
+            };
+        Outcome::read(&fixture, code, ended["how"] == "killed")
     }
 }
 
 impl Outcome {
-    fn read(stage: &Stage, code: i32, was_killed: bool) -> Self {
+    fn read(fixture: &ExecFixture, code: i32, was_killed: bool) -> Self {
         let steps = ["task", "worker", "cleanup"].into_iter();
-        let processes = stage.work("one").into_iter().map(|process| process.line);
+        let processes = fixture.work_processes("one").into_iter().map(|process| process.line);
         Self {
-            finished: steps.filter(|step| stage.path(&format!("{step}-finished")).exists()).collect(),
+            finished: steps.filter(|step| fixture.path(&format!("{step}-finished")).exists()).collect(),
             code,
-            output: stage.text("output"),
+            output: fixture.read_file("output"),
             leftovers: processes.filter(|line| !line.starts_with("unshare")).collect(),
             was_killed,
         }

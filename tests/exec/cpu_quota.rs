@@ -6,17 +6,17 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, boot, count, eventually, lines};
+use quorate_testkit::candidate::{Agent, boot_time, count, eventually, log_lines};
 use quorate_testkit::not_tested;
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::process::{Process, stdout_of};
 
-use crate::STEADY;
-use crate::harness::{GROUP, Stage, elector, send, shelters};
+use crate::LONG_TTL;
+use crate::harness::{ExecFixture, PROCESS_GROUP, elector, isolation_modes, send_signal};
 
 const PRINT_NICE: &str = "nice >first; while sleep 0.1; do nice >>later; done";
 
-fn lowered() -> String {
-    said(&mut Command::new("nice")).trim().parse::<i32>().unwrap().max(10).to_string()
+fn lowered_nice() -> String {
+    stdout_of(&mut Command::new("nice")).trim().parse::<i32>().unwrap().max(10).to_string()
 }
 
 /// A control group with the CPU controller, which is removed with this.
@@ -42,9 +42,9 @@ impl CpuGroup {
         fs::write(self.quota_file().unwrap(), (percent * 1000).to_string()).unwrap();
     }
 
-    fn exec(&self, stage: &Stage, options: &[&str], line: &str) -> Agent {
+    fn exec(&self, fixture: &ExecFixture, options: &[&str], line: &str) -> Agent {
         let enter = format!(r#"echo $$ >{}/cgroup.procs && exec "$0" "$@""#, self.0.display());
-        stage.launch("one", options, line).under("sh", &["-c", &enter]).start()
+        fixture.launch("one", options, line).wrapped_in("sh", &["-c", &enter]).start()
     }
 }
 
@@ -57,21 +57,21 @@ impl Drop for CpuGroup {
 #[test]
 #[ignore = "needs root"]
 fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
-    let usual = said(&mut Command::new("nice"));
-    for shelter in shelters() {
+    let usual = stdout_of(&mut Command::new("nice"));
+    for isolation in isolation_modes() {
         let Some(group) = CpuGroup::new("nice") else { return };
         let first_nice = || {
-            let stage = Stage::new(STEADY);
-            let agent = group.exec(&stage, &shelter, PRINT_NICE);
-            stage.settled("later");
-            agent.end();
-            stage.text("first").trim().to_owned()
+            let fixture = ExecFixture::new(LONG_TTL);
+            let agent = group.exec(&fixture, &isolation, PRINT_NICE);
+            fixture.wait_for_file("later");
+            agent.terminate();
+            fixture.read_file("first").trim().to_owned()
         };
         assert_eq!(first_nice(), usual.trim(), "without a quota");
         group.limit(100);
-        assert_eq!(first_nice(), lowered());
-        let stranger = Process(Command::new("sleep").arg("600").spawn().unwrap());
-        fs::write(group.0.join("cgroup.procs"), stranger.0.id().to_string()).unwrap();
+        assert_eq!(first_nice(), lowered_nice());
+        let other_process = Process(Command::new("sleep").arg("600").spawn().unwrap());
+        fs::write(group.0.join("cgroup.procs"), other_process.0.id().to_string()).unwrap();
         assert_eq!(first_nice(), usual.trim(), "next to a stranger");
     }
 }
@@ -79,14 +79,16 @@ fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
 #[test]
 #[ignore = "needs root"]
 fn a_quota_that_is_set_later_counts_too() {
-    for shelter in shelters() {
+    for isolation in isolation_modes() {
         let Some(group) = CpuGroup::new("resize") else { return };
-        let stage = Stage::new(STEADY);
-        let agent = group.exec(&stage, &shelter, PRINT_NICE);
-        stage.settled("later");
+        let fixture = ExecFixture::new(LONG_TTL);
+        let agent = group.exec(&fixture, &isolation, PRINT_NICE);
+        fixture.wait_for_file("later");
         group.limit(100);
-        eventually("the priority is lowered", || stage.text("later").trim().ends_with(&lowered()));
-        agent.end();
+        eventually("the priority is lowered", || {
+            fixture.read_file("later").trim().ends_with(&lowered_nice())
+        });
+        agent.terminate();
     }
 }
 
@@ -94,17 +96,17 @@ fn a_quota_that_is_set_later_counts_too() {
 #[ignore = "needs root"]
 fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
     let Some(group) = CpuGroup::new("log") else { return };
-    let stage = Stage::new(STEADY);
-    let agent = group.exec(&stage, &GROUP, "echo >begun; while :; do :; done");
-    stage.settled("begun");
+    let fixture = ExecFixture::new(LONG_TTL);
+    let agent = group.exec(&fixture, &PROCESS_GROUP, "echo >begun; while :; do :; done");
+    fixture.wait_for_file("begun");
     group.limit(5);
-    stage.voters.stop(0..3);
+    fixture.voters.stop(0..3);
     eventually("the work is stopped", || count(&agent.log(), "stopping the work") > 0);
-    stage.voters.resume(0..3);
+    fixture.voters.resume(0..3);
     group.limit(100);
-    let (_, log) = agent.end();
+    let (_, log) = agent.terminate();
     for message in ["voter error", "fewer than a quorum"] {
-        assert!(lines(&log, message)[0].to_string().contains("CPU throttling"), "{log}");
+        assert!(log_lines(&log, message)[0].to_string().contains("CPU throttling"), "{log}");
     }
 }
 
@@ -112,22 +114,22 @@ fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
 #[ignore = "needs root"]
 fn a_throttled_exec_that_wakes_late_kills_at_once() {
     let Some(group) = CpuGroup::new("late") else { return };
-    let mut stage = Stage::new(STEADY);
-    stage.grace = Duration::from_secs(4);
-    let agent = group.exec(&stage, &GROUP, "trap '' TERM; echo >begun; while :; do :; done");
-    stage.settled("begun");
-    stage.renewed("one");
+    let mut fixture = ExecFixture::new(LONG_TTL);
+    fixture.grace = Duration::from_secs(4);
+    let agent = group.exec(&fixture, &PROCESS_GROUP, "trap '' TERM; echo >begun; while :; do :; done");
+    fixture.wait_for_file("begun");
+    fixture.wait_for_renewal("one");
     // A suspension stands in for the scheduler, whose delays cannot be ordered.
-    send(elector(&agent), Signal::SIGSTOP);
-    stage.voters.stop(0..3);
+    send_signal(elector(&agent), Signal::SIGSTOP);
+    fixture.voters.stop(0..3);
     group.limit(5);
-    let after_soft = stage.until("one").unwrap().saturating_sub(Duration::from_secs(3));
-    eventually("the soft deadline has passed", || boot() > after_soft);
+    let after_soft = fixture.lease_deadline("one").unwrap().saturating_sub(Duration::from_secs(3));
+    eventually("the soft deadline has passed", || boot_time() > after_soft);
     group.limit(100);
-    send(elector(&agent), Signal::SIGCONT);
+    send_signal(elector(&agent), Signal::SIGCONT);
     eventually("the work has ended", || count(&agent.log(), "command ended") == 1);
-    stage.voters.resume(0..3);
-    let (_, log) = agent.end();
+    fixture.voters.resume(0..3);
+    let (_, log) = agent.terminate();
     assert_eq!(count(&log, "killed the work without its stop grace"), 1, "{log}");
 }
 
@@ -136,20 +138,22 @@ fn a_throttled_exec_that_wakes_late_kills_at_once() {
 fn one_scan_lowers_the_priority_of_all_commands_of_a_set() {
     for is_limited_later in [false, true] {
         let Some(group) = CpuGroup::new("set") else { return };
-        let stage = Stage::new(STEADY);
+        let fixture = ExecFixture::new(LONG_TTL);
         let names = ["orders", "a", "b"];
         if !is_limited_later {
             group.limit(100);
         }
         let line = "while :; do nice >>$QUORATE_ELECTION; sleep 0.1; done";
-        let agent = group.exec(&stage, &["--election=a", "--election=b"], line);
-        eventually("all commands run", || names.iter().all(|name| !stage.text(name).is_empty()));
+        let agent = group.exec(&fixture, &["--election=a", "--election=b"], line);
+        eventually("all commands run", || names.iter().all(|name| !fixture.read_file(name).is_empty()));
         group.limit(100);
         for name in names {
-            assert!(is_limited_later || stage.text(name).starts_with(&lowered()));
-            eventually("the priority is lowered", || stage.text(name).trim().ends_with(&lowered()));
+            assert!(is_limited_later || fixture.read_file(name).starts_with(&lowered_nice()));
+            eventually("the priority is lowered", || {
+                fixture.read_file(name).trim().ends_with(&lowered_nice())
+            });
         }
-        let (_, log) = agent.end();
+        let (_, log) = agent.terminate();
         assert_eq!(count(&log, "lowering the priority"), 1, "{log}");
     }
 }

@@ -5,77 +5,84 @@ use std::fs;
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, count, eventually, throughout};
 
-use crate::harness::{Stage, elector, send, shelters};
-use crate::{STEADY, TTL};
+use crate::harness::{ExecFixture, elector, isolation_modes, send_signal};
+use crate::{LONG_TTL, TTL};
 
 /// Records a step of this candidate in the file `steps`.
-fn note(stage: &Stage, step: &str) -> String {
-    format!("echo $QUORATE_IDENTITY {step} >> {}", stage.file("steps"))
+fn record_step_command(fixture: &ExecFixture, step: &str) -> String {
+    format!("echo $QUORATE_IDENTITY {step} >> {}", fixture.file("steps"))
 }
 
 /// A candidate whose demotion runs `first`, and then notes that it is done.
-fn launch(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Launch {
-    let promote = note(stage, "promoted");
-    let done = note(stage, "demoted $(test $QUORATE_TERM = 0 && echo at the start)");
-    let demote = format!("cd {}; {first}; {done}", stage.file(""));
-    let server = format!("{}; exec sleep 1000", note(stage, "started"));
-    stage.launch(identity, &[&["--promote", &promote, "--demote", &demote], options].concat(), &server)
+fn launch(fixture: &ExecFixture, identity: &str, options: &[&str], first: &str) -> Launch {
+    let promote = record_step_command(fixture, "promoted");
+    let done = record_step_command(fixture, "demoted $(test $QUORATE_TERM = 0 && echo at the start)");
+    let demote = format!("cd {}; {first}; {done}", fixture.file(""));
+    let server = format!("{}; exec sleep 1000", record_step_command(fixture, "started"));
+    fixture.launch(identity, &[&["--promote", &promote, "--demote", &demote], options].concat(), &server)
 }
 
-fn start(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Agent {
-    launch(stage, identity, options, first).start()
+fn start(fixture: &ExecFixture, identity: &str, options: &[&str], first: &str) -> Agent {
+    launch(fixture, identity, options, first).start()
 }
 
 /// The candidate `one`, whose demotion is not killed while the test holds it up.
-fn tolerant_agent(stage: &Stage, first: &str) -> Agent {
-    launch(stage, "one", &[], first).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start()
+fn start_with_long_drain(fixture: &ExecFixture, first: &str) -> Agent {
+    launch(fixture, "one", &[], first).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start()
 }
 
-fn steps(stage: &Stage) -> Vec<String> {
-    stage.text("steps").lines().map(str::to_owned).collect()
+fn steps(fixture: &ExecFixture) -> Vec<String> {
+    fixture.read_file("steps").lines().map(str::to_owned).collect()
 }
 
 /// Waits for a step, and returns its position.
-fn step(stage: &Stage, wanted: &str) -> usize {
-    let position = || steps(stage).iter().position(|step| step == wanted);
+fn wait_for_step(fixture: &ExecFixture, wanted: &str) -> usize {
+    let position = || steps(fixture).iter().position(|step| step == wanted);
     eventually(wanted, || position().is_some());
     position().unwrap()
 }
 
-fn crash_server(stage: &Stage, identity: &str) {
-    let server = || stage.work(identity).into_iter().find(|process| process.line.starts_with("sleep 1000"));
+fn crash_server(fixture: &ExecFixture, identity: &str) {
+    let server = || {
+        fixture.work_processes(identity).into_iter().find(|process| process.line.starts_with("sleep 1000"))
+    };
     eventually("the server runs", || server().is_some());
-    send(server().unwrap().pid, Signal::SIGKILL);
+    send_signal(server().unwrap().pid, Signal::SIGKILL);
 }
 
 /// A leader whose demotion waits for the file `go`, and a standby.
-fn pair(stage: &Stage, options: &[&str]) -> [Agent; 2] {
+fn start_leader_and_standby(fixture: &ExecFixture, options: &[&str]) -> [Agent; 2] {
     let wait = "test $QUORATE_TERM = 0 || { echo $QUORATE_TERM >> demoting; until test -e go; do sleep 0.05; done; }";
-    let one = start(stage, "one", options, wait);
-    step(stage, "one promoted");
-    one.logged("command started");
-    let two = start(stage, "two", &[], "true");
-    step(stage, "two started");
+    let one = start(fixture, "one", options, wait);
+    wait_for_step(fixture, "one promoted");
+    one.wait_for_log("command started");
+    let two = start(fixture, "two", &[], "true");
+    wait_for_step(fixture, "two started");
     [one, two]
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
-    for (shelter, on_exit) in
-        shelters().into_iter().flat_map(|shelter| [(shelter, "release"), (shelter, "exit")])
+    for (isolation, on_exit) in
+        isolation_modes().into_iter().flat_map(|isolation| [(isolation, "release"), (isolation, "exit")])
     {
-        let stage = Stage::new(STEADY);
-        let [one, two] = pair(&stage, &[&shelter[..], &["--on-exit", on_exit]].concat());
+        let fixture = ExecFixture::new(LONG_TTL);
+        let [one, two] =
+            start_leader_and_standby(&fixture, &[&isolation[..], &["--on-exit", on_exit]].concat());
         let term = one.term().unwrap();
-        crash_server(&stage, "one");
-        eventually("the demotion runs", || stage.text("demoting") == format!("{term}\n"));
+        crash_server(&fixture, "one");
+        eventually("the demotion runs", || fixture.read_file("demoting") == format!("{term}\n"));
         // Longer than the pause before the next start.
         throughout(TTL / 2, || assert!(!two.leads() && count(&one.log(), "command started") == 1));
-        fs::write(stage.path("go"), "").unwrap();
-        assert!(step(&stage, "one demoted") < step(&stage, "two promoted"), "{:?}", steps(&stage));
+        fs::write(fixture.path("go"), "").unwrap();
+        assert!(
+            wait_for_step(&fixture, "one demoted") < wait_for_step(&fixture, "two promoted"),
+            "{:?}",
+            steps(&fixture)
+        );
         if on_exit == "exit" {
-            assert_eq!(one.ended().0, Some(128 + 9));
+            assert_eq!(one.wait_for_exit().0, Some(128 + 9));
         } else {
             eventually("it is started again", || count(&one.log(), "command started") == 2);
         }
@@ -84,27 +91,27 @@ fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
 
 #[test]
 fn a_demotion_goes_on_if_the_command_ends_during_it() {
-    let stage = Stage::new(STEADY);
-    let [one, _two] = pair(&stage, &[]);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [one, _two] = start_leader_and_standby(&fixture, &[]);
     one.signal(Signal::SIGTERM);
-    stage.settled("demoting");
-    crash_server(&stage, "one");
-    throughout(TTL / 2, || assert!(!steps(&stage).contains(&"two promoted".to_owned())));
-    fs::write(stage.path("go"), "").unwrap();
-    assert!(step(&stage, "one demoted") < step(&stage, "two promoted"));
-    one.ended();
-    assert_eq!(stage.text("demoting").lines().count(), 1);
+    fixture.wait_for_file("demoting");
+    crash_server(&fixture, "one");
+    throughout(TTL / 2, || assert!(!steps(&fixture).contains(&"two promoted".to_owned())));
+    fs::write(fixture.path("go"), "").unwrap();
+    assert!(wait_for_step(&fixture, "one demoted") < wait_for_step(&fixture, "two promoted"));
+    one.wait_for_exit();
+    assert_eq!(fixture.read_file("demoting").lines().count(), 1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
-    let stage = Stage::new(TTL);
-    let [one, _two] = pair(&stage, &[]);
-    crash_server(&stage, "one");
-    step(&stage, "two promoted");
+    let fixture = ExecFixture::new(TTL);
+    let [one, _two] = start_leader_and_standby(&fixture, &[]);
+    crash_server(&fixture, "one");
+    wait_for_step(&fixture, "two promoted");
     eventually("it is started again", || count(&one.log(), "command started") == 2);
-    one.logged("released");
+    one.wait_for_log("released");
     let log = one.log();
     assert_eq!(
         ["--demote was killed", "released", "stuck"].map(|line| count(&log, line)),
@@ -115,60 +122,60 @@ fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
 
 #[test]
 fn a_demotion_that_failed_runs_again_after_the_command_was_killed() {
-    let stage = Stage::new(STEADY);
-    let one = start(&stage, "one", &[], "test $QUORATE_TERM = 0 || ! mkdir failed 2>/dev/null || exit 1");
-    step(&stage, "one promoted");
+    let fixture = ExecFixture::new(LONG_TTL);
+    let one = start(&fixture, "one", &[], "test $QUORATE_TERM = 0 || ! mkdir failed 2>/dev/null || exit 1");
+    wait_for_step(&fixture, "one promoted");
     one.signal(Signal::SIGTERM);
-    let (code, log) = one.ended();
+    let (code, log) = one.wait_for_exit();
     assert_eq!((code, count(&log, "the demotion failed")), (Some(128 + 9), 1), "{log}");
-    assert_eq!(steps(&stage).last().unwrap(), "one demoted");
+    assert_eq!(steps(&fixture).last().unwrap(), "one demoted");
 }
 
 #[test]
 fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs() {
-    let stage = Stage::new(TTL);
-    let [one, _two] = pair(&stage, &[]);
-    send(elector(&one), Signal::SIGKILL);
-    one.ended();
-    let before = step(&stage, "two promoted") + 1;
-    let _again = start(&stage, "one", &[], "true");
-    eventually("it runs", || steps(&stage)[before..].contains(&"one started".to_owned()));
-    assert_eq!(steps(&stage)[before..], ["one demoted at the start", "one started"]);
+    let fixture = ExecFixture::new(TTL);
+    let [one, _two] = start_leader_and_standby(&fixture, &[]);
+    send_signal(elector(&one), Signal::SIGKILL);
+    one.wait_for_exit();
+    let before = wait_for_step(&fixture, "two promoted") + 1;
+    let _again = start(&fixture, "one", &[], "true");
+    eventually("it runs", || steps(&fixture)[before..].contains(&"one started".to_owned()));
+    assert_eq!(steps(&fixture)[before..], ["one demoted at the start", "one started"]);
 }
 
 #[test]
 fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
-    let stage = Stage::new(STEADY);
-    let one = tolerant_agent(&stage, "until test -e go; do sleep 0.05; done; exit 3");
-    let two = start(&stage, "two", &[], "true");
-    step(&stage, "two promoted");
-    two.end();
+    let fixture = ExecFixture::new(LONG_TTL);
+    let one = start_with_long_drain(&fixture, "until test -e go; do sleep 0.05; done; exit 3");
+    let two = start(&fixture, "two", &[], "true");
+    wait_for_step(&fixture, "two promoted");
+    two.terminate();
     throughout(TTL / 3, || assert!(count(&one.log(), "elected") == 0 && one.code("/readyz") == 503));
-    fs::write(stage.path("go"), "").unwrap();
-    step(&stage, "one promoted");
+    fs::write(fixture.path("go"), "").unwrap();
+    wait_for_step(&fixture, "one promoted");
     eventually("the failure is logged", || count(&one.log(), "--demote failed") == 1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";
     let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
-    let one = tolerant_agent(&stage, &first);
+    let one = start_with_long_drain(&fixture, &first);
     // A promotion that has noted its step may still run, and a handover would end it.
-    one.logged("command promoted");
+    one.wait_for_log("command promoted");
     one.resign(&["--for", "1s"]);
-    stage.settled("repeats");
+    fixture.wait_for_file("repeats");
     throughout(TTL, || assert_eq!(count(&one.log(), "elected"), 1));
-    fs::write(stage.path("go"), "").unwrap();
+    fs::write(fixture.path("go"), "").unwrap();
     eventually("it is promoted again", || count(&one.log(), "command promoted") == 2);
 }
 
 #[test]
 fn a_demotion_whose_program_is_missing_is_logged_as_that() {
-    let stage = Stage::new(STEADY);
-    let one = start(&stage, "one", &[], "exec ./missing 2>/dev/null");
-    step(&stage, "one promoted");
-    assert_eq!(one.logged("--demote failed because sh cannot find").len(), 1, "{}", one.log());
+    let fixture = ExecFixture::new(LONG_TTL);
+    let one = start(&fixture, "one", &[], "exec ./missing 2>/dev/null");
+    wait_for_step(&fixture, "one promoted");
+    assert_eq!(one.wait_for_log("--demote failed because sh cannot find").len(), 1, "{}", one.log());
 }

@@ -5,44 +5,44 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{
-    FORMER_TERM, LETTERS, Launch, boot, count, eventually, has_lease, lines, since, throughout,
+    Launch, SEEDED_TERM, VOTER_NAMES, boot_time, count, eventually, has_lease, log_lines, since, throughout,
 };
 use quorate_testkit::process::quorate;
 use quorate_testkit::wall_clock::write_program;
 
-use crate::harness::{Stage, shelters, tolerant_quorate};
-use crate::{ENDLESS, STEADY, TTL};
+use crate::harness::{ExecFixture, isolation_modes, quorate_with_long_timeout};
+use crate::{LONG_TTL, TTL, VERY_LONG_TTL};
 
 #[test]
 fn the_command_knows_its_term_and_its_code_is_passed_on() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
-        let options = [&["--on-exit", "exit"], &shelter[..]];
-        let agent = stage.exec("one", &options.concat(), "env > environment; exit 7");
-        let (code, log) = agent.ended();
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
+        let options = [&["--on-exit", "exit"], &isolation[..]];
+        let agent = fixture.exec("one", &options.concat(), "env > environment; exit 7");
+        let (code, log) = agent.wait_for_exit();
         assert_eq!((code, count(&log, "released")), (Some(7), 1), "{log}");
         assert_eq!(count(&log, "stopping the work"), 0, "it had ended: {log}");
-        let term = lines(&log, "command started")[0]["term"].clone();
-        let environment = stage.text("environment");
+        let term = log_lines(&log, "command started")[0]["term"].clone();
+        let environment = fixture.read_file("environment");
         for line in
             [format!("QUORATE_TERM={term}"), "QUORATE_ELECTION=orders".into(), "QUORATE_IDENTITY=one".into()]
         {
             assert!(environment.lines().any(|found| found == line), "{line} in {environment}");
         }
-        let reported = lines(&log, "listening")[0]["address"].as_str().unwrap().to_owned();
+        let reported = log_lines(&log, "listening")[0]["address"].as_str().unwrap().to_owned();
         assert!(environment.contains(&format!("QUORATE_ADDRESS={reported}\n")), "{environment}");
-        assert!(environment.contains(&format!("QUORATE_STATUS_FILE={}\n", stage.file("status.one"))));
-        stage.is_released(&log);
-        assert!(!stage.path("status.one").exists(), "the status file is removed");
+        assert!(environment.contains(&format!("QUORATE_STATUS_FILE={}\n", fixture.file("status.one"))));
+        fixture.assert_released(&log);
+        assert!(!fixture.path("status.one").exists(), "the status file is removed");
     }
 }
 
 #[test]
 fn an_end_by_a_signal_is_passed_on_as_shells_do() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
-        let agent = stage.exec("one", &[&["--on-exit", "exit"], &shelter[..]].concat(), "kill -USR1 $$");
-        assert_eq!(agent.ended().0, Some(128 + Signal::SIGUSR1 as i32));
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
+        let agent = fixture.exec("one", &[&["--on-exit", "exit"], &isolation[..]].concat(), "kill -USR1 $$");
+        assert_eq!(agent.wait_for_exit().0, Some(128 + Signal::SIGUSR1 as i32));
     }
 }
 
@@ -60,8 +60,11 @@ fn a_command_that_cannot_be_run_is_reported_before_anybody_waits() {
             .output()
             .unwrap();
         assert_eq!(output.status.code(), Some(code), "{output:?}");
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert!(said.contains(command) && said.contains(message) && said.lines().count() == 1, "{said}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert!(
+            stderr.contains(command) && stderr.contains(message) && stderr.lines().count() == 1,
+            "{stderr}"
+        );
     }
 }
 
@@ -86,144 +89,145 @@ fn bad_options_are_usage_errors_with_what_is_allowed() {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(2), "{said}");
-        assert!(said.contains(option) && said.contains(message), "{said}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(stderr.contains(option) && stderr.contains(message), "{stderr}");
     }
 }
 
 #[test]
 fn a_job_that_would_rather_not_run_than_wait_gives_up() {
-    let stage = Stage::new(ENDLESS);
-    let leader = stage.exec("leader", &[], "touch runs; sleep 60");
-    stage.settled("runs");
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let leader = fixture.exec("leader", &[], "touch runs; sleep 60");
+    fixture.wait_for_file("runs");
     for timeout in ["0", "300ms"] {
-        let job = stage.exec("job", &["--acquire-timeout", timeout, "--on-exit", "exit"], "touch job-ran");
-        let (code, log) = job.ended();
-        let why = lines(&log, "not elected: another candidate leads");
+        let job = fixture.exec("job", &["--acquire-timeout", timeout, "--on-exit", "exit"], "touch job-ran");
+        let (code, log) = job.wait_for_exit();
+        let why = log_lines(&log, "not elected: another candidate leads");
         assert_eq!((code, why.len()), (Some(75), 1), "{timeout}: {log}");
         let until: jiff::Timestamp = why[0]["until"].as_str().unwrap().parse().unwrap();
         let left_us = until.as_microsecond() - i64::try_from(quorate_host::clock::now().wall_us).unwrap();
-        let ttl_us = i64::try_from(ENDLESS.as_micros()).unwrap();
+        let ttl_us = i64::try_from(VERY_LONG_TTL.as_micros()).unwrap();
         assert!(why[0]["leader"] == "leader" && left_us > 0 && left_us <= ttl_us, "{why:?}");
     }
     assert!(leader.leads(), "anyone who gives up disturbs nobody");
-    assert_eq!(leader.end().0, Some(128 + 15));
-    let job = stage.exec("job", &["--acquire-timeout", "0", "--on-exit", "exit"], "touch job-ran");
-    assert_eq!(job.ended().0, Some(0), "what is released can be taken by one attempt");
-    stage.settled("job-ran");
+    assert_eq!(leader.terminate().0, Some(128 + 15));
+    let job = fixture.exec("job", &["--acquire-timeout", "0", "--on-exit", "exit"], "touch job-ran");
+    assert_eq!(job.wait_for_exit().0, Some(0), "what is released can be taken by one attempt");
+    fixture.wait_for_file("job-ran");
 }
 
 /// Else a job that gives up after less than a ttl would find the same every night.
 #[test]
 fn what_a_crashed_leader_left_is_waited_out_whatever_the_limit() {
-    let stage = Stage::new(TTL);
+    let fixture = ExecFixture::new(TTL);
     for (ttl, done) in [(TTL, "first-done"), (TTL * 3, "second-done")] {
-        let crashed = Launch::new("crashed", stage.voters.urls(), ttl).start();
+        let crashed = Launch::new("crashed", fixture.voters.urls(), ttl).start();
         eventually("it leads", || crashed.leads());
         crashed.crash();
-        eventually("its lease is over", || !stage.voters.servers.iter().any(has_lease));
+        eventually("its lease is over", || !fixture.voters.servers.iter().any(has_lease));
         let options = ["--acquire-timeout", "100ms", "--on-exit", "exit"];
-        let job = stage.exec("job", &options, &format!("touch {done}"));
-        eventually("it runs", || stage.path(done).exists());
-        let (code, log) = job.ended();
+        let job = fixture.exec("job", &options, &format!("touch {done}"));
+        eventually("it runs", || fixture.path(done).exists());
+        let (code, log) = job.wait_for_exit();
         assert_eq!(code, Some(0), "{log}");
     }
 }
 
 #[test]
 fn without_a_quorum_giving_up_has_a_code_of_its_own() {
-    let stage = Stage::new(TTL);
-    stage.voters.stop(0..2);
+    let fixture = ExecFixture::new(TTL);
+    fixture.voters.stop(0..2);
     for timeout in ["0", "1s"] {
-        let job = stage.exec("job", &["--acquire-timeout", timeout], "touch job-ran");
-        let (code, log) = job.ended();
-        let why = lines(&log, "not elected: fewer than a quorum");
+        let job = fixture.exec("job", &["--acquire-timeout", timeout], "touch job-ran");
+        let (code, log) = job.wait_for_exit();
+        let why = log_lines(&log, "not elected: fewer than a quorum");
         assert_eq!((code, why.len()), (Some(69), 1), "{timeout}: {log}");
-        let was_late = lines(&log, "voter error").iter().any(|line| line["voter"] == "c");
+        let was_late = log_lines(&log, "voter error").iter().any(|line| line["voter"] == "c");
         assert!(why[0]["silent"] == "a,b" || was_late && why[0]["silent"] == "a,b,c", "{log}");
     }
-    stage.voters.resume(0..2);
-    assert!(!stage.path("job-ran").exists());
+    fixture.voters.resume(0..2);
+    assert!(!fixture.path("job-ran").exists());
 }
 
 /// consul#4439: signals while waiting were lost.
 #[test]
 fn a_standby_ends_at_once_when_told_so_well_as_a_service_and_not_well_as_a_job() {
-    let stage = Stage::new(TTL * 5);
-    let leader = stage.exec("leader", &[], "touch runs; sleep 60");
-    stage.settled("runs");
+    let fixture = ExecFixture::new(TTL * 5);
+    let leader = fixture.exec("leader", &[], "touch runs; sleep 60");
+    fixture.wait_for_file("runs");
     for (on_exit, signal, code) in [
         ("release", Signal::SIGTERM, 0),
         ("release", Signal::SIGHUP, 0),
         ("release", Signal::SIGQUIT, 0),
         ("exit", Signal::SIGINT, 75),
     ] {
-        let standby = stage.exec("standby", &["--on-exit", on_exit], "touch standby-ran");
-        eventually("it sees the leader", || standby.sees("leader"));
-        let asked = boot();
+        let standby = fixture.exec("standby", &["--on-exit", on_exit], "touch standby-ran");
+        eventually("it sees the leader", || standby.sees_leader("leader"));
+        let asked = boot_time();
         standby.signal(signal);
-        assert_eq!(standby.ended().0, Some(code), "{on_exit} {signal}");
-        assert!(since(asked) < stage.ttl, "{:?}", since(asked));
+        assert_eq!(standby.wait_for_exit().0, Some(code), "{on_exit} {signal}");
+        assert!(since(asked) < fixture.ttl, "{:?}", since(asked));
     }
-    assert!(leader.leads() && !stage.path("standby-ran").exists());
+    assert!(leader.leads() && !fixture.path("standby-ran").exists());
 }
 
 #[test]
 fn after_its_end_the_command_runs_again_with_a_new_term_and_a_pause() {
-    let stage = Stage::new(STEADY);
-    let agent = stage.exec("one", &[], "echo $QUORATE_TERM >> terms; exit 3");
-    eventually("three runs", || stage.text("terms").lines().count() >= 3);
-    let terms: Vec<u64> = stage.text("terms").lines().map(|line| line.parse().unwrap()).collect();
+    let fixture = ExecFixture::new(LONG_TTL);
+    let agent = fixture.exec("one", &[], "echo $QUORATE_TERM >> terms; exit 3");
+    eventually("three runs", || fixture.read_file("terms").lines().count() >= 3);
+    let terms: Vec<u64> = fixture.read_file("terms").lines().map(|line| line.parse().unwrap()).collect();
     assert!(terms.is_sorted() && terms.windows(2).all(|pair| pair[0] < pair[1]), "{terms:?}");
     eventually("all have ended", || agent.metric("quorate_worker_stops_total{how=\"exited\"}") >= 3.0);
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert_eq!(code, Some(0), "no command was running:\n{log}");
-    let pauses: Vec<_> = lines(&log, "handing over").iter().map(|line| line["pause_ms"].clone()).collect();
+    let pauses: Vec<_> =
+        log_lines(&log, "handing over").iter().map(|line| line["pause_ms"].clone()).collect();
     assert_eq!(pauses[..2], [1_000, 2_000]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn with_hold_a_candidate_leads_on_without_the_command() {
-    let stage = Stage::new(TTL);
-    let agent = stage.exec("one", &["--on-exit", "hold"], "touch ran");
-    stage.settled("ran");
+    let fixture = ExecFixture::new(TTL);
+    let agent = fixture.exec("one", &["--on-exit", "hold"], "touch ran");
+    fixture.wait_for_file("ran");
     eventually("the command has ended", || agent.metric("quorate_worker_stops_total{how=\"exited\"}") >= 1.0);
     let term = agent.term();
     throughout(TTL + TTL / 2, || assert!(agent.leads()));
     assert_eq!(agent.term(), term);
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 fn a_loss_ends_who_wants_to_end_then_and_others_campaign_again() {
-    let stage = Stage::for_killing();
-    let leader = stage.exec("one", &["--on-lost", "exit"], "touch once; exec sleep 60");
-    stage.settled("once");
-    stage.voters.stop(0..2);
-    let (code, log) = leader.ended();
+    let fixture = ExecFixture::with_wide_fence_margin();
+    let leader = fixture.exec("one", &["--on-lost", "exit"], "touch once; exec sleep 60");
+    fixture.wait_for_file("once");
+    fixture.voters.stop(0..2);
+    let (code, log) = leader.wait_for_exit();
     assert_eq!((code, count(&log, "lost")), (Some(75), 1), "{log}");
-    stage.voters.resume(0..2);
+    fixture.voters.resume(0..2);
 
-    let again = stage.exec("two", &[], "echo $QUORATE_TERM >> terms; exec sleep 60");
-    eventually("it runs", || stage.text("terms").lines().count() == 1);
-    stage.voters.stop(0..2);
-    again.logged("command ended");
-    stage.voters.resume(0..2);
-    eventually("it runs again", || stage.text("terms").lines().count() == 2);
+    let again = fixture.exec("two", &[], "echo $QUORATE_TERM >> terms; exec sleep 60");
+    eventually("it runs", || fixture.read_file("terms").lines().count() == 1);
+    fixture.voters.stop(0..2);
+    again.wait_for_log("command ended");
+    fixture.voters.resume(0..2);
+    eventually("it runs again", || fixture.read_file("terms").lines().count() == 2);
     assert!(again.metric("quorate_transitions_total{reason=\"lapsed\"}") >= 1.0, "a loss is told as one");
-    assert_eq!(again.end().0, Some(128 + 15));
+    assert_eq!(again.terminate().0, Some(128 + 15));
 }
 
 #[test]
 fn signals_that_mean_nothing_to_us_reach_the_command() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
         let line = "rm -f got; for name in HUP USR1 USR2 WINCH; do trap \"echo $name >> got\" $name; done; \
                     touch ready; while :; do sleep 0.05; done";
-        let agent = stage.exec("one", &shelter, line);
-        stage.settled("ready");
+        let agent = fixture.exec("one", &isolation, line);
+        fixture.wait_for_file("ready");
         for (name, signal) in [
             ("HUP", Signal::SIGHUP),
             ("USR1", Signal::SIGUSR1),
@@ -231,62 +235,63 @@ fn signals_that_mean_nothing_to_us_reach_the_command() {
             ("WINCH", Signal::SIGWINCH),
         ] {
             agent.signal(signal);
-            eventually(name, || stage.text("got").lines().any(|line| line == name));
+            eventually(name, || fixture.read_file("got").lines().any(|line| line == name));
         }
         assert!(agent.leads());
-        assert_eq!(agent.end().0, Some(128 + 15));
-        std::fs::remove_file(stage.path("ready")).unwrap();
+        assert_eq!(agent.terminate().0, Some(128 + 15));
+        std::fs::remove_file(fixture.path("ready")).unwrap();
     }
 }
 
 #[test]
 fn a_command_that_dies_of_a_signal_that_was_handed_on_ends_us_as_well() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
-        let agent = stage.exec("one", &shelter, "touch ready; exec sleep 60");
-        stage.settled("ready");
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
+        let agent = fixture.exec("one", &isolation, "touch ready; exec sleep 60");
+        fixture.wait_for_file("ready");
         agent.signal(Signal::SIGHUP);
-        let (code, log) = agent.ended();
+        let (code, log) = agent.wait_for_exit();
         assert_eq!((code, count(&log, "released")), (Some(128 + 1), 1), "{log}");
-        std::fs::remove_file(stage.path("ready")).unwrap();
+        std::fs::remove_file(fixture.path("ready")).unwrap();
     }
 }
 
 /// It handled the signal, and ends by itself after the time that it would have had to stop.
 #[test]
 fn a_signal_that_was_handed_on_long_ago_is_not_what_a_command_ends_by() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let line = "echo $QUORATE_TERM >> terms; test -e again && exec sleep 60; trap 'touch handled' HUP; touch ready; \
                 while test ! -e handled; do sleep 0.05; done; sleep 2; touch again; exit 129";
-    let agent = stage.launch("one", &[], line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "200ms").start();
-    stage.settled("ready");
+    let agent = fixture.launch("one", &[], line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "200ms").start();
+    fixture.wait_for_file("ready");
     agent.signal(Signal::SIGHUP);
-    eventually("it runs again", || stage.text("terms").lines().count() == 2);
+    eventually("it runs again", || fixture.read_file("terms").lines().count() == 2);
     // So short a drain may end in a kill.
-    let (code, log) = agent.end();
+    let (code, log) = agent.terminate();
     assert!([Some(128 + 15), Some(128 + 9)].contains(&code), "{code:?}: {log}");
 }
 
 #[test]
 fn a_second_signal_ends_at_once_with_the_command() {
-    let stage = Stage::new(TTL);
-    for shelter in shelters() {
-        let agent = stage.exec("one", &shelter, "trap '' TERM; touch ready; while :; do sleep 0.05; done");
-        stage.settled("ready");
+    let fixture = ExecFixture::new(TTL);
+    for isolation in isolation_modes() {
+        let agent =
+            fixture.exec("one", &isolation, "trap '' TERM; touch ready; while :; do sleep 0.05; done");
+        fixture.wait_for_file("ready");
         agent.signal(Signal::SIGTERM);
         eventually("the end has begun", || !agent.leads());
         agent.signal(Signal::SIGINT);
-        assert_eq!(agent.ended().0, Some(128 + 2));
-        assert!(stage.work("one").is_empty(), "{:?}", stage.work("one"));
-        std::fs::remove_file(stage.path("ready")).unwrap();
+        assert_eq!(agent.wait_for_exit().0, Some(128 + 2));
+        assert!(fixture.work_processes("one").is_empty(), "{:?}", fixture.work_processes("one"));
+        std::fs::remove_file(fixture.path("ready")).unwrap();
     }
 }
 
 /// The exports of one `exec` are not orders for another inside (ADR 0009).
 #[test]
 fn a_candidate_inside_a_command_follows_its_own_file() {
-    let stage = Stage::new(STEADY);
-    let voters = stage.voters.urls().into_iter().zip(LETTERS).take(3);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let voters = fixture.voters.urls().into_iter().zip(VOTER_NAMES).take(3);
     let voters: Vec<_> = voters
         .map(|((_, url), name)| {
             format!(
@@ -299,23 +304,23 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
     let file = format!(
         "election: inner\ntiming: {{ttl: 10s}}\nhttp: {{listen: \"127.0.0.1:0\"}}\nvoters:\n{voters}"
     );
-    std::fs::write(stage.path("inner.yaml"), file).unwrap();
+    std::fs::write(fixture.path("inner.yaml"), file).unwrap();
     let binary = env!("CARGO_BIN_EXE_quorate");
     let line = format!(
         "{binary} exec --config inner.yaml --on-exit exit --log-level error -- \
          sh -c 'echo $QUORATE_ELECTION ${{QUORATE_STATUS_FILE:-none}} > inner'"
     );
-    let (code, log) = stage.exec("outer", &["--on-exit", "exit"], &line).ended();
-    assert_eq!((code, stage.text("inner").as_str()), (Some(0), "inner none\n"), "{log}");
+    let (code, log) = fixture.exec("outer", &["--on-exit", "exit"], &line).wait_for_exit();
+    assert_eq!((code, fixture.read_file("inner").as_str()), (Some(0), "inner none\n"), "{log}");
 }
 
 /// `helm install --wait` must not succeed with a command that crashes at start.
 #[test]
 #[ignore = "slow"]
 fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let line = "test -e repaired && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";
-    let agent = stage.exec("one", &[], line);
+    let agent = fixture.exec("one", &[], line);
     let is_not_ready = |reason: &str| {
         eventually(reason, || {
             let (code, response) = agent.send_request("/readyz");
@@ -325,21 +330,21 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     };
     is_not_ready("the command failed");
     // Otherwise the next try may be over between two requests.
-    std::fs::write(stage.path("wait"), "").unwrap();
+    std::fs::write(fixture.path("wait"), "").unwrap();
     is_not_ready("may still crash at start");
-    std::fs::remove_file(stage.path("wait")).unwrap();
+    std::fs::remove_file(fixture.path("wait")).unwrap();
     is_not_ready("the command failed");
-    let reported = agent.logged("the command failed");
+    let reported = agent.wait_for_log("the command failed");
     assert_eq!((&reported[0]["level"], &reported[0]["code"]), (&"WARN".into(), &3.into()), "{reported:?}");
-    std::fs::write(stage.path("repaired"), "").unwrap();
+    std::fs::write(fixture.path("repaired"), "").unwrap();
     eventually("it works", || agent.code("/readyz") == 200 && agent.leads());
 }
 
 #[test]
 fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
     for option in ["--hold-at-least=10m", "--on-exit=hold"] {
-        let stage = Stage::new(STEADY);
-        let agent = stage.exec("one", &[option], "exit 3");
+        let fixture = ExecFixture::new(LONG_TTL);
+        let agent = fixture.exec("one", &[option], "exit 3");
         eventually(option, || {
             let (code, response) = agent.send_request("/readyz");
             assert_eq!(code, 503, "{response}");
@@ -352,30 +357,30 @@ fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
 /// remedy.
 #[test]
 fn a_candidate_is_not_ready_in_the_pause_after_its_command_failed() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let line = "until test -e broken; do sleep 0.1; done; test -e slow && sleep 2; exit 3";
-    let agent = stage.exec("one", &[], line);
+    let agent = fixture.exec("one", &[], line);
     eventually("the command has worked", || agent.code("/readyz") == 200);
-    std::fs::write(stage.path("broken"), "").unwrap();
+    std::fs::write(fixture.path("broken"), "").unwrap();
     eventually("it is not ready, and says why", || {
         let (code, response) = agent.send_request("/readyz");
         code == 503 && response.contains("the command failed")
     });
     // A try is then long enough to be seen, and too short to count as working.
-    std::fs::write(stage.path("slow"), "").unwrap();
+    std::fs::write(fixture.path("slow"), "").unwrap();
     eventually("it is ready again", || agent.code("/readyz") == 200);
 }
 
 #[test]
 fn a_command_that_ends_well_or_was_asked_to_is_not_a_failure() {
-    let stage = Stage::new(STEADY);
-    let well = stage.exec("one", &[], "echo >>runs; exit 0");
-    eventually("it runs again", || stage.text("runs").len() >= 2);
-    assert_eq!(well.code("/readyz"), 200);
-    assert_eq!(count(&well.end().1, "the command failed"), 0);
-    let asked = stage.exec("two", &[], "touch asked; exec sleep 60");
-    stage.settled("asked");
-    let (code, log) = asked.end();
+    let fixture = ExecFixture::new(LONG_TTL);
+    let succeeding = fixture.exec("one", &[], "echo >>runs; exit 0");
+    eventually("it runs again", || fixture.read_file("runs").len() >= 2);
+    assert_eq!(succeeding.code("/readyz"), 200);
+    assert_eq!(count(&succeeding.terminate().1, "the command failed"), 0);
+    let asked = fixture.exec("two", &[], "touch asked; exec sleep 60");
+    fixture.wait_for_file("asked");
+    let (code, log) = asked.terminate();
     assert_eq!((code, count(&log, "the command failed")), (Some(143), 0), "{log}");
 }
 
@@ -385,24 +390,25 @@ const JOB: [&str; 4] = ["exec", "--election=x", "--listen=127.0.0.1:0", "--on-ex
 /// Anyone who reads a pipe a second time finds nothing in it, and would lead under the default key prefix.
 #[test]
 fn a_configuration_from_a_pipe_counts_wherever_it_is_named() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let voters_with_a_new_term = |memory: &str| {
-        let highest = stage.voters.servers.iter().map(|server| server.command(&["HGET", memory, ":highest"]));
-        highest.map(|term| term.unwrap().parse::<u64>().unwrap()).filter(|term| *term > FORMER_TERM).count()
+        let highest =
+            fixture.voters.servers.iter().map(|server| server.command(&["HGET", memory, ":highest"]));
+        highest.map(|term| term.unwrap().parse::<u64>().unwrap()).filter(|term| *term > SEEDED_TERM).count()
     };
     for named in ["variable", "flag"] {
         // Voters without a memory under this prefix could vote only after a ttl.
         let memory = format!("{named}:memory");
-        for server in &stage.voters.servers {
+        for server in &fixture.voters.servers {
             assert_eq!(server.command(&["COPY", "quorate:memory", &memory]).unwrap(), "1");
         }
-        let mut command = tolerant_quorate(&JOB, &stage.voters);
+        let mut command = quorate_with_long_timeout(&JOB, &fixture.voters);
         match named {
             "flag" => command.args(["--config", "/dev/stdin"]),
             _ => command.env("QUORATE_CONFIG", "/dev/stdin"),
         };
         let mut exec =
-            command.args(["--", "true"]).stdin(Stdio::piped()).stderr(stage.errors()).spawn().unwrap();
+            command.args(["--", "true"]).stdin(Stdio::piped()).stderr(fixture.stderr_file()).spawn().unwrap();
         writeln!(exec.stdin.take().unwrap(), "keyPrefix: {named}").unwrap();
         assert_eq!(exec.wait().unwrap().code(), Some(0), "{named}");
         assert!(voters_with_a_new_term(&memory) >= 2, "{named}");
@@ -413,14 +419,14 @@ fn a_configuration_from_a_pipe_counts_wherever_it_is_named() {
 /// As execvp(3) does, which goes on behind a script whose interpreter is missing, and knows two places without a `PATH`.
 #[test]
 fn a_command_is_looked_for_where_the_system_will_look() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     for (folder, interpreter) in [("first", "/no/such/shell"), ("second", "/usr/bin/env sh")] {
-        std::fs::create_dir(stage.path(folder)).unwrap();
-        write_program(&stage.path(folder).join("job"), &format!("#!{interpreter}\nexit 7\n"));
+        std::fs::create_dir(fixture.path(folder)).unwrap();
+        write_program(&fixture.path(folder).join("job"), &format!("#!{interpreter}\nexit 7\n"));
     }
-    let path = format!("{}:{}:/usr/bin:/bin", stage.file("first"), stage.file("second"));
-    for (path, job) in [(Some(path), "job".to_owned()), (None, stage.file("second/job"))] {
-        let mut command = tolerant_quorate(&JOB, &stage.voters);
+    let path = format!("{}:{}:/usr/bin:/bin", fixture.file("first"), fixture.file("second"));
+    for (path, job) in [(Some(path), "job".to_owned()), (None, fixture.file("second/job"))] {
+        let mut command = quorate_with_long_timeout(&JOB, &fixture.voters);
         command.envs(path.map(|path| ("PATH", path)));
         let output = command.args(["--", &job]).output().unwrap();
         let reported = String::from_utf8_lossy(&output.stderr);
@@ -430,9 +436,9 @@ fn a_command_is_looked_for_where_the_system_will_look() {
 
 #[test]
 fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_named() {
-    let stage = Stage::new(TTL);
-    write_program(&stage.path("job"), "#!/bin/sh\r\nexit 0\r\n");
-    let job = stage.file("job");
+    let fixture = ExecFixture::new(TTL);
+    write_program(&fixture.path("job"), "#!/bin/sh\r\nexit 0\r\n");
+    let job = fixture.file("job");
     let line = format!("{job} now");
     for options in [
         &["--", &job][..],
@@ -440,7 +446,7 @@ fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_
         &["--promote", &line, "--demote", "true", "--", "true"],
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-        let voters = stage.voters.urls().into_iter().map(|(name, url)| format!("--voter={name}={url}"));
+        let voters = fixture.voters.urls().into_iter().map(|(name, url)| format!("--voter={name}={url}"));
         let output = command.args(["exec", "--election=x"]).args(voters).args(options).output().unwrap();
         let reported = String::from_utf8_lossy(&output.stderr);
         assert_eq!(
@@ -453,10 +459,11 @@ fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_
 
 #[test]
 fn a_job_that_can_never_lead_as_it_is_configured_reports_that_reason() {
-    let stage = Stage::new(STEADY);
-    let leader = stage.exec("leader", &[], "sleep 60");
+    let fixture = ExecFixture::new(LONG_TTL);
+    let leader = fixture.exec("leader", &[], "sleep 60");
     eventually("the voters store the list", || leader.holds(3));
-    let other_list = ["a", "b", "d"].into_iter().zip(stage.voters.urls()).map(|(name, (_, url))| (name, url));
+    let other_list =
+        ["a", "b", "d"].into_iter().zip(fixture.voters.urls()).map(|(name, (_, url))| (name, url));
     let job = [&JOB[..], &["--acquire-timeout=0"]].concat();
     let output = quorate(&job, other_list).args(["--", "true"]).output();
     let log = String::from_utf8(output.unwrap().stderr).unwrap();

@@ -7,27 +7,27 @@ use std::thread;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Launch, NOWHERE, boot, eventually, is_held};
+use quorate_testkit::candidate::{Launch, UNREACHABLE_VOTERS, boot_time, eventually, is_held};
 use serde_json::Value;
 
 use crate::TTL;
-use crate::harness::Stage;
+use crate::harness::ExecFixture;
 
-fn status(stage: &Stage) -> Value {
-    serde_json::from_str(&stage.text("status")).unwrap_or_default()
+fn status(fixture: &ExecFixture) -> Value {
+    serde_json::from_str(&fixture.read_file("status")).unwrap_or_default()
 }
 
-fn candidate(stage: &Stage, identity: &str) -> Launch {
-    Launch::new(identity, stage.voters.urls().into_iter().take(3), TTL)
+fn candidate(fixture: &ExecFixture, identity: &str) -> Launch {
+    Launch::new(identity, fixture.voters.urls().into_iter().take(3), TTL)
 }
 
 #[test]
 fn the_status_file_is_whole_at_any_instant_follows_renewals_and_goes_with_its_process() {
-    let stage = Stage::new(TTL);
-    let agent = candidate(&stage, "one").flag("--status-file", &stage.file("status")).start();
-    let is_over = Arc::new(AtomicBool::new(false));
-    let path = stage.path("status");
-    let over = Arc::clone(&is_over);
+    let fixture = ExecFixture::new(TTL);
+    let agent = candidate(&fixture, "one").flag("--status-file", &fixture.file("status")).start();
+    let should_stop = Arc::new(AtomicBool::new(false));
+    let path = fixture.path("status");
+    let over = Arc::clone(&should_stop);
     let reader = thread::spawn(move || {
         let mut deadlines = Vec::new();
         while !over.load(Ordering::SeqCst) {
@@ -43,15 +43,15 @@ fn the_status_file_is_whole_at_any_instant_follows_renewals_and_goes_with_its_pr
         deadlines
     });
     let deadline = |status: &Value| Duration::from_nanos(status["bootDeadlineNs"].as_u64().unwrap_or(0));
-    eventually("it leads", || status(&stage)["phase"] == "leading");
-    let first = status(&stage);
+    eventually("it leads", || status(&fixture)["phase"] == "leading");
+    let first = status(&fixture);
     assert_eq!(first["term"].as_u64(), agent.term());
     assert_eq!(first["leader"]["identity"], "one");
-    let left = deadline(&first).saturating_sub(boot());
+    let left = deadline(&first).saturating_sub(boot_time());
     assert!(left < TTL, "{left:?}");
-    eventually("renewals are written", || deadline(&status(&stage)) > deadline(&first) + TTL / 2);
-    assert_eq!(agent.end().0, Some(0));
-    is_over.store(true, Ordering::SeqCst);
+    eventually("renewals are written", || deadline(&status(&fixture)) > deadline(&first) + TTL / 2);
+    assert_eq!(agent.terminate().0, Some(0));
+    should_stop.store(true, Ordering::SeqCst);
     let deadlines = reader.join().unwrap();
     // Reckoned anew at each writing, from two clocks: it is earlier if the process had to wait between reading them.
     let is_sorted = deadlines
@@ -59,53 +59,55 @@ fn the_status_file_is_whole_at_any_instant_follows_renewals_and_goes_with_its_pr
         .all(|pair| Duration::from_nanos(pair[0]) <= Duration::from_nanos(pair[1]) + TTL / 10);
     assert!(deadlines.len() >= 2 && is_sorted, "{deadlines:?}");
     let left: Vec<_> =
-        fs::read_dir(stage.path("")).unwrap().flatten().map(|entry| entry.file_name()).collect();
+        fs::read_dir(fixture.path("")).unwrap().flatten().map(|entry| entry.file_name()).collect();
     assert!(left.is_empty(), "{left:?}");
 }
 
 #[test]
 fn the_lease_is_released_only_after_the_file_has_ceased_to_say_leader() {
-    let stage = Stage::new(TTL);
-    let agent = candidate(&stage, "one").flag("--status-file", &stage.file("status")).start();
-    eventually("it leads", || status(&stage)["role"] == "leader");
+    let fixture = ExecFixture::new(TTL);
+    let agent = candidate(&fixture, "one").flag("--status-file", &fixture.file("status")).start();
+    eventually("it leads", || status(&fixture)["role"] == "leader");
     // A voter that it does not hold yet shows the release before.
-    eventually("it holds them all", || agent.holds(stage.voters.servers.len()));
+    eventually("it holds them all", || agent.holds(fixture.voters.servers.len()));
     agent.signal(Signal::SIGTERM);
     loop {
-        let is_released = !stage.voters.servers.iter().all(is_held);
-        let says_leader = status(&stage)["role"] == "leader";
+        let is_released = !fixture.voters.servers.iter().all(is_held);
+        let says_leader = status(&fixture)["role"] == "leader";
         assert!(!(is_released && says_leader), "another may lead, and the file says that this one does");
         if is_released {
             break;
         }
     }
-    assert_eq!(agent.ended().0, Some(0));
+    assert_eq!(agent.wait_for_exit().0, Some(0));
 }
 
 /// Why a reader checks the deadline: who is stopped cannot take its word back.
 #[test]
 fn what_a_stopped_process_left_says_leader_for_ever_and_only_the_deadline_tells() {
-    let stage = Stage::new(TTL);
-    let first = candidate(&stage, "first").flag("--status-file", &stage.file("status")).start();
-    eventually("it leads", || status(&stage)["role"] == "leader");
-    let second = candidate(&stage, "second").start();
-    eventually("it is seen", || second.sees("first"));
+    let fixture = ExecFixture::new(TTL);
+    let first = candidate(&fixture, "first").flag("--status-file", &fixture.file("status")).start();
+    eventually("it leads", || status(&fixture)["role"] == "leader");
+    let second = candidate(&fixture, "second").start();
+    eventually("it is seen", || second.sees_leader("first"));
     first.signal(Signal::SIGSTOP);
     eventually("another leads", || second.leads());
-    let left = status(&stage);
+    let left = status(&fixture);
     assert_eq!(
         (&left["role"], &left["phase"]),
         (&"leader".into(), &"leading".into()),
         "two say that they lead"
     );
     let deadline = Duration::from_nanos(left["bootDeadlineNs"].as_u64().unwrap());
-    assert!(deadline < boot(), "but one of them did so until {deadline:?} only");
+    assert!(deadline < boot_time(), "but one of them did so until {deadline:?} only");
     first.signal(Signal::SIGCONT);
-    eventually("it says so itself", || status(&stage)["role"] == "standby");
+    eventually("it says so itself", || status(&fixture)["role"] == "standby");
 }
 
 #[test]
 fn a_status_file_that_cannot_be_written_is_reported_before_anything_begins() {
-    let said = Launch::new("one", NOWHERE, TTL).flag("--status-file", "/no/such/place/status").refused(64);
-    assert!(said.contains("statusFile: /no/such/place/status"), "{said}");
+    let stderr = Launch::new("one", UNREACHABLE_VOTERS, TTL)
+        .flag("--status-file", "/no/such/place/status")
+        .assert_refused(64);
+    assert!(stderr.contains("statusFile: /no/such/place/status"), "{stderr}");
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{boot, eventually, since};
+use quorate_testkit::candidate::{boot_time, eventually, since};
 
 use crate::TTL;
 use quorate_testkit::not_tested;
@@ -26,7 +26,7 @@ impl Freezer {
     /// Nothing if there is no such control group to be made, which is told.
     pub fn new(version: Version, name: &str) -> Option<Self> {
         let mounts = fs::read_to_string("/proc/mounts").unwrap();
-        let is_it = |line: &&str| {
+        let is_match = |line: &&str| {
             let fields: Vec<_> = line.split(' ').collect();
             match version {
                 Version::V1 => {
@@ -35,17 +35,17 @@ impl Freezer {
                 Version::V2 => fields[2] == "cgroup2",
             }
         };
-        let root = mounts.lines().find(is_it).and_then(|line| line.split(' ').nth(1));
+        let root = mounts.lines().find(is_match).and_then(|line| line.split(' ').nth(1));
         let name = format!("quorate-{name}-{}", std::process::id());
         let freezer = Self { version, path: PathBuf::from(root.unwrap_or("/nowhere")).join(name) };
-        if fs::create_dir(&freezer.path).is_err() || !freezer.switch().exists() {
+        if fs::create_dir(&freezer.path).is_err() || !freezer.control_file().exists() {
             not_tested(&format!("freezing: run as root on a host where cgroup {version:?} is mounted"));
             return None;
         }
         Some(freezer)
     }
 
-    fn switch(&self) -> PathBuf {
+    fn control_file(&self) -> PathBuf {
         self.path.join(match self.version {
             Version::V1 => "freezer.state",
             Version::V2 => "cgroup.freeze",
@@ -61,7 +61,7 @@ impl Freezer {
             Version::V1 => ("FROZEN", "freezer.state", "FROZEN"),
             Version::V2 => ("1", "cgroup.events", "frozen 1"),
         };
-        fs::write(self.switch(), word).unwrap();
+        fs::write(self.control_file(), word).unwrap();
         let shown_in = self.path.join(shown_in);
         eventually("frozen", || fs::read_to_string(&shown_in).unwrap().contains(shown));
     }
@@ -72,7 +72,7 @@ impl Freezer {
             Version::V2 => "0",
         };
         // It may be thawed already.
-        let _ = fs::write(self.switch(), word);
+        let _ = fs::write(self.control_file(), word);
     }
 }
 
@@ -80,7 +80,7 @@ impl Drop for Freezer {
     fn drop(&mut self) {
         self.thaw();
         // Corpses leave it with their reaping.
-        let begun = boot();
+        let begun = boot_time();
         while fs::remove_dir(&self.path).is_err() && since(begun) < TTL {
             std::thread::sleep(std::time::Duration::from_millis(5));
         }

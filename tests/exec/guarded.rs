@@ -4,24 +4,24 @@ use std::process::Command;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{children, eventually, lines};
+use quorate_testkit::candidate::{children, eventually, log_lines};
 use quorate_testkit::process::Process;
 
-use crate::harness::{ERRORS, GROUP, Stage, send, shelters};
-use crate::{STEADY, TTL};
+use crate::harness::{ExecFixture, PROCESS_GROUP, STDERR_FILE, isolation_modes, send_signal};
+use crate::{LONG_TTL, TTL};
 
 /// Each would keep a channel of ours open, or let the work wait for signals in our stead.
 #[test]
 #[ignore = "slow"]
 fn the_command_inherits_no_descriptor_of_ours() {
-    for shelter in shelters() {
-        let stage = Stage::new(STEADY);
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(LONG_TTL);
         let list = r#"python3 -c 'import os; print([n for n in range(256) if os.path.exists(f"/proc/self/fd/{n}")])'"#;
         let plain = Command::new("sh").args(["-c", &format!("{list}; true")]).output().unwrap();
-        let agent = stage.exec("one", &shelter, &format!("{list} > listed; mv listed fds; sleep 60"));
-        stage.settled("fds");
-        assert_eq!(stage.text("fds"), String::from_utf8(plain.stdout).unwrap(), "{shelter:?}");
-        assert_eq!(agent.end().0, Some(143));
+        let agent = fixture.exec("one", &isolation, &format!("{list} > listed; mv listed fds; sleep 60"));
+        fixture.wait_for_file("fds");
+        assert_eq!(fixture.read_file("fds"), String::from_utf8(plain.stdout).unwrap(), "{isolation:?}");
+        assert_eq!(agent.terminate().0, Some(143));
     }
 }
 
@@ -29,39 +29,40 @@ fn the_command_inherits_no_descriptor_of_ours() {
 #[test]
 #[ignore = "slow"]
 fn a_standby_that_is_told_to_end_at_once_ends_well() {
-    for (shelter, signal) in
-        shelters().into_iter().flat_map(|shelter| [(shelter, Signal::SIGTERM), (shelter, Signal::SIGQUIT)])
+    for (isolation, signal) in isolation_modes()
+        .into_iter()
+        .flat_map(|isolation| [(isolation, Signal::SIGTERM), (isolation, Signal::SIGQUIT)])
     {
-        let stage = Stage::new(TTL);
+        let fixture = ExecFixture::new(TTL);
         // However late we are, it does not lead yet.
-        stage.voters.stop(0..2);
-        let mut child = Process(stage.launch("one", &shelter, "sleep 60").spawn());
+        fixture.voters.stop(0..2);
+        let mut child = Process(fixture.launch("one", &isolation, "sleep 60").spawn());
         let guardian = child.pid();
         let is_elector = |pid: &Pid| {
             std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name == "quorate\n")
         };
         // From the first moment at which it is called so it has begun as the elector.
         eventually("an elector", || children(guardian).iter().any(is_elector));
-        send(guardian, signal);
+        send_signal(guardian, signal);
         assert_eq!(child.wait().unwrap().code(), Some(0), "{signal}");
-        stage.voters.resume(0..2);
+        fixture.voters.resume(0..2);
     }
 }
 
 /// Container engines hide parts of it, which a new one would show.
 #[test]
 fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
-    if shelters().len() < 2 {
+    if isolation_modes().len() < 2 {
         return;
     }
     let hide = "mount --bind /dev/null /proc/timer_list && exec \"$@\"";
     for (hidden, expected) in [(hide, false), ("exec \"$@\"", true)] {
-        let stage = Stage::new(TTL);
-        let launch = stage.launch("one", &[], "sleep 60");
-        let agent = launch.under("unshare", &["--mount", "sh", "-c", hidden, "sh"]).start();
-        let reported = lines(&agent.log(), "protections");
+        let fixture = ExecFixture::new(TTL);
+        let launch = fixture.launch("one", &[], "sleep 60");
+        let agent = launch.wrapped_in("unshare", &["--mount", "sh", "-c", hidden, "sh"]).start();
+        let reported = log_lines(&agent.log(), "protections");
         assert_eq!(reported[0]["pid_namespace"], expected, "{reported:?}");
-        agent.end();
+        agent.terminate();
     }
 }
 
@@ -70,11 +71,12 @@ fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
 #[ignore = "slow"]
 fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
-    for shelter in shelters() {
-        let stage = Stage::new(STEADY);
-        let options = [&shelter[..], &["--on-exit", "exit"]].concat();
-        let agent = stage.launch("one", &options, "exit 7").under("python3", &["-c", ignoring]).start();
-        assert_eq!(agent.ended().0, Some(7));
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(LONG_TTL);
+        let options = [&isolation[..], &["--on-exit", "exit"]].concat();
+        let agent =
+            fixture.launch("one", &options, "exit 7").wrapped_in("python3", &["-c", ignoring]).start();
+        assert_eq!(agent.wait_for_exit().0, Some(7));
     }
 }
 
@@ -82,14 +84,15 @@ fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children()
 #[test]
 #[ignore = "needs python3"]
 fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_election() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let terminal = "import os, pty, sys; os.dup2(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND), 1); \
                     pty.spawn(['sh', '-c', 'stty tostop; exec \"$0\" \"$@\"'] + sys.argv[2:])";
-    let launch = stage.launch("one", &GROUP, "touch ready; sleep 60");
-    let mut child = Process(launch.under("python3", &["-c", terminal, &stage.file(ERRORS)]).spawn());
-    stage.settled("ready");
+    let launch = fixture.launch("one", &PROCESS_GROUP, "touch ready; sleep 60");
+    let mut child =
+        Process(launch.wrapped_in("python3", &["-c", terminal, &fixture.file(STDERR_FILE)]).spawn());
+    fixture.wait_for_file("ready");
     // The terminal is gone with the process that made it, and so are all who were started in it.
     child.kill().unwrap();
     child.wait().unwrap();
-    eventually("nothing is left", || stage.work("one").is_empty());
+    eventually("nothing is left", || fixture.work_processes("one").is_empty());
 }

@@ -10,18 +10,18 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, Launch, Voters, children, count, eventually, has_lease, is_held};
 use quorate_testkit::not_tested;
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{STEADY, TTL};
+use crate::{LONG_TTL, TTL};
 
 /// What keeps the descendants together.
-pub const GROUP: [&str; 2] = ["--pid-namespace", "never"];
-pub const NAMESPACE: [&str; 2] = ["--pid-namespace", "always"];
+pub const PROCESS_GROUP: [&str; 2] = ["--pid-namespace", "never"];
+pub const PID_NAMESPACE: [&str; 2] = ["--pid-namespace", "always"];
 
 /// What can be had here of the two.
-pub fn shelters() -> Vec<[&'static str; 2]> {
+pub fn isolation_modes() -> Vec<[&'static str; 2]> {
     static CAN_UNSHARE: LazyLock<bool> = LazyLock::new(|| {
         let made = Command::new("unshare").args(["--pid", "--mount", "--fork", "true"]).output();
         let can = made.is_ok_and(|output| output.status.success());
@@ -30,22 +30,22 @@ pub fn shelters() -> Vec<[&'static str; 2]> {
         }
         can
     });
-    if *CAN_UNSHARE { vec![GROUP, NAMESPACE] } else { vec![GROUP] }
+    if *CAN_UNSHARE { vec![PROCESS_GROUP, PID_NAMESPACE] } else { vec![PROCESS_GROUP] }
 }
 
 /// As much of both as fits in the ttl: a machine that is busy building kills late.
-pub const GRACE: Duration = Duration::from_millis(500);
-pub const MARGIN: Duration = Duration::from_millis(500);
+pub const STOP_GRACE: Duration = Duration::from_millis(500);
+pub const FENCE_MARGIN: Duration = Duration::from_millis(500);
 /// Longer than the ttl.
-pub const DRAIN: Duration = Duration::from_secs(6);
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Finds the processes of one test, whatever they did to leave their parents.
-pub const TAG: &str = "TEST_OF_QUORATE";
+pub const TAG_VARIABLE: &str = "TEST_OF_QUORATE";
 /// The file with the error output that is not in the log of an [`Agent`].
-pub const ERRORS: &str = "errors";
+pub const STDERR_FILE: &str = "errors";
 
 /// Real servers, and a directory that the work may write to.
-pub struct Stage {
+pub struct ExecFixture {
     pub voters: Voters,
     pub ttl: Duration,
     pub grace: Duration,
@@ -53,24 +53,24 @@ pub struct Stage {
     directory: TempDir,
 }
 
-impl Stage {
+impl ExecFixture {
     pub fn new(ttl: Duration) -> Self {
-        Self::with(ttl, GRACE, MARGIN)
+        Self::with(ttl, STOP_GRACE, FENCE_MARGIN)
     }
 
     /// For work that is killed anyway: the fence gets the widest margin that the ttl allows.
-    pub fn for_killing() -> Self {
-        Self::with(TTL, GRACE / 2, TTL / 4)
+    pub fn with_wide_fence_margin() -> Self {
+        Self::with(TTL, STOP_GRACE / 2, TTL / 4)
     }
 
     /// For work that has to do something in its grace after a lapse.
-    pub fn for_stopping() -> Self {
-        Self::with(Duration::from_secs(4), GRACE * 3 / 2, MARGIN * 3 / 2)
+    pub fn with_long_stop_grace() -> Self {
+        Self::with(Duration::from_secs(4), STOP_GRACE * 3 / 2, FENCE_MARGIN * 3 / 2)
     }
 
     fn with(ttl: Duration, grace: Duration, margin: Duration) -> Self {
         Self {
-            voters: Voters::experienced(3, ttl),
+            voters: Voters::warmed_up(3, ttl),
             ttl,
             grace,
             margin,
@@ -88,16 +88,16 @@ impl Stage {
         self.path(name).to_str().unwrap().to_owned()
     }
 
-    pub fn text(&self, name: &str) -> String {
+    pub fn read_file(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).unwrap_or_default()
     }
 
     /// A file for error output, which is shown if the test fails.
-    pub fn errors(&self) -> File {
-        File::options().create(true).append(true).open(self.path(ERRORS)).unwrap()
+    pub fn stderr_file(&self) -> File {
+        File::options().create(true).append(true).open(self.path(STDERR_FILE)).unwrap()
     }
 
-    /// The value of [`TAG`] in the processes of a candidate.
+    /// The value of [`TAG_VARIABLE`] in the processes of a candidate.
     pub fn tag(&self, identity: &str) -> String {
         format!("{}-{identity}", self.directory.path().file_name().unwrap().display())
     }
@@ -105,21 +105,22 @@ impl Stage {
     /// `quorate exec` of a line of shell, run in the directory.
     pub fn launch(&self, identity: &str, options: &[&str], line: &str) -> Launch {
         // A shell reports a child that a signal has ended, and the log has to be JSON.
-        let line = format!("cd {} || exit 99; exec 2>>{ERRORS}; {line}", self.directory.path().display());
+        let line =
+            format!("cd {} || exit 99; exec 2>>{STDERR_FILE}; {line}", self.directory.path().display());
         let status = self.file(&format!("status.{identity}"));
         let options = [options, &["--status-file", &status]].concat();
         let work = ["sh", "-c", &line];
         let launch =
             Launch::exec(identity, self.voters.urls().into_iter().take(3), self.ttl, &options, &work)
-                .environment(TAG, &self.tag(identity));
+                .environment(TAG_VARIABLE, &self.tag(identity));
         let mut timing = vec![
             // More than a voter takes on a busy machine.
             ("VOTER_TIMEOUT", (self.ttl / 5).min(Duration::from_secs(6))),
             ("STOP_GRACE", self.grace),
             ("FENCE_MARGIN", self.margin),
-            ("DRAIN_TIMEOUT", DRAIN),
+            ("DRAIN_TIMEOUT", DRAIN_TIMEOUT),
         ];
-        if self.ttl == STEADY {
+        if self.ttl == LONG_TTL {
             // Only the lease is longer, so these tests are no slower.
             timing.extend([("RENEW_INTERVAL", TTL / 5), ("OBSERVE_INTERVAL", TTL / 20)]);
         }
@@ -134,8 +135,8 @@ impl Stage {
 
     /// Every process that a candidate's work consists of, dead ones excepted. One that is just replacing its program
     /// shows no environment and is missed: wait for the work to have settled first.
-    pub fn work(&self, identity: &str) -> Vec<Process> {
-        let tagged = format!("{TAG}={}\0", self.tag(identity));
+    pub fn work_processes(&self, identity: &str) -> Vec<Process> {
+        let tagged = format!("{TAG_VARIABLE}={}\0", self.tag(identity));
         let mut work = Vec::new();
         for entry in fs::read_dir("/proc").unwrap().flatten() {
             let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
@@ -152,29 +153,34 @@ impl Stage {
     }
 
     /// When a member of the family last acted, by its own word.
-    pub fn last_act(&self, name: &str) -> Duration {
+    pub fn last_heartbeat(&self, name: &str) -> Duration {
         let bytes = fs::read(self.path(&format!("beat.{name}"))).unwrap();
         Duration::from_nanos(u64::from_le_bytes(bytes.try_into().unwrap()))
     }
 
     /// Until when a candidate leads, by its status file; nothing where it does not.
-    pub fn until(&self, identity: &str) -> Option<Duration> {
-        let status: Value = serde_json::from_str(&self.text(&format!("status.{identity}"))).ok()?;
+    pub fn lease_deadline(&self, identity: &str) -> Option<Duration> {
+        let status: Value = serde_json::from_str(&self.read_file(&format!("status.{identity}"))).ok()?;
         status["bootDeadlineNs"].as_u64().map(Duration::from_nanos)
     }
 
     /// Waits for a renewal to be written down, so that none comes for most of an interval: anyone who is stopped now has
     /// told its last `until`.
-    pub fn renewed(&self, identity: &str) {
-        let before = self.until(identity);
-        eventually("a renewal", || self.until(identity) > before);
+    pub fn wait_for_renewal(&self, identity: &str) {
+        let before = self.lease_deadline(identity);
+        eventually("a renewal", || self.lease_deadline(identity) > before);
     }
 
     /// Waits until the condition holds. Answers until when the candidate led meanwhile, by its last renewal.
-    pub fn until_when(&self, identity: &str, what: &str, mut condition: impl FnMut() -> bool) -> Duration {
+    pub fn lease_deadline_when(
+        &self,
+        identity: &str,
+        what: &str,
+        mut condition: impl FnMut() -> bool,
+    ) -> Duration {
         let mut until = Duration::ZERO;
         eventually(what, || {
-            until = until.max(self.until(identity).unwrap_or_default());
+            until = until.max(self.lease_deadline(identity).unwrap_or_default());
             condition()
         });
         assert!(until > Duration::ZERO, "it did not lead");
@@ -182,18 +188,19 @@ impl Stage {
     }
 
     /// Waits until nothing of the work is left; none of these members acted at or after `until`, which is answered.
-    pub fn ended_in_time(&self, agent: &Agent, members: &[&str]) -> Duration {
+    pub fn assert_work_ends_within_lease(&self, agent: &Agent, members: &[&str]) -> Duration {
         let identity = &agent.identity;
-        let until = self.until_when(identity, "nothing is left", || self.work(identity).is_empty());
-        self.acted_before(until, agent, members);
+        let until = self
+            .lease_deadline_when(identity, "nothing is left", || self.work_processes(identity).is_empty());
+        self.assert_no_heartbeat_after(until, agent, members);
         until
     }
 
     /// None of these members acted after `until`.
-    pub fn acted_before(&self, until: Duration, agent: &Agent, members: &[&str]) {
+    pub fn assert_no_heartbeat_after(&self, until: Duration, agent: &Agent, members: &[&str]) {
         for name in members {
-            let last = self.last_act(name);
-            measured(name, "the end of validity", last, until);
+            let last = self.last_heartbeat(name);
+            print_heartbeat_offset(name, "the end of validity", last, until);
             let late = last.saturating_sub(until);
             assert!(
                 late.is_zero(),
@@ -206,18 +213,18 @@ impl Stage {
 
     /// Checks that the candidate that has ended with this log holds no voter. If a voter did not answer in time, a
     /// majority has to be free.
-    pub fn is_released(&self, log: &str) {
+    pub fn assert_released(&self, log: &str) {
         let may_be_held = usize::from(count(log, "voter error") + count(log, "released at") > 0);
         assert!(self.voters_held() <= may_be_held, "{log}");
     }
 
     /// A command of `quorate` for the election of this stage, and what it prints.
-    pub fn operate(&self, arguments: &[&str]) -> String {
-        said(tolerant_quorate(arguments, &self.voters).arg("--election=orders"))
+    pub fn run_cli(&self, arguments: &[&str]) -> String {
+        stdout_of(quorate_with_long_timeout(arguments, &self.voters).arg("--election=orders"))
     }
 
     pub fn history(&self) -> Vec<Value> {
-        serde_json::from_str(&self.operate(&["history", "--output=json"])).unwrap()
+        serde_json::from_str(&self.run_cli(&["history", "--output=json"])).unwrap()
     }
 
     /// How many voters have a holder or its lease.
@@ -226,14 +233,14 @@ impl Stage {
     }
 
     /// Waits until the work says that so many of it are there, by writing to a file.
-    pub fn settled(&self, file: &str) {
+    pub fn wait_for_file(&self, file: &str) {
         eventually(file, || self.path(file).exists());
     }
 }
 
-impl Drop for Stage {
+impl Drop for ExecFixture {
     fn drop(&mut self) {
-        let errors = self.text(ERRORS);
+        let errors = self.read_file(STDERR_FILE);
         quorate_testkit::logs::keep("error-output", &errors);
         if std::thread::panicking() && !errors.is_empty() {
             println!("error output:\n{errors}");
@@ -242,20 +249,20 @@ impl Drop for Stage {
 }
 
 /// A command line of `quorate` that waits long for these voters. Its ttl must be at least 8 s, as the default is.
-pub fn tolerant_quorate(arguments: &[&str], voters: &Voters) -> Command {
+pub fn quorate_with_long_timeout(arguments: &[&str], voters: &Voters) -> Command {
     let mut command = quorate(arguments, voters.urls());
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     command
 }
 
 /// Replaces a file that a candidate reads, which never finds it empty.
-pub fn replace(path: &Path, text: &str) {
+pub fn replace_atomically(path: &Path, text: &str) {
     fs::write(path.with_extension("new"), text).unwrap();
     fs::rename(path.with_extension("new"), path).unwrap();
 }
 
 /// A line for docs/design/benchmarks.md, seen with `--nocapture`: when somebody last acted, counted from an instant.
-pub fn measured(name: &str, what: &str, last: Duration, instant: Duration) {
+pub fn print_heartbeat_offset(name: &str, what: &str, last: Duration, instant: Duration) {
     let ms = (last.as_secs_f64() - instant.as_secs_f64()) * 1e3;
     let test = std::thread::current().name().unwrap_or_default().to_owned();
     println!("measured: {test}: {name} last acted {ms:+.1} ms from {what}");
@@ -276,11 +283,11 @@ impl Process {
     }
 }
 
-/// Who is in the family of `beater.py`.
-pub const FAMILY: [&str; 4] = ["command", "child", "orphan", "apart"];
+/// Who is in the family of `heartbeat_command.py`.
+pub const TREE_MEMBERS: [&str; 4] = ["command", "child", "orphan", "apart"];
 
-/// A line of shell that becomes `beater.py`.
-pub fn beater(arguments: &str) -> String {
+/// A line of shell that becomes `heartbeat_command.py`.
+pub fn heartbeat_command(arguments: &str) -> String {
     format!("exec python3 {}/tests/exec/beater.py {arguments}", env!("CARGO_MANIFEST_DIR"))
 }
 
@@ -289,6 +296,6 @@ pub fn elector(agent: &Agent) -> Pid {
     children(agent.pid())[0]
 }
 
-pub fn send(pid: Pid, signal: Signal) {
+pub fn send_signal(pid: Pid, signal: Signal) {
     kill(pid, signal).unwrap();
 }

@@ -10,16 +10,16 @@ use std::{panic, thread};
 
 use nix::sched::{CloneFlags, unshare};
 use quorate_testkit::not_tested;
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 
 /// Runs a test on a thread with its own network, mounts and host name, which the processes that it starts inherit.
-fn on_own_host(test: impl FnOnce() + Send) {
+fn on_isolated_host(test: impl FnOnce() + Send) {
     let isolated = || {
         if unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS).is_err() {
             return not_tested("a host of its own: run as root");
         }
-        said(Command::new("mount").args(["--make-rprivate", "/"]));
-        said(Command::new("ip").args(["link", "set", "lo", "up"]));
+        stdout_of(Command::new("mount").args(["--make-rprivate", "/"]));
+        stdout_of(Command::new("ip").args(["link", "set", "lo", "up"]));
         test();
     };
     thread::scope(|scope| scope.spawn(isolated).join())

@@ -3,50 +3,53 @@
 use std::fs;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, count, eventually, lines, throughout};
+use quorate_testkit::candidate::{Agent, count, eventually, log_lines, throughout};
 use quorate_testkit::process::quorate;
 
-use crate::harness::{Stage, tolerant_quorate};
-use crate::{ENDLESS, STEADY};
+use crate::harness::{ExecFixture, quorate_with_long_timeout};
+use crate::{LONG_TTL, VERY_LONG_TTL};
 
 /// Notes its slot, and runs until the test creates `end.IDENTITY` with an exit code.
-const WORK: &str = r#"
+const WORK_SCRIPT: &str = r#"
     echo "$QUORATE_ELECTION $QUORATE_SLOT" >> "runs.$QUORATE_IDENTITY"
     until test -s "end.$QUORATE_IDENTITY"; do sleep 0.05; done
     exit "$(cat "end.$QUORATE_IDENTITY")""#;
 
-fn runs(stage: &Stage, agent: &Agent) -> String {
-    stage.text(&format!("runs.{}", agent.identity))
+fn runs(fixture: &ExecFixture, agent: &Agent) -> String {
+    fixture.read_file(&format!("runs.{}", agent.identity))
 }
 
-fn running(stage: &Stage, identity: &str, options: &[&str]) -> Agent {
-    let agent = stage.exec(identity, options, WORK);
-    eventually("it runs", || !runs(stage, &agent).is_empty());
+fn start_running(fixture: &ExecFixture, identity: &str, options: &[&str]) -> Agent {
+    let agent = fixture.exec(identity, options, WORK_SCRIPT);
+    eventually("it runs", || !runs(fixture, &agent).is_empty());
     agent
 }
 
 #[test]
 fn a_job_that_hangs_is_asked_to_stop_and_killed_and_its_lease_is_released() {
-    let stage = Stage::new(ENDLESS);
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = ["--on-exit", "exit", "--acquire-timeout", "0", "--hold-at-most", "1s"];
     // One that ends well when it is asked to has not finished its work either.
     for line in ["trap '' TERM; sleep 600", "trap 'exit 0' TERM; sleep 600 & wait"] {
-        let (code, log) = stage.exec("hung", &job, line).ended();
+        let (code, log) = fixture.exec("hung", &job, line).wait_for_exit();
         assert_eq!((code, count(&log, "stopping the command: it has run")), (Some(124), 1), "{log}");
-        assert!(stage.work("hung").is_empty());
+        assert!(fixture.work_processes("hung").is_empty());
     }
-    let (code, log) = stage.exec("quick", &["--on-exit", "exit", "--hold-at-most", "1h"], "exit 7").ended();
+    let (code, log) =
+        fixture.exec("quick", &["--on-exit", "exit", "--hold-at-most", "1h"], "exit 7").wait_for_exit();
     assert_eq!(code, Some(7), "{log}");
 }
 
 #[test]
 fn each_command_of_a_set_is_stopped_at_its_limit_and_runs_again() {
-    let stage = Stage::new(ENDLESS);
-    let agent =
-        stage.launch("one", &["--hold-at-most", "100ms"], "exec sleep 600").election("shard-{0..1}").start();
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let agent = fixture
+        .launch("one", &["--hold-at-most", "100ms"], "exec sleep 600")
+        .election("shard-{0..1}")
+        .start();
     for name in ["shard-0", "shard-1"] {
         eventually("it has failed twice", || {
-            let failures = lines(&agent.log(), "the command failed");
+            let failures = log_lines(&agent.log(), "the command failed");
             failures.iter().filter(|line| line["election"] == name && line["code"] == 124).count() >= 2
         });
     }
@@ -54,67 +57,68 @@ fn each_command_of_a_set_is_stopped_at_its_limit_and_runs_again() {
 
 #[test]
 fn a_limit_admits_so_many_commands_and_a_waiter_gets_the_slot_that_is_released() {
-    let stage = Stage::new(ENDLESS);
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
     let once = ["--limit", "3", "--on-exit", "exit", "--acquire-timeout", "0", "--conflict-exit-code", "9"];
     // Without a limit it has slot 0.
-    let plain = running(&stage, "plain", &[]);
-    let mut jobs = Vec::from(["a", "b"].map(|identity| stage.exec(identity, &once, WORK)));
-    eventually("both run", || jobs.iter().all(|job| !runs(&stage, job).is_empty()));
-    jobs.sort_by_key(|job| runs(&stage, job));
-    let slots = [&plain, &jobs[0], &jobs[1]].map(|agent| runs(&stage, agent));
+    let plain = start_running(&fixture, "plain", &[]);
+    let mut jobs = Vec::from(["a", "b"].map(|identity| fixture.exec(identity, &once, WORK_SCRIPT)));
+    eventually("both run", || jobs.iter().all(|job| !runs(&fixture, job).is_empty()));
+    jobs.sort_by_key(|job| runs(&fixture, job));
+    let slots = [&plain, &jobs[0], &jobs[1]].map(|agent| runs(&fixture, agent));
     assert_eq!(slots, ["orders 0\n", "orders 1\n", "orders 2\n"]);
 
-    let (code, log) = stage.exec("late", &once, WORK).ended();
-    let holders = lines(&log, "not elected: another candidate leads");
+    let (code, log) = fixture.exec("late", &once, WORK_SCRIPT).wait_for_exit();
+    let holders = log_lines(&log, "not elected: another candidate leads");
     let holders: Vec<_> = holders.iter().map(|line| line["leader"].as_str().unwrap()).collect();
     assert_eq!((code, holders), (Some(9), vec!["plain", &jobs[0].identity, &jobs[1].identity]), "{log}");
 
-    let waiter = stage.exec("waiter", &["--limit", "3"], WORK);
-    throughout(Duration::from_millis(300), || assert_eq!(runs(&stage, &waiter), ""));
+    let waiter = fixture.exec("waiter", &["--limit", "3"], WORK_SCRIPT);
+    throughout(Duration::from_millis(300), || assert_eq!(runs(&fixture, &waiter), ""));
     for (job, code) in jobs.into_iter().zip([5, 0]) {
-        fs::write(stage.path(&format!("end.{}", job.identity)), code.to_string()).unwrap();
-        assert_eq!(job.ended().0, Some(code));
-        eventually("the waiter runs", || runs(&stage, &waiter) == "orders 1\n");
+        fs::write(fixture.path(&format!("end.{}", job.identity)), code.to_string()).unwrap();
+        assert_eq!(job.wait_for_exit().0, Some(code));
+        eventually("the waiter runs", || runs(&fixture, &waiter) == "orders 1\n");
     }
     // It takes no second slot.
-    assert_eq!(runs(&stage, &running(&stage, "next", &once)), "orders 2\n");
+    assert_eq!(runs(&fixture, &start_running(&fixture, "next", &once)), "orders 2\n");
     assert_eq!(waiter.code("/readyz?role=leader"), 200);
-    assert_eq!(waiter.end().0, Some(143));
+    assert_eq!(waiter.terminate().0, Some(143));
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let operate = |words: &[&str]| {
-        let output =
-            tolerant_quorate(&[words, &["--election=orders"]].concat(), &stage.voters).output().unwrap();
+        let output = quorate_with_long_timeout(&[words, &["--election=orders"]].concat(), &fixture.voters)
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{output:?}");
     };
-    let check = format!("--health-cmd=test ! -e {}.$QUORATE_IDENTITY", stage.file("sick"));
+    let check = format!("--health-cmd=test ! -e {}.$QUORATE_IDENTITY", fixture.file("sick"));
     let options =
         ["--limit=3", &check, "--health-interval=100ms", "--health-start-period=0", "--health-backoff=1h"];
-    let agents = ["a", "b"].map(|identity| running(&stage, identity, &options));
-    let have_run_twice = || agents.iter().all(|agent| runs(&stage, agent).lines().count() == 2);
+    let agents = ["a", "b"].map(|identity| start_running(&fixture, identity, &options));
+    let have_run_twice = || agents.iter().all(|agent| runs(&fixture, agent).lines().count() == 2);
     operate(&["pause", "--for", "1h"]);
     eventually("both have stopped", || agents.iter().all(|agent| count(&agent.log(), "command ended") == 1));
     operate(&["resume"]);
     eventually("both run again", have_run_twice);
 
     // Other processes take their slots, and the third is free.
-    let others = ["c", "d"].map(|identity| stage.exec(identity, &["--limit=2"], WORK));
-    fs::write(stage.path("sick.a"), "").unwrap();
+    let others = ["c", "d"].map(|identity| fixture.exec(identity, &["--limit=2"], WORK_SCRIPT));
+    fs::write(fixture.path("sick.a"), "").unwrap();
     agents[1].resign(&["--for", "1h"]);
-    eventually("the others run", || others.iter().all(|other| !runs(&stage, other).is_empty()));
+    eventually("the others run", || others.iter().all(|other| !runs(&fixture, other).is_empty()));
     throughout(Duration::from_millis(700), || assert!(have_run_twice()));
 }
 
 #[test]
 #[ignore = "slow"]
 fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself() {
-    let stage = Stage::new(ENDLESS);
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
     let voters: Vec<_> =
-        stage.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
+        fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
     let exec = format!(
         "{} exec {} --ttl 2m --listen 127.0.0.1:0 --on-exit exit",
         env!("CARGO_BIN_EXE_quorate"),
@@ -127,19 +131,23 @@ fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself(
         {exec} --limit 2 -- true; echo $? >> codes
         printf %s \"$QUORATE_HELD\" > held"
     );
-    let (_, log) = stage.exec("outer", &["--on-exit", "exit"], &format!("({line}) 2> inner.log")).ended();
-    let inner = stage.text("inner.log");
-    assert_eq!(stage.text("codes"), "64\n75\n64\n0\n", "{log}{inner}");
+    let (_, log) =
+        fixture.exec("outer", &["--on-exit", "exit"], &format!("({line}) 2> inner.log")).wait_for_exit();
+    let inner = fixture.read_file("inner.log");
+    assert_eq!(fixture.read_file("codes"), "64\n75\n64\n0\n", "{log}{inner}");
     assert_eq!(inner.matches("would wait for itself").count(), 3, "{inner}");
     assert!(!inner.contains("is unknown and ignored"), "{inner}");
 
     // A job that `at` starts later has the same variable, and waits for another holder.
-    let holder = running(&stage, "holder", &[]);
-    let later = stage.launch("later", &[], WORK).environment("QUORATE_HELD", &stage.text("held")).start();
-    eventually("it sees the holder", || later.sees("holder"));
+    let holder = start_running(&fixture, "holder", &[]);
+    let later = fixture
+        .launch("later", &[], WORK_SCRIPT)
+        .environment("QUORATE_HELD", &fixture.read_file("held"))
+        .start();
+    eventually("it sees the holder", || later.sees_leader("holder"));
     throughout(Duration::from_millis(100), || assert_eq!(count(&later.log(), "not elected"), 0));
-    holder.end();
-    eventually("it runs", || !runs(&stage, &later).is_empty());
+    holder.terminate();
+    eventually("it runs", || !runs(&fixture, &later).is_empty());
 }
 
 #[test]
@@ -158,9 +166,11 @@ fn limits_that_cannot_be_kept_are_refused() {
         ("--limit=2 --election=b".to_owned(), 64, "it is for one name"),
     ] {
         let words: Vec<_> = ["exec", "--election=a"].into_iter().chain(options.split(' ')).collect();
-        let output =
-            quorate(&words, quorate_testkit::candidate::NOWHERE).args(["--", "/bin/true"]).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(code) && said.contains(why), "{options}: {said}");
+        let output = quorate(&words, quorate_testkit::candidate::UNREACHABLE_VOTERS)
+            .args(["--", "/bin/true"])
+            .output()
+            .unwrap();
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(code) && stderr.contains(why), "{options}: {stderr}");
     }
 }

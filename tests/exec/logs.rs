@@ -4,18 +4,18 @@ use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 
 use quorate_testkit::candidate::{Launch, Voters, count};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 
-use crate::harness::{ERRORS, Stage};
-use crate::{STEADY, TTL};
+use crate::harness::{ExecFixture, STDERR_FILE};
+use crate::{LONG_TTL, TTL};
 
 #[test]
 fn a_lapsed_lease_is_logged_with_the_failing_voters_after_its_jeopardy() {
-    let stage = Stage::new(TTL);
-    let leader = stage.exec("one", &[], "exec sleep 600");
-    leader.logged("command started");
-    stage.voters.stop(1..3);
-    let lost = &leader.logged("lost")[0];
+    let fixture = ExecFixture::new(TTL);
+    let leader = fixture.exec("one", &[], "exec sleep 600");
+    leader.wait_for_log("command started");
+    fixture.voters.stop(1..3);
+    let lost = &leader.wait_for_log("lost")[0];
     assert!(lost["level"] == "WARN" && lost["reason"] == "lapsed", "{lost}");
     assert!(lost["cause"].as_str().unwrap().contains("b (timeout), c (timeout)"), "{lost}");
     assert!(lost["next"].as_str().unwrap().starts_with("the work stops"), "{lost}");
@@ -24,43 +24,47 @@ fn a_lapsed_lease_is_logged_with_the_failing_voters_after_its_jeopardy() {
 
 #[test]
 fn a_flushed_voter_is_logged_as_the_cause_and_so_is_the_wait_for_the_next_election() {
-    let voters = Voters::experienced(1, STEADY);
-    let leader = Launch::exec("one", voters.urls(), STEADY, &[], &["sleep", "600"]).start();
-    leader.logged("command started");
+    let voters = Voters::warmed_up(1, LONG_TTL);
+    let leader = Launch::exec("one", voters.urls(), LONG_TTL, &[], &["sleep", "600"]).start();
+    leader.wait_for_log("command started");
     // Another client's key keeps the leader from recovering its lease.
     let flush = "redis.call('FLUSHALL') return redis.call('SET', 'quorate:{orders}:lease', 'another')";
     voters.servers[0].command(&["EVAL", flush, "0"]).unwrap();
-    assert!(leader.logged("lost")[0]["cause"].as_str().unwrap().contains("restart, flush or failover"));
+    assert!(leader.wait_for_log("lost")[0]["cause"].as_str().unwrap().contains("restart, flush or failover"));
     voters.servers[0].command(&["DEL", "quorate:{orders}:lease"]).unwrap();
-    assert!(leader.logged("waiting")[0]["hint"].as_str().unwrap().starts_with("the election begins in "));
+    assert!(
+        leader.wait_for_log("waiting")[0]["hint"].as_str().unwrap().starts_with("the election begins in ")
+    );
 }
 
 #[test]
 fn only_the_debug_log_says_what_a_freeze_would_do() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     for level in ["info", "debug"] {
-        let candidate = stage
+        let candidate = fixture
             .launch(&format!("at-{level}"), &[], "exec sleep 600")
             .without("--log-level")
             .without("info")
             .environment("QUORATE_LOG_LEVEL", level)
             .start();
-        let line = &candidate.logged("protections")[0];
+        let line = &candidate.wait_for_log("protections")[0];
         assert_eq!(line["if_all_of_us_is_frozen"].is_string(), level == "debug", "{line}");
     }
 }
 
 #[test]
 fn lines_have_a_priority_only_if_standard_error_is_the_stream_that_systemd_names() {
-    let stage = Stage::new(STEADY);
-    let file = stage.errors().metadata().unwrap();
+    let fixture = ExecFixture::new(LONG_TTL);
+    let file = fixture.stderr_file().metadata().unwrap();
     for inode in [file.ino() + 1, file.ino()] {
-        assert!(!stage.text(ERRORS).contains("<4>"));
-        let mut command = quorate(&["exec", "--election=orders", "--on-exit=exit"], stage.voters.urls());
+        assert!(!fixture.read_file(STDERR_FILE).contains("<4>"));
+        let mut command = quorate(&["exec", "--election=orders", "--on-exit=exit"], fixture.voters.urls());
         command.args(["--watchdog=none", "--listen=127.0.0.1:0", "--", "true"]);
-        said(command.env("JOURNAL_STREAM", format!("{}:{inode}", file.dev())).stderr(stage.errors()));
+        stdout_of(
+            command.env("JOURNAL_STREAM", format!("{}:{inode}", file.dev())).stderr(fixture.stderr_file()),
+        );
     }
-    let log = stage.text(ERRORS);
+    let log = fixture.read_file(STDERR_FILE);
     assert!(log.lines().any(|line| line.starts_with("<4>{") && line.contains("reduced safety")), "{log}");
     assert!(log.lines().any(|line| line.starts_with("<6>{") && line.contains("elected")), "{log}");
 }
@@ -80,7 +84,7 @@ fn journalctl_finds_warnings_and_a_refused_configuration_by_their_priority() {
         service "$0" run --ttl 5
         until journalctl -t quorate | grep -q 'must be given'; do sleep 0.1; done
         journalctl -t quorate -p warning -o cat"#;
-    let voters = Voters::experienced(1, STEADY);
+    let voters = Voters::warmed_up(1, LONG_TTL);
     let mut command = Command::new("timeout");
     command.args([
         "--signal=KILL",
@@ -93,7 +97,7 @@ fn journalctl_finds_warnings_and_a_refused_configuration_by_their_priority() {
         "-c",
         SCRIPT,
     ]);
-    let warnings = said(command.arg(quorate_testkit::program()).arg(voters.servers[0].url()));
+    let warnings = stdout_of(command.arg(quorate_testkit::program()).arg(voters.servers[0].url()));
     assert!(warnings.starts_with('{') && warnings.contains("there is one voter"), "{warnings}");
     assert!(
         warnings.contains("\nquorate: election must be given") && !warnings.contains("INFO"),

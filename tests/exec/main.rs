@@ -51,6 +51,6 @@ use std::time::Duration;
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);
 /// For tests in which no lease lapses: the machine may stall for seconds.
-const STEADY: Duration = Duration::from_secs(10);
+const LONG_TTL: Duration = Duration::from_secs(10);
 /// Longer than any test waits: who waits for a lease to lapse is found out.
-const ENDLESS: Duration = Duration::from_mins(2);
+const VERY_LONG_TTL: Duration = Duration::from_mins(2);

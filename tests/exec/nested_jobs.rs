@@ -4,70 +4,74 @@ use std::fs;
 
 use quorate_testkit::candidate::{Launch, count};
 
-use crate::STEADY;
-use crate::harness::Stage;
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
 
 /// A migration in the environment of the service `orders`.
-fn migration(stage: &Stage, options: &[&str], line: &str) -> Launch {
-    let launch = stage.launch("job", &[&["--on-exit", "exit"], options].concat(), line);
+fn migration(fixture: &ExecFixture, options: &[&str], line: &str) -> Launch {
+    let launch = fixture.launch("job", &[&["--on-exit", "exit"], options].concat(), line);
     launch.election("migrate").environment("QUORATE_ELECTION", "orders")
 }
 
 #[test]
 fn job_ignores_service_variables_and_reports_the_time_limit() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     for (options, warnings) in [(&[][..], 1), (&["--hold-at-most=1h"], 0)] {
-        let job = migration(&stage, options, "sleep 0.5; exit 7")
+        let job = migration(&fixture, options, "sleep 0.5; exit 7")
             .environment("QUORATE_LIMIT", "2")
             .environment("QUORATE_HOLD_AT_MOST", "1ms")
-            .environment("QUORATE_HEALTH_CMD", &format!("touch {}", stage.file("checked")))
+            .environment("QUORATE_HEALTH_CMD", &format!("touch {}", fixture.file("checked")))
             .environment("QUORATE_HEALTH_INTERVAL", "100ms");
-        let (code, log) = job.start().ended();
+        let (code, log) = job.start().wait_for_exit();
         assert_eq!((code, count(&log, "QUORATE_HOLD_AT_MOST is ignored")), (Some(7), warnings), "{log}");
-        assert!(!stage.path("checked").exists());
+        assert!(!fixture.path("checked").exists());
     }
 }
 
 #[test]
 fn only_a_job_leaves_an_inherited_port_that_is_in_use() {
-    let stage = Stage::new(STEADY);
-    let service = stage.exec("service", &[], "exec sleep 600");
+    let fixture = ExecFixture::new(LONG_TTL);
+    let service = fixture.exec("service", &[], "exec sleep 600");
     let address = service.address.to_string();
     let inheriting = |launch: Launch| {
         let launch = launch.without("--listen").without("127.0.0.1:0");
         launch.environment("QUORATE_HTTP_LISTEN", &address).environment("QUORATE_ADVERTISE", &address)
     };
-    let job = inheriting(migration(&stage, &[], "exec sleep 600")).start();
-    job.logged("command started");
+    let job = inheriting(migration(&fixture, &[], "exec sleep 600")).start();
+    job.wait_for_log("command started");
     assert_eq!(job.status()["leader"]["address"], job.address.to_string());
     for refused in [
-        migration(&stage, &[], "true").listen(&address),
-        inheriting(stage.launch("service", &["--on-exit=exit"], "true")),
-        inheriting(stage.launch("pod", &["--once", "--state-dir", &stage.file("")], "true")),
+        migration(&fixture, &[], "true").listen(&address),
+        inheriting(fixture.launch("service", &["--on-exit=exit"], "true")),
+        inheriting(fixture.launch("pod", &["--once", "--state-dir", &fixture.file("")], "true")),
     ] {
-        assert!(refused.refused(1).contains("cannot be bound"));
+        assert!(refused.assert_refused(1).contains("cannot be bound"));
     }
 }
 
 #[test]
 fn job_does_not_write_the_status_file_of_another_election() {
-    let stage = Stage::new(STEADY);
-    fs::write(stage.path("config"), format!("{{election: orders, statusFile: {}}}", stage.file("status")))
-        .unwrap();
+    let fixture = ExecFixture::new(LONG_TTL);
+    fs::write(
+        fixture.path("config"),
+        format!("{{election: orders, statusFile: {}}}", fixture.file("status")),
+    )
+    .unwrap();
     for (election, code) in [("migrate", 1), ("orders", 0)] {
-        let work = ["test", "-e", &stage.file("status")];
-        let job = Launch::exec("job", stage.voters.urls(), STEADY, &["--once", "--hold-at-least=0"], &work);
-        let job = job.election(election).environment("QUORATE_CONFIG", &stage.file("config"));
-        assert_eq!(job.environment("QUORATE_ELECTION", "orders").start().ended().0, Some(code));
+        let work = ["test", "-e", &fixture.file("status")];
+        let job =
+            Launch::exec("job", fixture.voters.urls(), LONG_TTL, &["--once", "--hold-at-least=0"], &work);
+        let job = job.election(election).environment("QUORATE_CONFIG", &fixture.file("config"));
+        assert_eq!(job.environment("QUORATE_ELECTION", "orders").start().wait_for_exit().0, Some(code));
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn inherited_on_lost_keeps_a_waiting_job_from_starting_twice() {
-    let stage = Stage::for_killing();
-    let job = migration(&stage, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();
-    job.logged("command started");
-    stage.voters.stop(0..2);
-    assert_eq!(job.ended().0, Some(75));
+    let fixture = ExecFixture::with_wide_fence_margin();
+    let job = migration(&fixture, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();
+    job.wait_for_log("command started");
+    fixture.voters.stop(0..2);
+    assert_eq!(job.wait_for_exit().0, Some(75));
 }

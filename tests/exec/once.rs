@@ -7,93 +7,98 @@ use std::process::Command;
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, Voters, count, eventually, has_lease};
 use quorate_testkit::manual::blocks;
-use quorate_testkit::process::{Process, quorate, said};
+use quorate_testkit::process::{Process, quorate, stdout_of};
 use serde_json::{Value, json};
 
-use crate::harness::{ERRORS, Stage, elector, send};
-use crate::{ENDLESS, STEADY, TTL};
+use crate::harness::{ExecFixture, STDERR_FILE, elector, send_signal};
+use crate::{LONG_TTL, TTL, VERY_LONG_TTL};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
 const SHORT_JOB: &str = "echo ran >> runs";
 const LONG_JOB: &str = "echo ran >> runs; exec sleep 600";
 
-/// The line of a crontab, with the file that the services of the host use. All that it prints goes to [`ERRORS`].
-fn cron(stage: &Stage, options: &[&str], line: &str) -> Command {
+/// The line of a crontab, with the file that the services of the host use. All that it prints goes to [`STDERR_FILE`].
+fn cron(fixture: &ExecFixture, options: &[&str], line: &str) -> Command {
     let file = "{allowSingleVoter: true, log: {level: info}, http: {listen: '127.0.0.2:0'}, timing: {voterTimeout: 10s}}";
-    crate::harness::replace(&stage.path("quorate.yaml"), file);
+    crate::harness::replace_atomically(&fixture.path("quorate.yaml"), file);
     let arguments = ["exec", "--once", "--election=orders", "--config=quorate.yaml", "--ttl=2m"];
-    let mut command = quorate(&arguments, stage.voters.urls());
-    command.args(options).args(["--", "/bin/sh", "-c", line]).current_dir(stage.path(""));
-    command.stdout(stage.errors()).stderr(stage.errors());
+    let mut command = quorate(&arguments, fixture.voters.urls());
+    command.args(options).args(["--", "/bin/sh", "-c", line]).current_dir(fixture.path(""));
+    command.stdout(fixture.stderr_file()).stderr(fixture.stderr_file());
     command
 }
 
 #[test]
 fn a_healthy_run_is_silent_and_ends_with_0_everywhere_with_any_number_of_voters() {
-    let mut stage = Stage::new(ENDLESS);
+    let mut fixture = ExecFixture::new(VERY_LONG_TTL);
     for (nights, voters) in (1..).zip([1, 3, 5]) {
-        stage.voters = Voters::experienced(voters, ENDLESS);
+        fixture.voters = Voters::warmed_up(voters, VERY_LONG_TTL);
         // The job outlasts the other hosts, however slowly they start.
         let job = format!("{SHORT_JOB}; until [ -e end-{nights} ]; do sleep 0.05; done");
         let mut hosts =
-            [(); 3].map(|()| Process(cron(&stage, &["--hold-at-least=0"], &job).spawn().unwrap()));
+            [(); 3].map(|()| Process(cron(&fixture, &["--hold-at-least=0"], &job).spawn().unwrap()));
         let mut codes =
             || hosts.iter_mut().filter_map(|host| host.0.try_wait().unwrap()?.code()).collect::<Vec<_>>();
         eventually("two hosts stand back", || codes().len() >= 2);
-        fs::write(stage.path(&format!("end-{nights}")), "").unwrap();
+        fs::write(fixture.path(&format!("end-{nights}")), "").unwrap();
         eventually("the job ends", || codes().len() == 3);
-        assert_eq!((codes(), stage.text(ERRORS)), (vec![0; 3], String::new()), "{voters} voters");
-        assert_eq!(stage.text("runs").lines().count(), nights);
+        assert_eq!((codes(), fixture.read_file(STDERR_FILE)), (vec![0; 3], String::new()), "{voters} voters");
+        assert_eq!(fixture.read_file("runs").lines().count(), nights);
     }
 }
 
 #[test]
 fn its_defaults_replace_the_file_and_yield_to_flags_and_variables() {
-    let stage = Stage::new(ENDLESS);
-    let job = || cron(&stage, &["--hold-at-least=0"], "echo $QUORATE_ADDRESS > address");
-    said(&mut job());
-    assert!(stage.text("address").starts_with("127.0.0.1:"));
-    said(job().env("QUORATE_HTTP_LISTEN", "127.0.0.3:0").env("QUORATE_LOG_LEVEL", "info"));
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let job = || cron(&fixture, &["--hold-at-least=0"], "echo $QUORATE_ADDRESS > address");
+    stdout_of(&mut job());
+    assert!(fixture.read_file("address").starts_with("127.0.0.1:"));
+    stdout_of(job().env("QUORATE_HTTP_LISTEN", "127.0.0.3:0").env("QUORATE_LOG_LEVEL", "info"));
     assert!(
-        stage.text("address").starts_with("127.0.0.3:") && stage.text(ERRORS).contains("command started")
+        fixture.read_file("address").starts_with("127.0.0.3:")
+            && fixture.read_file(STDERR_FILE).contains("command started")
     );
-    assert_eq!(cron(&stage, &["--hold-at-most=100ms"], LONG_JOB).status().unwrap().code(), Some(124));
+    assert_eq!(cron(&fixture, &["--hold-at-most=100ms"], LONG_JOB).status().unwrap().code(), Some(124));
 }
 
 #[test]
 fn a_job_that_has_failed_under_cron_does_not_run_on_a_later_host() {
-    let stage = Stage::new(ENDLESS);
-    let first = stage.exec("first", &["--once", "--hold-at-least=1h"], "exit 7");
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
+    let first = fixture.exec("first", &["--once", "--hold-at-least=1h"], "exit 7");
     eventually("it keeps the lease", || count(&first.log(), "keeping the lease") == 1);
-    assert_eq!(stage.exec("late", &["--once", "--conflict-exit-code=9"], SHORT_JOB).ended().0, Some(9));
-    assert_eq!(first.end().0, Some(7));
+    assert_eq!(
+        fixture.exec("late", &["--once", "--conflict-exit-code=9"], SHORT_JOB).wait_for_exit().0,
+        Some(9)
+    );
+    assert_eq!(first.terminate().0, Some(7));
 }
 
 #[test]
 fn a_job_that_was_cut_off_a_pause_and_missing_voters_keep_their_exit_codes() {
-    let mut stage = Stage::new(STEADY);
-    let first = stage.exec("first", &["--once"], LONG_JOB);
-    stage.settled("runs");
-    stage.operate(&["pause", "--for=1h"]);
-    assert_eq!(first.ended().0, Some(75), "it was cut off");
-    assert_eq!(stage.exec("second", &["--once"], SHORT_JOB).ended().0, Some(75), "in a pause");
-    stage.ttl = TTL;
-    stage.voters.stop(0..2);
-    let (code, log) = stage.exec("second", &["--once"], SHORT_JOB).ended();
-    stage.voters.resume(0..2);
+    let mut fixture = ExecFixture::new(LONG_TTL);
+    let first = fixture.exec("first", &["--once"], LONG_JOB);
+    fixture.wait_for_file("runs");
+    fixture.run_cli(&["pause", "--for=1h"]);
+    assert_eq!(first.wait_for_exit().0, Some(75), "it was cut off");
+    assert_eq!(fixture.exec("second", &["--once"], SHORT_JOB).wait_for_exit().0, Some(75), "in a pause");
+    fixture.ttl = TTL;
+    fixture.voters.stop(0..2);
+    let (code, log) = fixture.exec("second", &["--once"], SHORT_JOB).wait_for_exit();
+    fixture.voters.resume(0..2);
     assert_eq!(code, Some(69), "{log}");
 }
 
 /// Starts `exec` with the options of an injected Job, whose variables are expanded as by the kubelet.
-fn pod(stage: &Stage, name: &str, job_uid: &str, line: &str) -> Agent {
+fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
     let spec = json!({"template": {"spec": {"containers": [{"name": "work", "command": ["work"]}]}}});
     let job = json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": spec});
-    fs::write(stage.path("job.json"), job.to_string()).unwrap();
+    fs::write(fixture.path("job.json"), job.to_string()).unwrap();
     let flags = ["inject", "--no-registry", "--release=leader", "--once", "--options=--hold-at-least=1h"];
-    let job: Value = said(Command::new(PROGRAM).args(flags).arg(stage.path("job.json"))).parse().unwrap();
+    let job: Value =
+        stdout_of(Command::new(PROGRAM).args(flags).arg(fixture.path("job.json"))).parse().unwrap();
     let words = job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
     let mut identity = String::new();
-    let state_dir = stage.file("");
+    let state_dir = fixture.file("");
     let mut options = Vec::new();
     for word in words.iter().filter_map(Value::as_str).skip(2).take_while(|word| *word != "--") {
         match word.split_once('=') {
@@ -106,52 +111,53 @@ fn pod(stage: &Stage, name: &str, job_uid: &str, line: &str) -> Agent {
             _ => options.push(word),
         }
     }
-    stage.exec(&identity, &options, line)
+    fixture.exec(&identity, &options, line)
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
-    let stage = Stage::new(ENDLESS);
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
     // So many crashes would delay a service.
     for _ in 0..3 {
-        assert_eq!(pod(&stage, "a", "east", "exit 7").ended().0, Some(7));
+        assert_eq!(pod(&fixture, "a", "east", "exit 7").wait_for_exit().0, Some(7));
     }
-    let retry = pod(&stage, "a", "east", SHORT_JOB);
+    let retry = pod(&fixture, "a", "east", SHORT_JOB);
     eventually("it keeps the lease", || count(&retry.log(), "keeping the lease") == 1);
-    assert_eq!(pod(&stage, "a", "west", SHORT_JOB).ended().0, Some(0));
-    let (code, log) = retry.end();
+    assert_eq!(pod(&fixture, "a", "west", SHORT_JOB).wait_for_exit().0, Some(0));
+    let (code, log) = retry.terminate();
     assert_eq!((code, count(&log, "the work has failed at each")), (Some(0), 0), "{log}");
-    assert_eq!(stage.text("runs"), "ran\n");
+    assert_eq!(fixture.read_file("runs"), "ran\n");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() {
     for has_crashed in [false, true] {
-        let stage = Stage::new(STEADY);
-        let first = pod(&stage, "a", "east", LONG_JOB);
-        stage.settled("runs");
+        let fixture = ExecFixture::new(LONG_TTL);
+        let first = pod(&fixture, "a", "east", LONG_JOB);
+        fixture.wait_for_file("runs");
         if has_crashed {
-            send(elector(&first), Signal::SIGKILL);
+            send_signal(elector(&first), Signal::SIGKILL);
         }
-        let retry = pod(&stage, "b", "east", "exit 7");
+        let retry = pod(&fixture, "b", "east", "exit 7");
         if !has_crashed {
             eventually("it sees the first pod", || count(&retry.log(), "leader changed") > 0);
-            assert_eq!(pod(&stage, "c", "west", SHORT_JOB).ended().0, Some(0));
+            assert_eq!(pod(&fixture, "c", "west", SHORT_JOB).wait_for_exit().0, Some(0));
             first.signal(Signal::SIGTERM);
         }
         eventually("the retry runs", || count(&retry.log(), "command started") == 1);
-        assert_eq!(retry.ended().0, Some(7));
+        assert_eq!(retry.wait_for_exit().0, Some(7));
     }
 }
 
 #[test]
 #[ignore = "needs jq"]
 fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
-    let stage = Stage::new(ENDLESS);
+    let fixture = ExecFixture::new(VERY_LONG_TTL);
     let check = blocks("hosts/cron.md", "sh").into_iter().find(|block| block.contains("| jq")).unwrap();
-    let voters: Vec<_> = stage.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
+    let voters: Vec<_> =
+        fixture.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
     let path =
         format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap());
     let alerts = |check: &str| {
@@ -160,13 +166,13 @@ fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
             .env("PATH", &path)
             .env("QUORATE_VOTERS", voters.join(","))
             .env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-        !said(shell.args(["-c", &check.replace("report", "orders")])).is_empty()
+        !stdout_of(shell.args(["-c", &check.replace("report", "orders")])).is_empty()
     };
     assert!(alerts(&check), "it never ran");
     let options = ["--once", "--hold-at-least=1s"];
-    stage.exec("one", &options, "exit 7").ended();
+    fixture.exec("one", &options, "exit 7").wait_for_exit();
     assert!(alerts(&check), "it failed");
-    stage.exec("one", &options, SHORT_JOB).ended();
+    fixture.exec("one", &options, SHORT_JOB).wait_for_exit();
     eventually("the check passes", || !alerts(&check));
     assert!(alerts(&check.replace("now", "now + 26 * 3600")), "a night later");
 }
@@ -174,52 +180,53 @@ fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
 #[test]
 #[ignore = "slow"]
 fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let site = |name: &str, cut_off: usize| {
-        let mut urls = stage.voters.urls();
-        urls[cut_off].1 = format!("unix://{}", stage.file("nowhere"));
-        Launch::exec(name, urls, STEADY, &["--once", "--hold-at-least=1h"], &["true"]).start()
+        let mut urls = fixture.voters.urls();
+        urls[cut_off].1 = format!("unix://{}", fixture.file("nowhere"));
+        Launch::exec(name, urls, LONG_TTL, &["--once", "--hold-at-least=1h"], &["true"]).start()
     };
     let east = site("east", 1);
     eventually("it keeps the lease", || count(&east.log(), "keeping the lease") == 1);
-    let (code, log) = site("west", 0).ended();
+    let (code, log) = site("west", 0).wait_for_exit();
     assert_eq!((code, count(&log, "command started")), (Some(0), 0), "{log}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     // The first outage is longer than half a ttl.
-    for (host, outage) in [("first", STEADY * 3 / 5), ("second", STEADY / 5)] {
-        stage.voters.stop(0..3);
-        let job = stage.exec(host, &["--once", "--hold-at-least=1h"], SHORT_JOB);
+    for (host, outage) in [("first", LONG_TTL * 3 / 5), ("second", LONG_TTL / 5)] {
+        fixture.voters.stop(0..3);
+        let job = fixture.exec(host, &["--once", "--hold-at-least=1h"], SHORT_JOB);
         std::thread::sleep(outage);
-        stage.voters.resume(0..3);
+        fixture.voters.resume(0..3);
         if host == "first" {
             eventually("it keeps the lease", || count(&job.log(), "keeping the lease") == 1);
             job.signal(Signal::SIGTERM);
         }
-        let (code, log) = job.ended();
-        assert_eq!((code, stage.text("runs").as_str()), (Some(0), "ran\n"), "{log}");
+        let (code, log) = job.wait_for_exit();
+        assert_eq!((code, fixture.read_file("runs").as_str()), (Some(0), "ran\n"), "{log}");
     }
 }
 
 #[test]
 #[ignore = "needs root"]
 fn crashed_job_runs_again_on_another_host() {
-    if crate::harness::shelters().len() < 2 {
+    if crate::harness::isolation_modes().len() < 2 {
         return;
     }
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--once", "--hold-at-least=1h"];
-    let first = stage.exec("first", &options, LONG_JOB);
-    eventually("the history has the run", || !stage.history().is_empty());
-    send(elector(&first), Signal::SIGKILL);
-    eventually("the lease has expired", || !stage.voters.servers.iter().any(has_lease));
-    fs::write(stage.path("boot_id"), "11111111-2222-4333-8444-555555555555\n").unwrap();
+    let first = fixture.exec("first", &options, LONG_JOB);
+    eventually("the history has the run", || !fixture.history().is_empty());
+    send_signal(elector(&first), Signal::SIGKILL);
+    eventually("the lease has expired", || !fixture.voters.servers.iter().any(has_lease));
+    fs::write(fixture.path("boot_id"), "11111111-2222-4333-8444-555555555555\n").unwrap();
     let other_host = r#"mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@""#;
-    let again = stage.launch("again", &options, LONG_JOB);
-    let again = again.under("unshare", &["--mount", "sh", "-c", other_host, &stage.file("boot_id")]).start();
-    again.logged("command started");
+    let again = fixture.launch("again", &options, LONG_JOB);
+    let again =
+        again.wrapped_in("unshare", &["--mount", "sh", "-c", other_host, &fixture.file("boot_id")]).start();
+    again.wait_for_log("command started");
 }

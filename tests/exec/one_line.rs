@@ -3,15 +3,17 @@
 use std::process::Command;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 
-use crate::STEADY;
-use crate::harness::tolerant_quorate;
+use crate::LONG_TTL;
+use crate::harness::quorate_with_long_timeout;
 
 const NO_VOTERS: [(&str, &str); 0] = [];
 
 fn worker(voter: &str, election: &str) -> Agent {
-    Launch::exec("one", NO_VOTERS, STEADY, &["--voter", voter], &["sleep", "600"]).election(election).start()
+    Launch::exec("one", NO_VOTERS, LONG_TTL, &["--voter", voter], &["sleep", "600"])
+        .election(election)
+        .start()
 }
 
 fn command(words: &[&str], voter: &str) -> Command {
@@ -21,34 +23,40 @@ fn command(words: &[&str], voter: &str) -> Command {
 }
 
 /// The exit code, and both outputs.
-fn printed(words: &[&str], voter: &str) -> (Option<i32>, String) {
+fn combined_output(words: &[&str], voter: &str) -> (Option<i32>, String) {
     let output = command(words, voter).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
 #[test]
 fn one_url_elects_a_leader_that_status_finds_without_its_exact_name() {
-    let voters = Voters::experienced(1, STEADY);
+    let voters = Voters::warmed_up(1, LONG_TTL);
     let url = voters.servers[0].url();
     let leader = worker(&url, "billing");
-    leader.logged("command started");
+    leader.wait_for_log("command started");
     assert!(leader.log().contains("reduced safety: there is one voter"));
-    eventually("the election is listed", || said(&mut command(&["status"], &url)).contains("billing   one"));
-    eventually("its name is suggested", || {
-        printed(&["status", "biling"], &url).1.contains("did you mean billing?")
+    eventually("the election is listed", || {
+        stdout_of(&mut command(&["status"], &url)).contains("billing   one")
     });
-    assert_eq!(printed(&["status", ""], &url).0, Some(64), "as from a variable that is not set");
-    let (code, unlike) = printed(&["status", "orders"], &url);
+    eventually("its name is suggested", || {
+        combined_output(&["status", "biling"], &url).1.contains("did you mean billing?")
+    });
+    assert_eq!(combined_output(&["status", ""], &url).0, Some(64), "as from a variable that is not set");
+    let (code, unlike) = combined_output(&["status", "orders"], &url);
     assert!(code == Some(0) && !unlike.contains("did you mean"), "{unlike}");
 }
 
 #[test]
 fn a_service_that_calls_the_voter_by_another_name_is_told_what_to_write() {
-    let voters = Voters::experienced(1, STEADY);
+    let voters = Voters::warmed_up(1, LONG_TTL);
     let url = voters.servers[0].url();
     let misnamed = format!("redis={url}");
-    let inert = worker(&misnamed, "reports").logged("inert")[0].to_string();
-    for text in [inert, printed(&["status", "reports"], &misnamed).1, printed(&["check"], &misnamed).1] {
+    let inert = worker(&misnamed, "reports").wait_for_log("inert")[0].to_string();
+    for text in [
+        inert,
+        combined_output(&["status", "reports"], &misnamed).1,
+        combined_output(&["check"], &misnamed).1,
+    ] {
         assert!(text.contains(&format!("write the voter as a={url}")), "{text}");
         assert!(!text.contains("reset") && !text.contains("formerVoters"), "{text}");
     }
@@ -56,9 +64,9 @@ fn a_service_that_calls_the_voter_by_another_name_is_told_what_to_write() {
 
 #[test]
 fn one_member_of_a_longer_list_elects_nobody_alone() {
-    let voters = Voters::experienced(3, STEADY);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let alone = worker(&voters.servers[0].url(), "billing");
-    let inert = alone.logged("inert")[0].to_string();
+    let inert = alone.wait_for_log("inert")[0].to_string();
     assert!(inert.contains("one of the voters a,b,c, and must never be used alone"), "{inert}");
     assert!(!alone.leads());
 }
@@ -66,17 +74,17 @@ fn one_member_of_a_longer_list_elects_nobody_alone() {
 #[test]
 fn the_members_of_a_list_are_not_told_to_follow_a_client_that_has_used_one_of_them_alone() {
     let mut voters = Voters::new(2);
-    voters.servers.extend(Voters::experienced(1, STEADY).servers);
-    let text = said(&mut tolerant_quorate(&["status", "billing"], &voters));
+    voters.servers.extend(Voters::warmed_up(1, LONG_TTL).servers);
+    let text = stdout_of(&mut quorate_with_long_timeout(&["status", "billing"], &voters));
     assert!(text.contains("a client has used this server alone") && !text.contains("a=redis:"), "{text}");
 }
 
 #[test]
 fn check_leads_from_one_voter_to_three_without_a_restart_or_a_new_name() {
     let mut voters = Voters::new(2);
-    voters.servers.extend(Voters::experienced(1, STEADY).servers);
+    voters.servers.extend(Voters::warmed_up(1, LONG_TTL).servers);
     let check = |more: &[&str]| {
-        let output = tolerant_quorate(&["check"], &voters).args(more).output().unwrap();
+        let output = quorate_with_long_timeout(&["check"], &voters).args(more).output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
     let text = check(&[]);
@@ -90,7 +98,7 @@ fn check_leads_from_one_voter_to_three_without_a_restart_or_a_new_name() {
 fn wait_names_a_wrong_password_once() {
     let voters = Voters::new(1);
     let url = voters.servers[0].url().replace("://", "://me:hunter2@");
-    let (code, text) = printed(&["wait", "billing", "--timeout=1s"], &url);
+    let (code, text) = combined_output(&["wait", "billing", "--timeout=1s"], &url);
     assert_eq!((code, text.matches("a: wrong user or password").count()), (Some(69), 1), "{text}");
     assert!(!text.contains("hunter2"), "{text}");
 }

@@ -4,53 +4,53 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
 use nix::sys::signal::{Signal, kill};
-use quorate_testkit::candidate::{Agent, Launch, boot, children, count, eventually, lines, since};
+use quorate_testkit::candidate::{Agent, Launch, boot_time, children, count, eventually, log_lines, since};
 
-use crate::STEADY;
-use crate::harness::{GROUP, NAMESPACE, Stage, elector, send, shelters};
+use crate::LONG_TTL;
+use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, elector, isolation_modes, send_signal};
 
 /// Notes when it last acted, in seconds since the boot.
-const WORK: &str = "exec setpriv --reuid 65534 --regid 65534 --clear-groups \
+const WORK_SCRIPT: &str = "exec setpriv --reuid 65534 --regid 65534 --clear-groups \
     sh -c 'while read now _ </proc/uptime && echo $now >> acts; do sleep 0.02; done'";
-const WITHOUT_KILL: [&str; 5] = ["setpriv", "--bounding-set", "-kill", "--inh-caps", "-kill"];
+const WITHOUT_CAP_KILL: [&str; 5] = ["setpriv", "--bounding-set", "-kill", "--inh-caps", "-kill"];
 const CONTAINER: [&str; 5] = ["unshare", "--kill-child", "--pid", "--mount-proc", "--fork"];
 /// Process 1 ends with its child, as tini does.
 const INIT: [&str; 4] = ["sh", "-c", "\"$@\"; exit", "sh"];
 const SET: &str = "shard-{0..1}";
-const EXITING: &str = "no permission to kill processes of the command";
+const CANNOT_KILL_MESSAGE: &str = "no permission to kill processes of the command";
 
 fn is_root() -> bool {
-    shelters().contains(&NAMESPACE)
+    isolation_modes().contains(&PID_NAMESPACE)
 }
 
-fn start(stage: &Stage, launch: Launch, around: &[&str]) -> Agent {
-    fs::set_permissions(stage.path(""), Permissions::from_mode(0o777)).unwrap();
-    let around = [around, &WITHOUT_KILL].concat();
-    let agent = launch.under(around[0], &around[1..]).start();
-    eventually("it works", || !stage.text("acts").is_empty());
+fn start(fixture: &ExecFixture, launch: Launch, wrapper: &[&str]) -> Agent {
+    fs::set_permissions(fixture.path(""), Permissions::from_mode(0o777)).unwrap();
+    let wrapper = [wrapper, &WITHOUT_CAP_KILL].concat();
+    let agent = launch.wrapped_in(wrapper[0], &wrapper[1..]).start();
+    eventually("it works", || !fixture.read_file("acts").is_empty());
     agent
 }
 
 /// The end of the last lease in the status file, in seconds since the boot.
-fn lease_end(stage: &Stage) -> f64 {
-    let status = stage.text("status.one");
+fn lease_end(fixture: &ExecFixture) -> f64 {
+    let status = fixture.read_file("status.one");
     let deadlines = status.split("\"bootDeadlineNs\":").skip(1);
     let deadlines = deadlines.filter_map(|rest| rest.split([',', '}']).next()?.parse::<f64>().ok());
     deadlines.fold(0.0, f64::max) / 1e9
 }
 
-fn assert_work_ends_within_its_lease(stage: &Stage, agent: Agent, fault: impl FnOnce(&Agent)) {
-    eventually("the lease is shown", || lease_end(stage) > 0.0);
-    let mut end = lease_end(stage);
+fn assert_work_ends_within_its_lease(fixture: &ExecFixture, agent: Agent, fault: impl FnOnce(&Agent)) {
+    eventually("the lease is shown", || lease_end(fixture) > 0.0);
+    let mut end = lease_end(fixture);
     fault(&agent);
     eventually("the work has ended", || {
-        end = end.max(lease_end(stage));
-        stage.work("one").is_empty()
+        end = end.max(lease_end(fixture));
+        fixture.work_processes("one").is_empty()
     });
-    let (code, log) = agent.ended();
-    let last: f64 = stage.text("acts").lines().last().unwrap().parse().unwrap();
+    let (code, log) = agent.wait_for_exit();
+    let last: f64 = fixture.read_file("acts").lines().last().unwrap().parse().unwrap();
     assert!(last < end, "it acted at {last}, and its lease ended at {end}: {log}");
-    assert_eq!((code, count(&log, EXITING), count(&log, "releasing")), (Some(75), 1, 0), "{log}");
+    assert_eq!((code, count(&log, CANNOT_KILL_MESSAGE), count(&log, "releasing")), (Some(75), 1, 0), "{log}");
 }
 
 #[test]
@@ -62,12 +62,14 @@ fn a_container_that_loses_its_voters_exits_before_its_lease_ends() {
     for (election, watchdog, init) in
         [("orders", "kill", &[][..]), ("orders", "none", &INIT[..]), (SET, "kill", &INIT[..])]
     {
-        let stage = Stage::for_killing();
-        let launch =
-            stage.launch("one", &GROUP, WORK).election(election).environment("QUORATE_WATCHDOG", watchdog);
-        let agent = start(&stage, launch, &[&CONTAINER, init].concat());
-        assert_work_ends_within_its_lease(&stage, agent, |_| stage.voters.stop(0..2));
-        stage.voters.resume(0..2);
+        let fixture = ExecFixture::with_wide_fence_margin();
+        let launch = fixture
+            .launch("one", &PROCESS_GROUP, WORK_SCRIPT)
+            .election(election)
+            .environment("QUORATE_WATCHDOG", watchdog);
+        let agent = start(&fixture, launch, &[&CONTAINER, init].concat());
+        assert_work_ends_within_its_lease(&fixture, agent, |_| fixture.voters.stop(0..2));
+        fixture.voters.resume(0..2);
     }
 }
 
@@ -78,11 +80,15 @@ fn a_container_whose_elector_is_suspended_exits_before_its_lease_ends() {
         return;
     }
     for election in ["orders", SET] {
-        let stage = Stage::for_killing();
-        let agent = start(&stage, stage.launch("one", &GROUP, WORK).election(election), &CONTAINER);
+        let fixture = ExecFixture::with_wide_fence_margin();
+        let agent = start(
+            &fixture,
+            fixture.launch("one", &PROCESS_GROUP, WORK_SCRIPT).election(election),
+            &CONTAINER,
+        );
         // The first child of `unshare` is the guardian.
-        let suspend = |agent: &Agent| send(children(elector(agent))[0], Signal::SIGSTOP);
-        assert_work_ends_within_its_lease(&stage, agent, suspend);
+        let suspend = |agent: &Agent| send_signal(children(elector(agent))[0], Signal::SIGSTOP);
+        assert_work_ends_within_its_lease(&fixture, agent, suspend);
     }
 }
 
@@ -93,15 +99,15 @@ fn process_1_ends_a_handover_by_exiting_and_does_not_release() {
         return;
     }
     for election in ["orders", SET] {
-        let stage = Stage::new(STEADY);
-        let launch = stage.launch("one", &GROUP, WORK).election(election);
-        let agent = start(&stage, launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "300ms"), &CONTAINER);
+        let fixture = ExecFixture::new(LONG_TTL);
+        let launch = fixture.launch("one", &PROCESS_GROUP, WORK_SCRIPT).election(election);
+        let agent = start(&fixture, launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "300ms"), &CONTAINER);
         let commands = if election == SET { 2 } else { 1 };
         eventually("all have changed their user", || {
             count(&agent.log(), "no permission to signal") == commands
         });
-        assert_work_ends_within_its_lease(&stage, agent, |agent| {
-            send(children(agent.pid())[0], Signal::SIGTERM);
+        assert_work_ends_within_its_lease(&fixture, agent, |agent| {
+            send_signal(children(agent.pid())[0], Signal::SIGTERM);
         });
     }
 }
@@ -111,11 +117,11 @@ fn in_a_pid_namespace_of_its_own_such_work_is_killed_and_exec_goes_on() {
     if !is_root() {
         return;
     }
-    let stage = Stage::for_killing();
-    let agent = start(&stage, stage.launch("one", &NAMESPACE, WORK), &[]);
-    stage.voters.stop(0..2);
-    agent.logged("command ended");
-    stage.voters.resume(0..2);
+    let fixture = ExecFixture::with_wide_fence_margin();
+    let agent = start(&fixture, fixture.launch("one", &PID_NAMESPACE, WORK_SCRIPT), &[]);
+    fixture.voters.stop(0..2);
+    agent.wait_for_log("command ended");
+    fixture.voters.resume(0..2);
     eventually("it works again", || count(&agent.log(), "command started") > 1);
 }
 
@@ -125,17 +131,18 @@ fn on_a_host_the_remedy_is_logged_while_all_is_well_and_exec_exits_when_the_leas
     if !is_root() {
         return;
     }
-    let stage = Stage::for_killing();
+    let fixture = ExecFixture::with_wide_fence_margin();
     // Without the pipes of the log, whose end the test waits for. The work ends when its directory is removed.
-    let agent = start(&stage, stage.launch("one", &GROUP, &format!("{WORK} >/dev/null")), &[]);
-    let early = agent.logged("no permission to signal processes of the command");
+    let agent =
+        start(&fixture, fixture.launch("one", &PROCESS_GROUP, &format!("{WORK_SCRIPT} >/dev/null")), &[]);
+    let early = agent.wait_for_log("no permission to signal processes of the command");
     assert!(early[0]["remedy"].as_str().unwrap().contains("capability KILL"), "{early:?}");
-    stage.voters.stop(0..2);
-    let (code, log) = agent.ended();
-    stage.work("one").iter().for_each(|process| _ = kill(process.pid, Signal::SIGKILL));
-    stage.voters.resume(0..2);
+    fixture.voters.stop(0..2);
+    let (code, log) = agent.wait_for_exit();
+    fixture.work_processes("one").iter().for_each(|process| _ = kill(process.pid, Signal::SIGKILL));
+    fixture.voters.resume(0..2);
     assert_eq!(
-        (code, lines(&log, EXITING).len(), count(&log, "no permission to signal")),
+        (code, log_lines(&log, CANNOT_KILL_MESSAGE).len(), count(&log, "no permission to signal")),
         (Some(75), 1, 1),
         "{log}"
     );
@@ -147,14 +154,19 @@ fn a_job_that_leaves_such_a_daemon_behind_ends_with_its_own_code_after_its_hold(
     if !is_root() {
         return;
     }
-    for around in [&CONTAINER[..], &[]] {
-        let stage = Stage::new(STEADY);
+    for wrapper in [&CONTAINER[..], &[]] {
+        let fixture = ExecFixture::new(LONG_TTL);
         let options = ["--acquire-timeout=0", "--on-exit=exit", "--children-timeout=0", "--hold-at-least=3s"];
-        let line = format!("{WORK} >/dev/null & until test -s acts; do sleep 0.02; done; exit 7");
-        let begun = boot();
+        let line = format!("{WORK_SCRIPT} >/dev/null & until test -s acts; do sleep 0.02; done; exit 7");
+        let begun = boot_time();
         let (code, log) =
-            start(&stage, stage.launch("one", &[&GROUP[..], &options].concat(), &line), around).ended();
-        assert_eq!((code, count(&log, EXITING), count(&log, "releasing")), (Some(7), 1, 0), "{log}");
+            start(&fixture, fixture.launch("one", &[&PROCESS_GROUP[..], &options].concat(), &line), wrapper)
+                .wait_for_exit();
+        assert_eq!(
+            (code, count(&log, CANNOT_KILL_MESSAGE), count(&log, "releasing")),
+            (Some(7), 1, 0),
+            "{log}"
+        );
         assert!(since(begun).as_secs() >= 3);
     }
 }

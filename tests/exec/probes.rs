@@ -10,9 +10,9 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 
-use crate::STEADY;
-use crate::harness::Stage;
-use crate::lifecycle::{WORK, serves};
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
+use crate::lifecycle::{WORK_SCRIPT, is_ready_leader};
 
 /// A web server that ends with the process. Returns its port, and the heads of its requests.
 pub fn server(tls: Option<Arc<ServerConfig>>) -> (u16, Receiver<String>) {
@@ -58,97 +58,110 @@ pub fn self_signed() -> ServerConfig {
         .unwrap()
 }
 
-pub fn probed(stage: &Stage, flag: &str, mut probe: Value) -> Agent {
+pub fn start_with_probe(fixture: &ExecFixture, flag: &str, mut probe: Value) -> Agent {
     for (key, value) in [("periodSeconds", 1), ("timeoutSeconds", 20), ("failureThreshold", 1)] {
         probe[key] = value.into();
     }
-    stage.exec("one", &[flag, &probe.to_string(), "--probe-host=127.0.0.1"], WORK)
+    fixture.exec("one", &[flag, &probe.to_string(), "--probe-host=127.0.0.1"], WORK_SCRIPT)
 }
 
-pub fn passes(stage: &Stage, probe: Value) {
-    let agent = probed(stage, "--readiness-probe", probe);
-    eventually("it serves", || serves(&agent));
-    agent.end();
+pub fn assert_probe_passes(fixture: &ExecFixture, probe: Value) {
+    let agent = start_with_probe(fixture, "--readiness-probe", probe);
+    eventually("it serves", || is_ready_leader(&agent));
+    agent.terminate();
 }
 
 #[test]
 fn an_http_probe_sends_its_headers_and_follows_redirects_on_its_host() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = server(None);
     let headers =
         json!([{"name": "Host", "value": "shop"}, {"name": "X-Key", "value": "7"}, {"name": "Accept"}]);
-    passes(&stage, json!({"httpGet": {"port": port, "path": "to-up?a=b", "httpHeaders": headers}}));
+    assert_probe_passes(
+        &fixture,
+        json!({"httpGet": {"port": port, "path": "to-up?a=b", "httpHeaders": headers}}),
+    );
     for line in ["GET /to-up?a=b ", "GET /up "] {
         let head = requests.try_recv().unwrap();
         let parts = [line, "\nHost: shop", "\nX-Key: 7", "\nUser-Agent: kube-probe/"];
         assert!(parts.iter().all(|part| head.contains(part)) && !head.contains("Accept"), "{head}");
     }
-    passes(&stage, json!({"httpGet": {"port": port, "path": "/to-other-host"}}));
-    let agent = probed(&stage, "--readiness-probe", json!({"httpGet": {"port": port, "path": "/to-down"}}));
-    assert!(agent.logged("a probe of the work failed")[0].to_string().contains("it answers 503"));
-    assert!(!serves(&agent));
+    assert_probe_passes(&fixture, json!({"httpGet": {"port": port, "path": "/to-other-host"}}));
+    let agent = start_with_probe(
+        &fixture,
+        "--readiness-probe",
+        json!({"httpGet": {"port": port, "path": "/to-down"}}),
+    );
+    assert!(agent.wait_for_log("a probe of the work failed")[0].to_string().contains("it answers 503"));
+    assert!(!is_ready_leader(&agent));
 }
 
 #[test]
 fn an_https_probe_accepts_any_certificate_and_a_close_without_notice() {
     let (port, _) = server(Some(Arc::new(self_signed())));
-    passes(&Stage::new(STEADY), json!({"httpGet": {"port": port, "path": "/up", "scheme": "HTTPS"}}));
+    assert_probe_passes(
+        &ExecFixture::new(LONG_TTL),
+        json!({"httpGet": {"port": port, "path": "/up", "scheme": "HTTPS"}}),
+    );
 }
 
 #[test]
 fn a_tcp_probe_passes_once_its_port_listens() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
     let _entered = runtime.enter();
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let probe = json!({"tcpSocket": {"port": socket.local_addr().unwrap().port()}});
-    let agent = probed(&stage, "--readiness-probe", probe);
-    agent.logged("a probe of the work failed");
-    assert!(!serves(&agent));
+    let agent = start_with_probe(&fixture, "--readiness-probe", probe);
+    agent.wait_for_log("a probe of the work failed");
+    assert!(!is_ready_leader(&agent));
     let _listener = socket.listen(128).unwrap();
-    eventually("it serves", || serves(&agent));
+    eventually("it serves", || is_ready_leader(&agent));
 }
 
 #[test]
 fn work_is_ready_only_after_its_success_threshold() {
     let (port, requests) = server(None);
-    passes(&Stage::new(STEADY), json!({"httpGet": {"port": port, "path": "/up"}, "successThreshold": 3}));
+    assert_probe_passes(
+        &ExecFixture::new(LONG_TTL),
+        json!({"httpGet": {"port": port, "path": "/up"}, "successThreshold": 3}),
+    );
     assert!(requests.try_iter().count() >= 3);
 }
 
 #[test]
 fn a_missing_program_and_a_response_that_breaks_off_do_not_end_the_work() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let (port, _) = server(None);
     for probe in [
         json!({"httpGet": {"port": port, "path": "/short"}}),
-        json!({"exec": {"command": [stage.file("missing")]}}),
+        json!({"exec": {"command": [fixture.file("missing")]}}),
     ] {
-        let agent = probed(&stage, "--liveness-probe", probe);
-        agent.logged("a probe of the work neither passes nor fails");
-        let (_, log) = agent.end();
+        let agent = start_with_probe(&fixture, "--liveness-probe", probe);
+        agent.wait_for_log("a probe of the work neither passes nor fails");
+        let (_, log) = agent.terminate();
         assert_eq!(count(&log, "the work is unhealthy"), 0, "{log}");
     }
 }
 
 #[test]
 fn the_grace_period_of_a_probe_shortens_the_time_to_stop() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let probe = json!({
-        "exec": {"command": ["test", "!", "-e", stage.file("deaf")]},
+        "exec": {"command": ["test", "!", "-e", fixture.file("deaf")]},
         "periodSeconds": 1, "timeoutSeconds": 20, "failureThreshold": 1, "terminationGracePeriodSeconds": 1,
     });
     let options = ["--on-failure=exit", "--liveness-probe", &probe.to_string()];
-    let launch = stage.launch("one", &options, "trap '' TERM; touch deaf; exec sleep 600");
+    let launch = fixture.launch("one", &options, "trap '' TERM; touch deaf; exec sleep 600");
     let agent = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start();
-    agent.logged("the work is unhealthy");
-    assert_eq!(agent.ended().0, Some(137));
+    agent.wait_for_log("the work is unhealthy");
+    assert_eq!(agent.wait_for_exit().0, Some(137));
 }
 
 #[test]
 fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = server(None);
     let readiness = json!({"httpGet": {"port": port, "path": "/up", "protocol": "HTTP1", "later": "sesame"}, "jitter": 1});
     let startup = json!({"httpGet": {"port": port, "path": "/down", "protocol": "HTTP9"}});
@@ -164,9 +177,9 @@ fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
         &hook,
         "--probe-host=127.0.0.1",
     ];
-    let agent = stage.exec("one", &options, WORK);
-    eventually("it serves", || serves(&agent));
-    let (_, log) = agent.end();
+    let agent = fixture.exec("one", &options, WORK_SCRIPT);
+    eventually("it serves", || is_ready_leader(&agent));
+    let (_, log) = agent.terminate();
     for named in [r#""httpGet.later, jitter""#, r#""httpGet.protocol""#] {
         assert!(log.contains(named) && !log.contains("sesame"), "{log}");
     }
@@ -177,12 +190,12 @@ fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
 #[test]
 #[ignore = "slow"]
 fn a_slow_command_is_not_repeated_without_a_pause_while_the_work_starts() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("begun");
     let line = format!("cut -d ' ' -f 1 /proc/uptime >>{}; sleep 1; false", file.display());
     let probe = json!({"exec": {"command": ["sh", "-c", line]}, "periodSeconds": 4, "timeoutSeconds": 60, "failureThreshold": 60});
-    let _agent = stage.exec("one", &["--startup-probe", &probe.to_string()], WORK);
+    let _agent = fixture.exec("one", &["--startup-probe", &probe.to_string()], WORK_SCRIPT);
     let begun = || {
         std::fs::read_to_string(&file)
             .unwrap_or_default()

@@ -9,9 +9,9 @@ use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use ureq::http::Response;
 
-use crate::STEADY;
-use crate::harness::Stage;
-use crate::probes::{passes, probed, self_signed};
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
+use crate::probes::{assert_probe_passes, self_signed, start_with_probe};
 
 /// The message of gRPC for a healthy service.
 const SERVING: [u8; 7] = [0, 0, 0, 0, 2, 0x08, 1];
@@ -64,21 +64,21 @@ async fn respond(stream: impl AsyncRead + AsyncWrite + Unpin) -> Result<(), Box<
 
 #[test]
 fn a_probe_by_h2c_sends_its_headers_and_follows_redirects() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let port = server(false);
     let headers = json!([{"name": "Host", "value": "shop"}, {"name": "X-Key", "value": "7"}]);
     let probe = |path: &str| json!({"httpGet": {"port": port, "path": path, "protocol": "HTTP2", "httpHeaders": headers}});
-    passes(&stage, probe("/up?a=b"));
-    let agent = probed(&stage, "--readiness-probe", probe("/to-down"));
-    assert!(agent.logged("a probe of the work failed")[0].to_string().contains("it answers 503"));
+    assert_probe_passes(&fixture, probe("/up?a=b"));
+    let agent = start_with_probe(&fixture, "--readiness-probe", probe("/to-down"));
+    assert!(agent.wait_for_log("a probe of the work failed")[0].to_string().contains("it answers 503"));
 }
 
 #[test]
 fn probes_with_tls_offer_http2_and_accept_any_certificate() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let port = server(true);
-    passes(&stage, json!({"httpGet": {"port": port, "scheme": "HTTPS"}}));
-    passes(&stage, json!({"grpc": {"port": port, "mode": "TLS"}}));
-    probed(&stage, "--readiness-probe", json!({"grpc": {"port": port, "mode": "Plaintext"}}))
-        .logged("a probe of the work failed");
+    assert_probe_passes(&fixture, json!({"httpGet": {"port": port, "scheme": "HTTPS"}}));
+    assert_probe_passes(&fixture, json!({"grpc": {"port": port, "mode": "TLS"}}));
+    start_with_probe(&fixture, "--readiness-probe", json!({"grpc": {"port": port, "mode": "Plaintext"}}))
+        .wait_for_log("a probe of the work failed");
 }

@@ -1,12 +1,12 @@
 //! Each setting that turns a protection off is logged as a warning, and no default is.
 
-use quorate_testkit::candidate::{Launch, Voters, lines};
+use quorate_testkit::candidate::{Launch, Voters, log_lines};
 
-use crate::STEADY;
+use crate::LONG_TTL;
 
 /// The settings that a process warns of when it starts, as `setting=value`.
-fn warned(launch: Launch) -> Vec<String> {
-    let warnings = lines(&launch.start().log(), "reduced safety: ");
+fn warned_settings(launch: Launch) -> Vec<String> {
+    let warnings = log_lines(&launch.start().log(), "reduced safety: ");
     assert!(warnings.iter().all(|line| line["level"] == "WARN"), "{warnings:?}");
     let text = |line: &serde_json::Value, field: &str| line[field].as_str().unwrap().to_owned();
     warnings.iter().map(|line| format!("{}={}", text(line, "setting"), text(line, "value"))).collect()
@@ -25,17 +25,18 @@ fn exec_warns_of_each_protection_that_is_turned_off() {
         ("--acquire-timeout=1m --on-exit=exit --on-lost=restandby", "--on-lost=restandby"),
     ] {
         let options: Vec<_> = options.split_whitespace().collect();
-        let launch = Launch::exec("one", voters.urls(), STEADY, &options, &["sleep", "600"]);
-        assert_eq!(warned(launch).join(" "), expected, "{options:?}");
+        let launch = Launch::exec("one", voters.urls(), LONG_TTL, &options, &["sleep", "600"]);
+        assert_eq!(warned_settings(launch).join(" "), expected, "{options:?}");
     }
 }
 
 #[test]
 fn run_and_agent_warn_of_the_voters_but_have_no_watchdog_to_lose() {
     let voters = Voters::new(1);
-    for launch in [Launch::new("one", voters.urls(), STEADY), Launch::agent("one", voters.urls(), STEADY)] {
+    for launch in [Launch::new("one", voters.urls(), LONG_TTL), Launch::agent("one", voters.urls(), LONG_TTL)]
+    {
         let launch = launch.flag("--trust-servers", "all").flag("--watchdog", "none");
         let launch = launch.environment("QUORATE_ALLOW_SINGLE_VOTER", "true");
-        assert_eq!(warned(launch), ["trustServers=all", "allowSingleVoter=true"]);
+        assert_eq!(warned_settings(launch), ["trustServers=all", "allowSingleVoter=true"]);
     }
 }

@@ -10,8 +10,8 @@ use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::Process;
 
-use crate::STEADY;
-use crate::harness::Stage;
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
 
 /// In small letters, because the parser of a URL changes the case of a host.
 const SECRET: &str = "marked7secret";
@@ -92,7 +92,7 @@ fn refusals() -> Vec<Case> {
 }
 
 fn candidates() -> Vec<Case> {
-    const EAGER: &str = "--health-interval=50ms --health-start-period=0 --health-failures=1";
+    const FAST_HEALTH_CHECKS: &str = "--health-interval=50ms --health-start-period=0 --health-failures=1";
     const REQUEST: &str = r#""httpGet": {"port": '$PORT', "path": "/'$S?$S'", "httpHeaders": [{"name": "A", "value": "'$S'"}]}"#;
     let exec = |flags: &str| {
         format!("exec quorate exec --probe-host 127.0.0.1 {flags} -- sh -c 'exec sleep 600' $S")
@@ -107,7 +107,7 @@ fn candidates() -> Vec<Case> {
     ];
     let probe = format!("--health-probe '{{{REQUEST}}}'");
     for check in [r#"--health-cmd "false $S""#, "--health-http http://$CLOSED/$S?token=$S", &probe] {
-        cases.push((exec(&format!("{check} {EAGER}")), "the work is unhealthy"));
+        cases.push((exec(&format!("{check} {FAST_HEALTH_CHECKS}")), "the work is unhealthy"));
         cases.push((format!("exec quorate run {check}"), "the work is unhealthy"));
     }
     for action in
@@ -130,14 +130,16 @@ fn candidates() -> Vec<Case> {
 #[test]
 #[ignore = "slow"]
 fn no_failing_setting_prints_its_secret() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let closed = ReservedPort::new().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
-    let voters: Vec<_> = stage.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
-    fs::write(stage.path("secret"), SECRET).unwrap();
-    fs::write(stage.path("workload"), WORKLOAD.replace("$S", SECRET)).unwrap();
+    let voters: Vec<_> =
+        fixture.voters.urls().into_iter().map(|(name, url)| format!("{name}={url}")).collect();
+    fs::write(fixture.path("secret"), SECRET).unwrap();
+    fs::write(fixture.path("workload"), WORKLOAD.replace("$S", SECRET)).unwrap();
     let image = format!(r#""image": "{}/work", "args""#, closed.address());
-    fs::write(stage.path("without-command"), stage.text("workload").replace(r#""command""#, &image)).unwrap();
+    fs::write(fixture.path("without-command"), fixture.read_file("workload").replace(r#""command""#, &image))
+        .unwrap();
     let mut cases = [voter_urls(), refusals(), candidates()].concat();
     cases.push((
         "quorate status --all -o json; quorate history --all -o json && echo finished".to_owned(),
@@ -146,9 +148,9 @@ fn no_failing_setting_prints_its_secret() {
     let mut leaks = Vec::new();
     for (index, (line, expected)) in cases.iter().enumerate() {
         let name = format!("case-{index}");
-        let output = File::create(stage.path(&name)).unwrap();
+        let output = File::create(fixture.path(&name)).unwrap();
         let mut shell = Command::new("sh");
-        shell.args(["-c", line]).current_dir(stage.path("")).env_clear().envs([
+        shell.args(["-c", line]).current_dir(fixture.path("")).env_clear().envs([
             ("PATH", format!("{}:/usr/bin:/bin", programs.display()).as_str()),
             ("S", SECRET),
             ("REDIS", voters[0].split('/').nth(2).unwrap()),
@@ -162,9 +164,11 @@ fn no_failing_setting_prints_its_secret() {
         ]);
         shell.stdin(Stdio::null()).stdout(output.try_clone().unwrap()).stderr(output);
         let mut process = Process(shell.spawn().unwrap());
-        eventually(line, || stage.text(&name).contains(expected) || process.0.try_wait().unwrap().is_some());
+        eventually(line, || {
+            fixture.read_file(&name).contains(expected) || process.0.try_wait().unwrap().is_some()
+        });
         drop(process);
-        let printed = stage.text(&name);
+        let printed = fixture.read_file(&name);
         assert!(printed.contains(expected), "{line}\n{printed}");
         leaks.extend(
             printed.lines().find(|text| text.contains(SECRET)).map(|text| format!("{line}\n  {text}")),

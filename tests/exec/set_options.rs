@@ -8,37 +8,41 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{Agent, boot, children, count, eventually, lines, since, throughout};
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::candidate::{
+    Agent, boot_time, children, count, eventually, log_lines, since, throughout,
+};
+use quorate_testkit::process::{Process, stdout_of};
 use serde_json::Value;
 
-use crate::harness::{GROUP, Stage, elector, replace, send, tolerant_quorate};
-use crate::{STEADY, TTL};
+use crate::harness::{
+    ExecFixture, PROCESS_GROUP, elector, quorate_with_long_timeout, replace_atomically, send_signal,
+};
+use crate::{LONG_TTL, TTL};
 
 const SET: &str = "shard-{0..1}";
 const NAMES: [&str; 2] = ["shard-0", "shard-1"];
 /// Notes each start, and runs until the test creates `end.NAME` with an exit code.
-const WORK: &str = r#"
+const WORK_SCRIPT: &str = r#"
     echo "$QUORATE_TERM" >> "runs.$QUORATE_ELECTION"
     until test -s "end.$QUORATE_ELECTION"; do sleep 0.05; done
     exit "$(cat "end.$QUORATE_ELECTION")""#;
-const EAGER: [&str; 4] =
+const FAST_HEALTH_CHECKS: [&str; 4] =
     ["--health-interval=100ms", "--health-failures=2", "--health-start-period=0", "--health-backoff=1s"];
 
-fn start(stage: &Stage, identity: &str, options: &[&str]) -> Agent {
-    stage.launch(identity, options, WORK).election(SET).start()
+fn start(fixture: &ExecFixture, identity: &str, options: &[&str]) -> Agent {
+    fixture.launch(identity, options, WORK_SCRIPT).election(SET).start()
 }
 
-fn runs(stage: &Stage, name: &str) -> usize {
-    stage.text(&format!("runs.{name}")).lines().count()
+fn runs(fixture: &ExecFixture, name: &str) -> usize {
+    fixture.read_file(&format!("runs.{name}")).lines().count()
 }
 
-fn both_run(stage: &Stage) {
-    eventually("both run", || NAMES.iter().all(|name| runs(stage, name) > 0));
+fn wait_until_both_run(fixture: &ExecFixture) {
+    eventually("both run", || NAMES.iter().all(|name| runs(fixture, name) > 0));
 }
 
-fn end(stage: &Stage, name: &str, code: u8) {
-    fs::write(stage.path(&format!("end.{name}")), code.to_string()).unwrap();
+fn exit_command(fixture: &ExecFixture, name: &str, code: u8) {
+    fs::write(fixture.path(&format!("end.{name}")), code.to_string()).unwrap();
 }
 
 fn code(agent: &Agent, path: &str, name: &str) -> u16 {
@@ -47,67 +51,69 @@ fn code(agent: &Agent, path: &str, name: &str) -> u16 {
 
 /// The pauses that the log lines with this message name for an election.
 fn pauses_ms(agent: &Agent, message: &str, name: &str) -> Vec<u64> {
-    let logged = lines(&agent.log(), message).into_iter().filter(|line| line["election"] == name);
+    let logged = log_lines(&agent.log(), message).into_iter().filter(|line| line["election"] == name);
     logged.map(|line| line["pause_ms"].as_u64().unwrap()).collect()
 }
 
 fn guardian_of(agent: &Agent, name: &str) -> Pid {
-    let is_it =
+    let is_match =
         |pid: &Pid| fs::read_to_string(format!("/proc/{pid}/cmdline")).is_ok_and(|line| line.contains(name));
-    children(elector(agent)).into_iter().find(is_it).unwrap()
+    children(elector(agent)).into_iter().find(is_match).unwrap()
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     const ENDED: &str = "handing over: the command has ended";
-    let stage = Stage::new(STEADY);
-    let agent = start(&stage, "one", &[]);
-    both_run(&stage);
-    end(&stage, "shard-0", 3);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let agent = start(&fixture, "one", &[]);
+    wait_until_both_run(&fixture);
+    exit_command(&fixture, "shard-0", 3);
     eventually("it has crashed three times", || pauses_ms(&agent, ENDED, "shard-0").len() >= 3);
     assert_eq!(pauses_ms(&agent, ENDED, "shard-0")[..3], [1_000, 2_000, 4_000]);
     eventually("that name is not ready", || code(&agent, "/readyz", "shard-0") == 503);
-    assert_eq!((agent.code("/readyz"), runs(&stage, "shard-1")), (200, 1), "the other one goes on");
+    assert_eq!((agent.code("/readyz"), runs(&fixture, "shard-1")), (200, 1), "the other one goes on");
     eventually("they are counted", || agent.metric("quorate_worker_failures_total") >= 3.0);
 
-    end(&stage, "shard-1", 3);
+    exit_command(&fixture, "shard-1", 3);
     eventually("the other has crashed", || !pauses_ms(&agent, ENDED, "shard-1").is_empty());
     assert_eq!(pauses_ms(&agent, ENDED, "shard-1")[0], 1_000);
     eventually("the process is not ready", || {
         agent.send_request("/readyz").1.contains("the command failed here")
     });
     eventually("the history says why", || {
-        let history =
-            said(&mut tolerant_quorate(&["history", "--election=shard-0", "--output=json"], &stage.voters));
+        let history = stdout_of(&mut quorate_with_long_timeout(
+            &["history", "--election=shard-0", "--output=json"],
+            &fixture.voters,
+        ));
         serde_json::from_str::<Value>(&history).unwrap()[0]["ended"] == "failed"
     });
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_name_that_fails_its_health_check_is_handed_over_for_longer_each_time() {
     const UNHEALTHY: &str = "the work is unhealthy";
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     // A shell gets the name only from its environment.
     let check = format!(
         r#"--health-cmd=test ! -e "{}.$QUORATE_ELECTION" -a '{{election}}' = '{{'election}}"#,
-        stage.file("ill")
+        fixture.file("ill")
     );
-    let agent = start(&stage, "one", &[&EAGER[..], &[&check]].concat());
-    both_run(&stage);
-    fs::write(stage.path("ill.shard-1"), "").unwrap();
+    let agent = start(&fixture, "one", &[&FAST_HEALTH_CHECKS[..], &[&check]].concat());
+    wait_until_both_run(&fixture);
+    fs::write(fixture.path("ill.shard-1"), "").unwrap();
     eventually("it is unhealthy twice", || pauses_ms(&agent, UNHEALTHY, "shard-1").len() >= 2);
     assert_eq!(pauses_ms(&agent, UNHEALTHY, "shard-1")[..2], [1_000, 2_000]);
-    assert_eq!(lines(&agent.log(), "health check failed")[0]["election"], "shard-1");
-    assert_eq!((runs(&stage, "shard-0"), code(&agent, "/leaderz", "shard-0")), (1, 200));
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(log_lines(&agent.log(), "health check failed")[0]["election"], "shard-1");
+    assert_eq!((runs(&fixture, "shard-0"), code(&agent, "/leaderz", "shard-0")), (1, 200));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 fn the_url_of_a_health_check_gets_the_name_escaped() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url =
         format!("--health-http=http://{}/{{election}}/ok?of={{election}}", listener.local_addr().unwrap());
@@ -121,25 +127,29 @@ fn the_url_of_a_health_check_gets_the_name_escaped() {
             let _ = write!(stream, "HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n");
         }
     });
-    let launch = stage.launch("one", &[&EAGER[..], &[&url]].concat(), "exec sleep 600");
+    let launch = fixture.launch("one", &[&FAST_HEALTH_CHECKS[..], &[&url]].concat(), "exec sleep 600");
     let agent = launch.election("eu/a&b-{0..0}").start();
     let expected = "GET /eu%2Fa%26b-0/ok?of=eu%2Fa%26b-0 HTTP/1.1";
     eventually("it is checked", || requests.lock().unwrap().iter().any(|line| line == expected));
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
-    let stage = Stage::new(STEADY);
-    let agent = start(&stage, "one", &["--on-exit=exit"]);
-    both_run(&stage);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let agent = start(&fixture, "one", &["--on-exit=exit"]);
+    wait_until_both_run(&fixture);
     // A handover is not an exit.
     agent.resign(&["--election=shard-0"]);
-    eventually("it runs again", || runs(&stage, "shard-0") == 2);
-    end(&stage, "shard-1", 7);
-    let (code, log) = agent.ended();
-    assert_eq!((code, count(&log, "released"), stage.work("one").len()), (Some(7), 3, 0), "{log}");
+    eventually("it runs again", || runs(&fixture, "shard-0") == 2);
+    exit_command(&fixture, "shard-1", 7);
+    let (code, log) = agent.wait_for_exit();
+    assert_eq!(
+        (code, count(&log, "released"), fixture.work_processes("one").len()),
+        (Some(7), 3, 0),
+        "{log}"
+    );
 }
 
 #[test]
@@ -148,47 +158,47 @@ fn a_name_stays_led_after_its_command_with_on_exit_hold_and_for_the_time_of_hold
     for (option, is_run_again) in
         [("--on-exit=hold", false), ("--hold-at-least=1h", false), ("--hold-at-least=1s", true)]
     {
-        let stage = Stage::new(STEADY);
-        end(&stage, "shard-0", 0);
-        let agent = start(&stage, "one", &[option]);
+        let fixture = ExecFixture::new(LONG_TTL);
+        exit_command(&fixture, "shard-0", 0);
+        let agent = start(&fixture, "one", &[option]);
         eventually("it has ended", || count(&agent.log(), "command ended") > 0);
         if is_run_again {
-            eventually("it runs again", || runs(&stage, "shard-0") > 1);
+            eventually("it runs again", || runs(&fixture, "shard-0") > 1);
         } else {
-            throughout(STEADY, || assert_eq!(code(&agent, "/leaderz", "shard-0"), 200, "{option}"));
-            assert_eq!(runs(&stage, "shard-0"), 1, "{option}");
+            throughout(LONG_TTL, || assert_eq!(code(&agent, "/leaderz", "shard-0"), 200, "{option}"));
+            assert_eq!(runs(&fixture, "shard-0"), 1, "{option}");
         }
-        assert_eq!(agent.end().0, Some(0), "{option}");
+        assert_eq!(agent.terminate().0, Some(0), "{option}");
     }
 }
 
 #[test]
 fn with_on_lost_exit_the_loss_of_a_name_ends_the_process() {
-    let stage = Stage::new(TTL);
-    let agent = start(&stage, "one", &["--on-lost=exit"]);
-    both_run(&stage);
-    stage.voters.stop(0..2);
-    let (code, log) = agent.ended();
-    stage.voters.resume(0..2);
-    assert_eq!((code, stage.work("one").len()), (Some(75), 0), "{log}");
+    let fixture = ExecFixture::new(TTL);
+    let agent = start(&fixture, "one", &["--on-lost=exit"]);
+    wait_until_both_run(&fixture);
+    fixture.voters.stop(0..2);
+    let (code, log) = agent.wait_for_exit();
+    fixture.voters.resume(0..2);
+    assert_eq!((code, fixture.work_processes("one").len()), (Some(75), 0), "{log}");
 }
 
 #[test]
 fn a_command_starts_although_the_configuration_cannot_be_read_again() {
-    let stage = Stage::new(STEADY);
-    fs::write(stage.path("names"), "shard-0\n").unwrap();
-    let line = format!("cd {}; cat >> input; {WORK}", stage.file(""));
+    let fixture = ExecFixture::new(LONG_TTL);
+    fs::write(fixture.path("names"), "shard-0\n").unwrap();
+    let line = format!("cd {}; cat >> input; {WORK_SCRIPT}", fixture.file(""));
     let mut command =
-        tolerant_quorate(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], &stage.voters);
+        quorate_with_long_timeout(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], &fixture.voters);
     command.args(["--", "/bin/sh", "-c", &line]).env("PATH", "/usr/bin:/bin");
     let mut exec =
-        Process(command.stdin(std::process::Stdio::piped()).stderr(stage.errors()).spawn().unwrap());
-    writeln!(exec.0.stdin.take().unwrap(), "electionFile: {}", stage.file("names")).unwrap();
-    eventually("it runs", || runs(&stage, "shard-0") == 1);
-    fs::remove_file(stage.path("names")).unwrap();
-    end(&stage, "shard-0", 0);
-    eventually("it runs again", || runs(&stage, "shard-0") > 1);
-    assert_eq!(stage.text("input"), "", "the command's input is empty");
+        Process(command.stdin(std::process::Stdio::piped()).stderr(fixture.stderr_file()).spawn().unwrap());
+    writeln!(exec.0.stdin.take().unwrap(), "electionFile: {}", fixture.file("names")).unwrap();
+    eventually("it runs", || runs(&fixture, "shard-0") == 1);
+    fs::remove_file(fixture.path("names")).unwrap();
+    exit_command(&fixture, "shard-0", 0);
+    eventually("it runs again", || runs(&fixture, "shard-0") > 1);
+    assert_eq!(fixture.read_file("input"), "", "the command's input is empty");
     exec.signal(Signal::SIGTERM);
     assert_eq!(exec.wait().unwrap().code(), Some(0));
 }
@@ -196,126 +206,136 @@ fn a_command_starts_although_the_configuration_cannot_be_read_again() {
 #[test]
 #[ignore = "slow"]
 fn the_lease_of_a_killed_guardian_is_not_released_before_its_deadline() {
-    let stage = Stage::new(STEADY);
-    let agent = start(&stage, "one", &GROUP);
-    both_run(&stage);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let agent = start(&fixture, "one", &PROCESS_GROUP);
+    wait_until_both_run(&fixture);
     let guardian = guardian_of(&agent, "shard-0");
-    let killed = boot();
+    let killed = boot_time();
     // Neither may get the time to clean up after the other.
-    send(guardian, Signal::SIGSTOP);
+    send_signal(guardian, Signal::SIGSTOP);
     for process in children(guardian).into_iter().chain([guardian]) {
-        send(process, Signal::SIGKILL);
+        send_signal(process, Signal::SIGKILL);
     }
     eventually("it is released", || count(&agent.log(), "released") > 0);
     // The last renewal was less than half a ttl ago.
-    assert!(since(killed) > STEADY / 2, "after {:?}: {}", since(killed), agent.log());
-    eventually("it runs again", || runs(&stage, "shard-0") == 2);
+    assert!(since(killed) > LONG_TTL / 2, "after {:?}: {}", since(killed), agent.log());
+    eventually("it runs again", || runs(&fixture, "shard-0") == 2);
     assert_eq!(count(&agent.log(), "the guardian of the command was killed"), 1);
-    assert_eq!((runs(&stage, "shard-1"), agent.end().0), (1, Some(0)));
+    assert_eq!((runs(&fixture, "shard-1"), agent.terminate().0), (1, Some(0)));
 }
 
 /// Hooks that keep a file for each active command, and note it if another host has one for the name.
-fn roles(stage: &Stage) -> [String; 2] {
-    let own = format!(r#"cd {}; own="active.$QUORATE_IDENTITY.$QUORATE_ELECTION""#, stage.file(""));
+fn role_hooks(fixture: &ExecFixture) -> [String; 2] {
+    let own = format!(r#"cd {}; own="active.$QUORATE_IDENTITY.$QUORATE_ELECTION""#, fixture.file(""));
     [
         format!(r#"--promote={own}; ls active.*."$QUORATE_ELECTION" >> wrong 2> /dev/null; touch "$own""#),
         format!(r#"--demote={own}; rm -f "$own""#),
     ]
 }
 
-fn active(stage: &Stage, identity: &str) -> usize {
-    NAMES.iter().filter(|name| stage.path(&format!("active.{identity}.{name}")).exists()).count()
+fn promoted_count(fixture: &ExecFixture, identity: &str) -> usize {
+    NAMES.iter().filter(|name| fixture.path(&format!("active.{identity}.{name}")).exists()).count()
 }
 
 #[test]
 #[ignore = "slow"]
 fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
-    let stage = Stage::new(STEADY);
-    let [promote, demote] = roles(&stage);
-    let one = start(&stage, "one", &[&promote, &demote]);
-    eventually("both are active", || active(&stage, "one") == 2);
-    let two = start(&stage, "two", &[&promote, &demote]);
-    eventually("each has one", || (active(&stage, "one"), active(&stage, "two")) == (1, 1));
-    let (code, log) = one.end();
-    assert_eq!((code, active(&stage, "one"), stage.work("one").len()), (Some(0), 0, 0), "{log}");
-    eventually("the other has both", || active(&stage, "two") == 2);
-    eventually("all have started", || NAMES.iter().all(|name| runs(&stage, name) >= 2));
-    assert_eq!(NAMES.map(|name| runs(&stage, name)), [2, 2], "a handover restarts nothing");
-    assert_eq!((two.end().0, stage.text("wrong")), (Some(0), String::new()));
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [promote, demote] = role_hooks(&fixture);
+    let one = start(&fixture, "one", &[&promote, &demote]);
+    eventually("both are active", || promoted_count(&fixture, "one") == 2);
+    let two = start(&fixture, "two", &[&promote, &demote]);
+    eventually("each has one", || {
+        (promoted_count(&fixture, "one"), promoted_count(&fixture, "two")) == (1, 1)
+    });
+    let (code, log) = one.terminate();
+    assert_eq!(
+        (code, promoted_count(&fixture, "one"), fixture.work_processes("one").len()),
+        (Some(0), 0, 0),
+        "{log}"
+    );
+    eventually("the other has both", || promoted_count(&fixture, "two") == 2);
+    eventually("all have started", || NAMES.iter().all(|name| runs(&fixture, name) >= 2));
+    assert_eq!(NAMES.map(|name| runs(&fixture, name)), [2, 2], "a handover restarts nothing");
+    assert_eq!((two.terminate().0, fixture.read_file("wrong")), (Some(0), String::new()));
 }
 
 #[test]
 #[ignore = "slow"]
 fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first() {
-    let stage = Stage::new(STEADY);
-    let [promote, demote] = roles(&stage);
-    let agent = start(&stage, "one", &[&promote, &demote]);
-    both_run(&stage);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [promote, demote] = role_hooks(&fixture);
+    let agent = start(&fixture, "one", &[&promote, &demote]);
+    wait_until_both_run(&fixture);
     for (round, signal) in [Signal::SIGKILL, Signal::SIGTERM].into_iter().enumerate() {
         eventually("both are promoted", || count(&agent.log(), "command promoted") == 2 + round);
-        eventually("it runs", || runs(&stage, "shard-0") == 1 + round);
-        send(children(guardian_of(&agent, "shard-0"))[0], signal);
+        eventually("it runs", || runs(&fixture, "shard-0") == 1 + round);
+        send_signal(children(guardian_of(&agent, "shard-0"))[0], signal);
     }
     eventually("it is promoted again", || count(&agent.log(), "command promoted") == 4);
-    eventually("it runs again", || runs(&stage, "shard-0") == 3);
-    assert_eq!((active(&stage, "one"), runs(&stage, "shard-1"), stage.text("wrong")), (2, 1, String::new()));
-    assert_eq!(agent.end().0, Some(0));
+    eventually("it runs again", || runs(&fixture, "shard-0") == 3);
+    assert_eq!(
+        (promoted_count(&fixture, "one"), runs(&fixture, "shard-1"), fixture.read_file("wrong")),
+        (2, 1, String::new())
+    );
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
-    let stage = Stage::new(STEADY);
-    let [promote, demote] = roles(&stage);
-    fs::write(stage.path("names"), SET).unwrap();
-    let launch = stage.launch(
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [promote, demote] = role_hooks(&fixture);
+    fs::write(fixture.path("names"), SET).unwrap();
+    let launch = fixture.launch(
         "one",
-        &[&promote, &demote, "--on-exit=exit", "--election-file", &stage.file("names")],
-        WORK,
+        &[&promote, &demote, "--on-exit=exit", "--election-file", &fixture.file("names")],
+        WORK_SCRIPT,
     );
     let agent = launch.without("--election=orders").start();
-    eventually("both are active", || active(&stage, "one") == 2);
-    both_run(&stage);
-    replace(&stage.path("names"), "shard-1");
+    eventually("both are active", || promoted_count(&fixture, "one") == 2);
+    wait_until_both_run(&fixture);
+    replace_atomically(&fixture.path("names"), "shard-1");
     eventually("one child is left", || children(elector(&agent)).len() == 1);
     throughout(Duration::from_secs(2), || {
-        assert_eq!((active(&stage, "one"), runs(&stage, "shard-0")), (1, 1));
+        assert_eq!((promoted_count(&fixture, "one"), runs(&fixture, "shard-0")), (1, 1));
     });
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_roles() {
-    let stage = Stage::new(STEADY);
-    let [promote, demote] = roles(&stage);
+    let fixture = ExecFixture::new(LONG_TTL);
+    let [promote, demote] = role_hooks(&fixture);
     for (round, options) in [&[][..], &[promote.as_str(), &demote]].into_iter().enumerate() {
-        let agent = start(&stage, "one", options);
-        eventually("both run", || NAMES.iter().all(|name| runs(&stage, name) == round + 1));
+        let agent = start(&fixture, "one", options);
+        eventually("both run", || NAMES.iter().all(|name| runs(&fixture, name) == round + 1));
         eventually("both are led", || NAMES.iter().all(|name| code(&agent, "/leaderz", name) == 200));
         agent.signal(Signal::SIGUSR1);
-        let (code, log) = agent.ended();
-        assert_eq!((code, active(&stage, "one")), (Some(0), 0), "{log}");
+        let (code, log) = agent.wait_for_exit();
+        assert_eq!((code, promoted_count(&fixture, "one")), (Some(0), 0), "{log}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_child_that_reads_its_term_too_late_is_not_left_leading_without_work() {
-    let stage = Stage::new(TTL);
-    let [promote, demote] = roles(&stage);
-    let start = |identity| stage.launch(identity, &[&promote, &demote], WORK).election("shard-{0..0}");
+    let fixture = ExecFixture::new(TTL);
+    let [promote, demote] = role_hooks(&fixture);
+    let start =
+        |identity| fixture.launch(identity, &[&promote, &demote], WORK_SCRIPT).election("shard-{0..0}");
     let one = start("one").environment("QUORATE_BALANCE", "none").start();
-    eventually("it is active", || active(&stage, "one") == 1);
+    eventually("it is active", || promoted_count(&fixture, "one") == 1);
     let two = start("two").environment("QUORATE_BALANCE", "none").start();
-    eventually("the other stands by", || runs(&stage, "shard-0") == 2 && two.code("/readyz") == 200);
+    eventually("the other stands by", || runs(&fixture, "shard-0") == 2 && two.code("/readyz") == 200);
     let child = children(guardian_of(&two, "shard-0"))[0];
-    send(child, Signal::SIGSTOP);
-    one.end();
+    send_signal(child, Signal::SIGSTOP);
+    one.terminate();
     eventually("the other leads", || code(&two, "/leaderz", "shard-0") == 200);
     // The deadline that came with the term passes.
     std::thread::sleep(TTL);
-    send(child, Signal::SIGCONT);
-    eventually("the other is active", || active(&stage, "two") == 1);
-    assert_eq!(two.end().0, Some(0));
+    send_signal(child, Signal::SIGCONT);
+    eventually("the other is active", || promoted_count(&fixture, "two") == 1);
+    assert_eq!(two.terminate().0, Some(0));
 }

@@ -7,17 +7,17 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since, throughout};
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::candidate::{Launch, Voters, boot_time, children, eventually, since, throughout};
+use quorate_testkit::process::{Process, stdout_of};
 use tempfile::TempDir;
 
-use crate::harness::{GRACE, MARGIN, replace, tolerant_quorate};
+use crate::harness::{FENCE_MARGIN, STOP_GRACE, quorate_with_long_timeout, replace_atomically};
 
 /// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.
 const TTL: Duration = Duration::from_secs(4);
 
 /// Keeps a file with its term while it runs, and says so if another one has it.
-const WORK: &str = r#"
+const WORK_SCRIPT: &str = r#"
     own="$QUORATE_IDENTITY.$1"
     test "$1" = "$QUORATE_ELECTION" || echo "$1" >> wrong
     ls ./*."$1" > /dev/null 2>&1 && echo "$own" >> wrong
@@ -26,9 +26,9 @@ const WORK: &str = r#"
     while :; do sleep 0.1; done"#;
 
 /// Writes down when it last acted, and does not handle SIGTERM.
-const STUBBORN: &str = r#"mkdir "$1" && cd "$1" && exec python3 "$BEATER""#;
+const IGNORE_SIGTERM_SCRIPT: &str = r#"mkdir "$1" && cd "$1" && exec python3 "$BEATER""#;
 
-struct Stage {
+struct ExecFixture {
     voters: Voters,
     directory: TempDir,
 }
@@ -42,7 +42,7 @@ impl Exec {
         children(self.0.pid())[0]
     }
 
-    fn end(mut self) -> Option<i32> {
+    fn terminate(mut self) -> Option<i32> {
         self.0.signal(Signal::SIGTERM);
         self.0.wait().unwrap().code()
     }
@@ -60,9 +60,9 @@ impl Drop for Exec {
     }
 }
 
-impl Stage {
+impl ExecFixture {
     fn new() -> Self {
-        Self { voters: Voters::experienced(3, TTL), directory: tempfile::tempdir().unwrap() }
+        Self { voters: Voters::warmed_up(3, TTL), directory: tempfile::tempdir().unwrap() }
     }
 
     fn launch(&self, identity: &str, names: &str, options: &[&str], line: &str) -> Launch {
@@ -70,8 +70,8 @@ impl Stage {
         let work = ["sh", "-c", &line, "sh", "{election}"];
         Launch::exec(identity, self.voters.urls(), TTL, options, &work)
             .election(names)
-            .environment("QUORATE_TIMING_STOP_GRACE", &format!("{}ms", GRACE.as_millis()))
-            .environment("QUORATE_TIMING_FENCE_MARGIN", &format!("{}ms", MARGIN.as_millis()))
+            .environment("QUORATE_TIMING_STOP_GRACE", &format!("{}ms", STOP_GRACE.as_millis()))
+            .environment("QUORATE_TIMING_FENCE_MARGIN", &format!("{}ms", FENCE_MARGIN.as_millis()))
             .environment("BEATER", &format!("{}/tests/exec/beater.py", env!("CARGO_MANIFEST_DIR")))
     }
 
@@ -80,14 +80,14 @@ impl Stage {
     }
 
     /// The elections whose command runs there.
-    fn served(&self, identity: &str) -> Vec<String> {
+    fn running_elections(&self, identity: &str) -> Vec<String> {
         let files = fs::read_dir(self.directory.path()).unwrap().flatten();
         let names = files.filter_map(|file| file.file_name().into_string().ok());
-        let mut served: Vec<_> = names
+        let mut running_elections: Vec<_> = names
             .filter_map(|name| Some(name.strip_prefix(identity)?.strip_prefix('.')?.to_owned()))
             .collect();
-        served.sort();
-        served
+        running_elections.sort();
+        running_elections
     }
 
     fn term(&self, identity: &str, election: &str) -> u64 {
@@ -100,7 +100,7 @@ impl Stage {
         text.trim().parse().unwrap()
     }
 
-    fn last_act(&self, election: &str) -> Option<Duration> {
+    fn last_heartbeat(&self, election: &str) -> Option<Duration> {
         let bytes = fs::read(self.directory.path().join(election).join("beat.command")).ok()?;
         Some(Duration::from_nanos(u64::from_le_bytes(bytes.try_into().ok()?)))
     }
@@ -109,23 +109,30 @@ impl Stage {
 #[test]
 #[ignore = "slow"]
 fn each_election_has_its_command_and_they_are_spread_over_the_processes() {
-    let stage = Stage::new();
-    let one = stage.start("one", "shard-{0..3}", WORK);
-    eventually("it serves all", || stage.served("one") == ["shard-0", "shard-1", "shard-2", "shard-3"]);
-    let two = stage.start("two", "shard-{0..3}", WORK);
-    eventually("each serves two", || (stage.served("one").len(), stage.served("two").len()) == (2, 2));
-    let left = stage.served("one");
-    let before = stage.term("one", &left[0]);
-    let ending = boot();
-    assert_eq!(one.end(), Some(0));
-    eventually("the other serves all", || stage.served("two").len() == 4);
+    let fixture = ExecFixture::new();
+    let one = fixture.start("one", "shard-{0..3}", WORK_SCRIPT);
+    eventually("it serves all", || {
+        fixture.running_elections("one") == ["shard-0", "shard-1", "shard-2", "shard-3"]
+    });
+    let two = fixture.start("two", "shard-{0..3}", WORK_SCRIPT);
+    eventually("each serves two", || {
+        (fixture.running_elections("one").len(), fixture.running_elections("two").len()) == (2, 2)
+    });
+    let left = fixture.running_elections("one");
+    let before = fixture.term("one", &left[0]);
+    let ending = boot_time();
+    assert_eq!(one.terminate(), Some(0));
+    eventually("the other serves all", || fixture.running_elections("two").len() == 4);
     assert!(since(ending) < TTL, "it waited for a lease to expire: {:?}", since(ending));
-    assert!(stage.term("two", &left[0]) > before);
-    assert_eq!(two.end(), Some(0));
-    assert!(stage.served("two").is_empty());
-    assert!(!stage.directory.path().join("wrong").exists(), "two commands of one election, or a wrong name");
+    assert!(fixture.term("two", &left[0]) > before);
+    assert_eq!(two.terminate(), Some(0));
+    assert!(fixture.running_elections("two").is_empty());
+    assert!(
+        !fixture.directory.path().join("wrong").exists(),
+        "two commands of one election, or a wrong name"
+    );
     let leases = |server: &LocalServer| server.command(&["KEYS", "quorate:*:lease"]).unwrap();
-    let kept: Vec<_> = stage.voters.servers.iter().map(leases).collect();
+    let kept: Vec<_> = fixture.voters.servers.iter().map(leases).collect();
     let mut keys = BTreeSet::new();
     assert!(
         kept.iter().flat_map(|all| all.lines()).all(|key| keys.insert(key)),
@@ -136,13 +143,13 @@ fn each_election_has_its_command_and_they_are_spread_over_the_processes() {
 #[test]
 #[ignore = "needs python3"]
 fn every_command_is_dead_in_time_if_the_process_that_renews_is_stopped() {
-    let stage = Stage::new();
-    let exec = stage.start("one", "shard-{0..2}", STUBBORN);
+    let fixture = ExecFixture::new();
+    let exec = fixture.start("one", "shard-{0..2}", IGNORE_SIGTERM_SCRIPT);
     let names = ["shard-0", "shard-1", "shard-2"];
-    eventually("all run", || names.iter().all(|name| stage.last_act(name).is_some()));
+    eventually("all run", || names.iter().all(|name| fixture.last_heartbeat(name).is_some()));
     kill(exec.elector(), Signal::SIGSTOP).unwrap();
-    let stopped = boot();
-    let acts = || names.map(|name| stage.last_act(name).unwrap());
+    let stopped = boot_time();
+    let acts = || names.map(|name| fixture.last_heartbeat(name).unwrap());
     let mut before = acts();
     eventually("none acts any more", || {
         std::thread::sleep(Duration::from_millis(100));
@@ -156,23 +163,23 @@ fn every_command_is_dead_in_time_if_the_process_that_renews_is_stopped() {
 #[test]
 #[ignore = "slow"]
 fn a_command_whose_fence_falls_is_started_again_and_the_others_go_on() {
-    let stage = Stage::new();
-    let exec = stage.start("one", "shard-{0..1}", WORK);
-    eventually("both run", || stage.served("one").len() == 2);
-    let before = ["shard-0", "shard-1"].map(|name| stage.term("one", name));
+    let fixture = ExecFixture::new();
+    let exec = fixture.start("one", "shard-{0..1}", WORK_SCRIPT);
+    eventually("both run", || fixture.running_elections("one").len() == 2);
+    let before = ["shard-0", "shard-1"].map(|name| fixture.term("one", name));
     let guardians = children(exec.elector());
     assert_eq!(guardians.len(), 2);
     // Its file stays, as it cannot remove it.
     kill(children(guardians[0])[0], Signal::SIGSTOP).unwrap();
-    let terms = || ["shard-0", "shard-1"].map(|name| stage.term("one", name));
+    let terms = || ["shard-0", "shard-1"].map(|name| fixture.term("one", name));
     eventually("one has a new term", || terms() != before);
     let changed = terms().iter().zip(&before).filter(|(now, before)| now > before).count();
     assert_eq!(changed, 1, "{before:?} {:?}", terms());
-    assert_eq!(exec.end(), Some(0));
+    assert_eq!(exec.terminate(), Some(0));
 }
 
 /// Reads its files anew at SIGHUP; the first of them cannot, and ends.
-const RELOADED: &str = r#"
+const RELOAD_SCRIPT: &str = r#"
     own="$QUORATE_IDENTITY.$1"
     trap 'rm "$own"; exit 0' TERM
     trap 'test "$1" = shard-1 || { rm "$own"; exit 1; }' HUP
@@ -181,75 +188,78 @@ const RELOADED: &str = r#"
 
 #[test]
 fn a_command_that_ends_at_a_reload_is_started_again_and_stops_no_other() {
-    let stage = Stage::new();
-    let exec = stage.start("one", "shard-{0..1}", RELOADED);
-    eventually("both run", || stage.served("one").len() == 2);
-    let before = ["shard-0", "shard-1"].map(|name| stage.term("one", name));
+    let fixture = ExecFixture::new();
+    let exec = fixture.start("one", "shard-{0..1}", RELOAD_SCRIPT);
+    eventually("both run", || fixture.running_elections("one").len() == 2);
+    let before = ["shard-0", "shard-1"].map(|name| fixture.term("one", name));
     exec.0.signal(Signal::SIGHUP);
     eventually("it runs again", || {
-        stage.served("one").len() == 2 && stage.term("one", "shard-0") > before[0]
+        fixture.running_elections("one").len() == 2 && fixture.term("one", "shard-0") > before[0]
     });
-    assert_eq!(stage.term("one", "shard-1"), before[1]);
-    assert_eq!(exec.end(), Some(0));
+    assert_eq!(fixture.term("one", "shard-1"), before[1]);
+    assert_eq!(exec.terminate(), Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
-    let stage = Stage::new();
-    let exec = stage.start("one", "shard-{0..2}", WORK);
-    eventually("all run", || stage.served("one").len() == 3);
+    let fixture = ExecFixture::new();
+    let exec = fixture.start("one", "shard-{0..2}", WORK_SCRIPT);
+    eventually("all run", || fixture.running_elections("one").len() == 3);
     let all = |command: &str, more: &[&str]| {
-        said(tolerant_quorate(&[command, "--all", "--election=shard-{0..2}"], &stage.voters).args(more));
+        stdout_of(
+            quorate_with_long_timeout(&[command, "--all", "--election=shard-{0..2}"], &fixture.voters)
+                .args(more),
+        );
     };
     all("pause", &["--for=1h"]);
-    eventually("none runs", || stage.served("one").is_empty());
-    throughout(TTL, || assert!(stage.served("one").is_empty()));
+    eventually("none runs", || fixture.running_elections("one").is_empty());
+    throughout(TTL, || assert!(fixture.running_elections("one").is_empty()));
     all("resume", &[]);
-    eventually("all run again", || stage.served("one").len() == 3);
-    assert_eq!(exec.end(), Some(0));
+    eventually("all run again", || fixture.running_elections("one").len() == 3);
+    assert_eq!(exec.terminate(), Some(0));
 }
 
 #[test]
 #[ignore = "slow"]
 fn names_in_a_file_are_read_again() {
-    let stage = Stage::new();
-    let file = stage.directory.path().join("names");
+    let fixture = ExecFixture::new();
+    let file = fixture.directory.path().join("names");
     fs::write(&file, "tenant-a\n\nshard-{1..2}\r\n").unwrap();
-    let command = stage.launch("one", "unused", &["--election-file", file.to_str().unwrap()], WORK);
+    let command = fixture.launch("one", "unused", &["--election-file", file.to_str().unwrap()], WORK_SCRIPT);
     let exec = Exec(Process(command.without("--election=unused").spawn()));
-    eventually("three run", || stage.served("one") == ["shard-1", "shard-2", "tenant-a"]);
-    let term = stage.term("one", "shard-2");
-    replace(&file, "tenant-b\nshard-2\n");
-    eventually("the others run", || stage.served("one") == ["shard-2", "tenant-b"]);
-    assert_eq!(stage.term("one", "shard-2"), term, "it went on");
-    assert_eq!(exec.end(), Some(0));
+    eventually("three run", || fixture.running_elections("one") == ["shard-1", "shard-2", "tenant-a"]);
+    let term = fixture.term("one", "shard-2");
+    replace_atomically(&file, "tenant-b\nshard-2\n");
+    eventually("the others run", || fixture.running_elections("one") == ["shard-2", "tenant-b"]);
+    assert_eq!(fixture.term("one", "shard-2"), term, "it went on");
+    assert_eq!(exec.terminate(), Some(0));
 }
 
 #[test]
 fn what_is_for_one_election_is_refused_for_several() {
-    let stage = Stage::new();
+    let fixture = ExecFixture::new();
     for (options, expected) in [
         (&["--acquire-timeout", "0"][..], "not being elected is not a reason to give up"),
         (&["--election-file", "/nowhere"], "--election-file = \"/nowhere\" cannot be given next to"),
     ] {
-        let refused = stage.launch("one", "shard-{0..3}", options, "true").refused(64);
+        let refused = fixture.launch("one", "shard-{0..3}", options, "true").assert_refused(64);
         assert!(refused.contains(expected), "{refused}");
     }
 }
 
 #[test]
 fn the_process_answers_over_http_for_all_of_its_commands() {
-    let stage = Stage::new();
-    let file = stage.directory.path().join("status");
+    let fixture = ExecFixture::new();
+    let file = fixture.directory.path().join("status");
     let line = r#"{ echo "$QUORATE_ADDRESS"; cat "$QUORATE_STATUS_FILE"; } > "$1"; exec sleep 60"#;
     let options = ["--status-file", file.to_str().unwrap()];
-    let agent = stage.launch("one", "shard-{0..2}", &options, line).start();
+    let agent = fixture.launch("one", "shard-{0..2}", &options, line).start();
     let leads = |number: usize| agent.code(&format!("/leaderz?election=shard-{number}")) == 200;
     eventually("it leads all", || (0..3).all(leads));
     assert_eq!(agent.code("/leaderz"), 400);
     for name in ["shard-0", "shard-1", "shard-2"] {
-        let reported = || fs::read_to_string(stage.directory.path().join(name)).unwrap_or_default();
+        let reported = || fs::read_to_string(fixture.directory.path().join(name)).unwrap_or_default();
         eventually("its command knows whom to ask", || {
             reported().starts_with(&format!("{}\n{{", agent.address))
         });
@@ -258,7 +268,7 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
         kill(command, Signal::SIGTERM).unwrap();
     }
     eventually("its end is counted", || agent.metric("quorate_worker_stops_total{how=\"exited\"}") > 0.0);
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     assert!(!file.exists());
 }
 
@@ -267,12 +277,12 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
 #[ignore = "slow"]
 fn a_new_process_is_not_ready_before_one_of_its_commands_has_worked() {
     for remedy in ["exec sleep 600", "exit 0"] {
-        let stage = Stage::new();
+        let fixture = ExecFixture::new();
         let line = format!(r#"test -e "$1" && {remedy}; exit 3"#);
-        let agent = stage.launch("one", "shard-{0..1}", &[], &line).start();
+        let agent = fixture.launch("one", "shard-{0..1}", &[], &line).start();
         eventually("they crash", || agent.log().matches("the command failed").count() > 2);
         eventually("it says so", || agent.send_request("/readyz").1.contains("may still crash at start"));
-        fs::write(stage.directory.path().join("shard-1"), "").unwrap();
+        fs::write(fixture.directory.path().join("shard-1"), "").unwrap();
         eventually(remedy, || agent.code("/readyz") == 200);
     }
 }

@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use ureq::http::Response;
 
-use crate::STEADY;
-use crate::harness::Stage;
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
 use crate::probes::{self, self_signed};
 
 /// It differs from `localhost`, where the worker does not listen.
@@ -69,19 +69,19 @@ async fn respond(
 }
 
 /// Starts the sidecar that is injected for a worker with this liveness probe.
-fn sidecar(stage: &Stage, probe: &Value) -> Agent {
+fn sidecar(fixture: &ExecFixture, probe: &Value) -> Agent {
     let pod = json!({"spec": {"containers": [{"name": "work", "livenessProbe": probe}]}});
     let workload = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "a"}, "spec": {"template": pod}});
-    fs::write(stage.path("workload"), workload.to_string()).unwrap();
+    fs::write(fixture.path("workload"), workload.to_string()).unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(["inject", "--no-registry", "--release=leader", "--mode=sidecar"])
         .arg("--options=--health-interval=100ms --health-backoff=100ms")
-        .stdin(File::open(stage.path("workload")).unwrap())
+        .stdin(File::open(fixture.path("workload")).unwrap())
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
     let injected: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let mut launch = Launch::new("one", stage.voters.urls(), stage.ttl);
+    let mut launch = Launch::new("one", fixture.voters.urls(), fixture.ttl);
     for word in &injected["spec"]["template"]["spec"]["initContainers"][0]["args"].as_array().unwrap()[1..] {
         let (flag, value) = word.as_str().unwrap().split_once('=').unwrap();
         launch = launch.flag(flag, &value.replace("$(POD_IP)", POD_IP));
@@ -90,9 +90,9 @@ fn sidecar(stage: &Stage, probe: &Value) -> Agent {
 }
 
 fn leads_only_while_healthy(is_https: bool, probe: fn(u16) -> Value, refusal: &str) {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let (health, seen) = watch::channel(Health::Good);
-    let agent = sidecar(&stage, &probe(worker(is_https, seen)));
+    let agent = sidecar(&fixture, &probe(worker(is_https, seen)));
     for (fault, why) in [(Health::Bad, refusal), (Health::Hanging, "no answer within 1s")] {
         health.send_replace(Health::Good);
         eventually("it leads", || agent.leads());
@@ -117,12 +117,12 @@ fn a_sidecar_hands_over_if_its_grpc_worker_is_unhealthy_or_hangs() {
 
 #[test]
 fn a_sidecar_sends_the_headers_of_a_probe_to_its_host_and_does_not_log_them() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = probes::server(Some(Arc::new(self_signed())));
     let headers = json!([{"name": "X-Key", "value": "sesame"}]);
     let request = json!({"host": "127.0.0.1", "port": port, "scheme": "HTTPS", "httpHeaders": headers});
-    let agent = sidecar(&stage, &json!({"httpGet": request, "timeoutSeconds": 20}));
-    agent.logged("the work is unhealthy");
+    let agent = sidecar(&fixture, &json!({"httpGet": request, "timeoutSeconds": 20}));
+    agent.wait_for_log("the work is unhealthy");
     assert!(requests.try_recv().unwrap().contains("X-Key: sesame"));
     assert!(!agent.leads() && !agent.log().contains("sesame"));
 }

@@ -4,34 +4,34 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, children, count, eventually};
 
-use crate::harness::{GROUP, Stage, elector, send, shelters};
-use crate::{STEADY, TTL};
+use crate::harness::{ExecFixture, PROCESS_GROUP, elector, isolation_modes, send_signal};
+use crate::{LONG_TTL, TTL};
 
 /// Work that takes its time to end once the file `go` is there, and says when it has.
-const DRAINS: &str = "trap 'until test -e go; do sleep 0.05; done; sleep 0.5; touch drained; exit 0' TERM; \
+const DRAIN_SCRIPT: &str = "trap 'until test -e go; do sleep 0.05; done; sleep 0.5; touch drained; exit 0' TERM; \
                       touch ready; while :; do sleep 0.05; done";
-const IGNORES: &str = "trap '' TERM; touch ready; while :; do sleep 0.05; done";
+const IGNORE_SIGTERM_SCRIPT: &str = "trap '' TERM; touch ready; while :; do sleep 0.05; done";
 
 /// A process and all that descend from it.
-fn family(pid: Pid) -> Vec<Pid> {
+fn process_tree(pid: Pid) -> Vec<Pid> {
     let mut all = vec![pid];
-    all.extend(children(pid).into_iter().flat_map(family));
+    all.extend(children(pid).into_iter().flat_map(process_tree));
     all
 }
 
 /// The work had its time, and the lease was released.
-fn ended_well(stage: &Stage, agent: Agent) {
+fn assert_graceful_exit(fixture: &ExecFixture, agent: Agent) {
     // Work that was signalled first must not have ended before `exec` gets its signal.
-    assert_eq!(agent.logged("stopping the work")[0]["reason"], "resigned");
-    std::fs::write(stage.path("go"), "").unwrap();
-    let (code, log) = agent.ended();
+    assert_eq!(agent.wait_for_log("stopping the work")[0]["reason"], "resigned");
+    std::fs::write(fixture.path("go"), "").unwrap();
+    let (code, log) = agent.wait_for_exit();
     assert_eq!(
         (code, count(&log, "second signal: exiting"), count(&log, "released")),
         (Some(0), 0, 1),
         "{log}"
     );
     for name in ["ready", "go", "drained"] {
-        std::fs::remove_file(stage.path(name)).unwrap();
+        std::fs::remove_file(fixture.path(name)).unwrap();
     }
 }
 
@@ -39,12 +39,12 @@ fn ended_well(stage: &Stage, agent: Agent) {
 #[test]
 #[ignore = "slow"]
 fn a_stop_that_every_process_gets_counts_once() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
         for is_guardian_first in [true, false] {
-            let agent = stage.exec("one", &shelter, DRAINS);
-            stage.settled("ready");
-            let mut all = family(agent.pid());
+            let agent = fixture.exec("one", &isolation, DRAIN_SCRIPT);
+            fixture.wait_for_file("ready");
+            let mut all = process_tree(agent.pid());
             if !is_guardian_first {
                 all.reverse();
             }
@@ -52,7 +52,7 @@ fn a_stop_that_every_process_gets_counts_once() {
                 // Parts of the work come and go.
                 let _ = nix::sys::signal::kill(pid, Signal::SIGTERM);
             }
-            ended_well(&stage, agent);
+            assert_graceful_exit(&fixture, agent);
         }
     }
 }
@@ -61,12 +61,13 @@ fn a_stop_that_every_process_gets_counts_once() {
 #[test]
 #[ignore = "slow"]
 fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     for _ in 0..5 {
-        let agent = stage.launch("one", &GROUP, DRAINS).under("timeout", &["600"]).start();
-        stage.settled("ready");
+        let agent =
+            fixture.launch("one", &PROCESS_GROUP, DRAIN_SCRIPT).wrapped_in("timeout", &["600"]).start();
+        fixture.wait_for_file("ready");
         agent.signal(Signal::SIGTERM);
-        ended_well(&stage, agent);
+        assert_graceful_exit(&fixture, agent);
     }
 }
 
@@ -74,27 +75,27 @@ fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
 #[test]
 #[ignore = "slow"]
 fn sigterm_ends_it_and_the_command_also_if_the_parent_ignores_signals_and_others_stay_ignored() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let ignoring = ["-c", "trap '' TERM INT HUP QUIT; exec \"$@\"", "sh"];
-    for shelter in shelters() {
+    for isolation in isolation_modes() {
         for stop_signal in ["TERM", "INT"] {
-            let options = [&shelter[..], &["--stop-signal", stop_signal]].concat();
-            let work = DRAINS.replace("TERM", stop_signal);
-            let agent = stage.launch("one", &options, &work).under("sh", &ignoring).start();
-            stage.settled("ready");
+            let options = [&isolation[..], &["--stop-signal", stop_signal]].concat();
+            let work = DRAIN_SCRIPT.replace("TERM", stop_signal);
+            let agent = fixture.launch("one", &options, &work).wrapped_in("sh", &ignoring).start();
+            fixture.wait_for_file("ready");
             for ignored in [Signal::SIGINT, Signal::SIGHUP, Signal::SIGQUIT] {
                 agent.signal(ignored);
             }
             std::thread::sleep(TTL / 10);
-            assert!(agent.leads() && !stage.path("drained").exists(), "{}", agent.log());
+            assert!(agent.leads() && !fixture.path("drained").exists(), "{}", agent.log());
             agent.signal(Signal::SIGTERM);
-            ended_well(&stage, agent);
+            assert_graceful_exit(&fixture, agent);
         }
     }
 }
 
 /// A signal that comes while the same one is pending is lost.
-fn has_taken_its_signals(pid: Pid) -> bool {
+fn has_no_pending_signals(pid: Pid) -> bool {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     status
         .lines()
@@ -104,23 +105,23 @@ fn has_taken_its_signals(pid: Pid) -> bool {
 #[test]
 #[ignore = "slow"]
 fn a_second_stop_of_any_process_ends_at_once() {
-    let stage = Stage::new(TTL);
+    let fixture = ExecFixture::new(TTL);
     for is_guardian_second in [true, false] {
         for is_sent_to_both in [true, false] {
-            let agent = stage.exec("one", &GROUP, IGNORES);
-            stage.settled("ready");
+            let agent = fixture.exec("one", &PROCESS_GROUP, IGNORE_SIGTERM_SCRIPT);
+            fixture.wait_for_file("ready");
             let both = [agent.pid(), elector(&agent)];
             let second = both[usize::from(!is_guardian_second)];
             let first = if is_sent_to_both { both.to_vec() } else { vec![second] };
             for pid in first {
-                send(pid, Signal::SIGTERM);
+                send_signal(pid, Signal::SIGTERM);
             }
             eventually("the end has begun", || !agent.leads());
-            eventually("the first is taken", || both.into_iter().all(has_taken_its_signals));
-            send(second, Signal::SIGTERM);
-            let (code, log) = agent.ended();
+            eventually("the first is taken", || both.into_iter().all(has_no_pending_signals));
+            send_signal(second, Signal::SIGTERM);
+            let (code, log) = agent.wait_for_exit();
             assert_eq!((code, count(&log, "second signal: exiting")), (Some(128 + 15), 1), "{log}");
-            std::fs::remove_file(stage.path("ready")).unwrap();
+            std::fs::remove_file(fixture.path("ready")).unwrap();
         }
     }
 }

@@ -3,59 +3,61 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Launch, boot, count, eventually, is_held, lines, since};
+use quorate_testkit::candidate::{Launch, boot_time, count, eventually, is_held, log_lines, since};
 
-use crate::harness::{DRAIN, FAMILY, GRACE, Stage, beater, send, shelters};
-use crate::{STEADY, TTL};
+use crate::harness::{
+    DRAIN_TIMEOUT, ExecFixture, STOP_GRACE, TREE_MEMBERS, heartbeat_command, isolation_modes, send_signal,
+};
+use crate::{LONG_TTL, TTL};
 
 /// etcdctl lock (etcd#10811), consul#2022, #1155, nginx-gateway-fabric#1130: the child, or its process tree, outlived
 /// the lock.
 #[test]
 #[ignore = "slow"]
 fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
-    for shelter in shelters() {
-        let stage = Stage::for_stopping();
-        let agent = stage.exec("one", &shelter, &beater("family"));
-        stage.settled("ready");
-        stage.voters.stop(0..2);
-        let until = stage.ended_in_time(&agent, &FAMILY);
-        let soft = until.saturating_sub(stage.margin + stage.grace);
-        for name in FAMILY {
-            let grace = stage.last_act(name).saturating_sub(soft);
-            assert!(grace > stage.grace / 3, "{name} was left {grace:?} of its grace");
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::with_long_stop_grace();
+        let agent = fixture.exec("one", &isolation, &heartbeat_command("family"));
+        fixture.wait_for_file("ready");
+        fixture.voters.stop(0..2);
+        let until = fixture.assert_work_ends_within_lease(&agent, &TREE_MEMBERS);
+        let soft = until.saturating_sub(fixture.margin + fixture.grace);
+        for name in TREE_MEMBERS {
+            let grace = fixture.last_heartbeat(name).saturating_sub(soft);
+            assert!(grace > fixture.grace / 3, "{name} was left {grace:?} of its grace");
         }
         eventually("it is counted", || agent.metric("quorate_worker_stops_total{how=\"killed\"}") >= 1.0);
-        stage.voters.resume(0..2);
+        fixture.voters.resume(0..2);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
-    for shelter in shelters() {
-        let stage = Stage::for_killing();
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::with_wide_fence_margin();
         // Stopped again whenever it goes on: SIGCONT alone does not make it handle SIGTERM.
-        let agent = stage.exec("one", &shelter, &beater("stop"));
-        stage.settled("ready");
-        stage.voters.stop(0..2);
-        stage.ended_in_time(&agent, &["command"]);
-        stage.voters.resume(0..2);
+        let agent = fixture.exec("one", &isolation, &heartbeat_command("stop"));
+        fixture.wait_for_file("ready");
+        fixture.voters.stop(0..2);
+        fixture.assert_work_ends_within_lease(&agent, &["command"]);
+        fixture.voters.resume(0..2);
     }
 }
 
 #[test]
 fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
-    for shelter in shelters() {
-        let stage = Stage::for_stopping();
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::with_long_stop_grace();
         let line = "trap 'echo asked >> asked; exit 0' INT; touch ready; while :; do sleep 0.02; done";
-        let agent = stage.exec("one", &[&["--stop-signal", "SIGINT"], &shelter[..]].concat(), line);
-        stage.settled("ready");
-        stage.voters.stop(0..2);
-        stage.ended_in_time(&agent, &[]);
+        let agent = fixture.exec("one", &[&["--stop-signal", "SIGINT"], &isolation[..]].concat(), line);
+        fixture.wait_for_file("ready");
+        fixture.voters.stop(0..2);
+        fixture.assert_work_ends_within_lease(&agent, &[]);
         // Else it would have been killed before `until`, and be counted as such.
         eventually("it is counted", || agent.metric("quorate_worker_stops_total{how=\"stopped\"}") >= 1.0);
-        assert_eq!(stage.text("asked"), "asked\n");
-        stage.voters.resume(0..2);
+        assert_eq!(fixture.read_file("asked"), "asked\n");
+        fixture.voters.resume(0..2);
     }
 }
 
@@ -64,24 +66,26 @@ fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
 #[test]
 #[ignore = "slow"]
 fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released() {
-    for shelter in shelters() {
-        let stage = Stage::new(TTL);
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(TTL);
         // Takes longer than a ttl.
         let line = "trap 'sleep 4; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
-        let first =
-            stage.launch("first", &shelter, line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1m").start();
-        stage.settled("ready");
-        let second = stage.exec("second", &[], "test -e stopped && touch well; touch runs; sleep 60");
-        eventually("the second sees the first", || second.sees("first"));
+        let first = fixture
+            .launch("first", &isolation, line)
+            .environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1m")
+            .start();
+        fixture.wait_for_file("ready");
+        let second = fixture.exec("second", &[], "test -e stopped && touch well; touch runs; sleep 60");
+        eventually("the second sees the first", || second.sees_leader("first"));
         // A voter that is not asked for its grant remembers the release before.
         eventually("all are held", || first.holds(3));
-        let asked = boot();
+        let requested_at = boot_time();
         first.signal(Signal::SIGTERM);
         eventually("the end has begun", || !first.leads());
         loop {
-            let is_released = stage.voters.servers.iter().any(|server| !is_held(server));
-            let runs = stage.path("runs").exists();
-            let has_stopped = stage.path("stopped").exists();
+            let is_released = fixture.voters.servers.iter().any(|server| !is_held(server));
+            let runs = fixture.path("runs").exists();
+            let has_stopped = fixture.path("stopped").exists();
             assert!(
                 has_stopped || !(is_released || runs),
                 "released {is_released}, next runs {runs}, and it works\n{}",
@@ -93,11 +97,11 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
             }
             std::thread::sleep(Duration::from_millis(10));
         }
-        assert!(since(asked) > TTL);
-        let (code, log) = first.ended();
+        assert!(since(requested_at) > TTL);
+        let (code, log) = first.wait_for_exit();
         assert_eq!((code, count(&log, "released"), count(&log, "lost")), (Some(0), 1, 0), "{log}");
-        stage.settled("runs");
-        assert!(stage.path("well").exists());
+        fixture.wait_for_file("runs");
+        assert!(fixture.path("well").exists());
     }
 }
 
@@ -105,21 +109,21 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
 #[test]
 #[ignore = "slow"]
 fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
-    for shelter in shelters() {
-        let stage = Stage::new(STEADY);
-        let agent = stage
-            .launch("one", &shelter, &beater("family"))
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(LONG_TTL);
+        let agent = fixture
+            .launch("one", &isolation, &heartbeat_command("family"))
             .environment("QUORATE_TIMING_DRAIN_TIMEOUT", "700ms")
             .start();
-        stage.settled("ready");
-        let asked = boot();
+        fixture.wait_for_file("ready");
+        let requested_at = boot_time();
         agent.signal(Signal::SIGTERM);
-        let (code, log) = agent.ended();
-        assert!(since(asked) >= Duration::from_millis(700), "{:?}", since(asked));
+        let (code, log) = agent.wait_for_exit();
+        assert!(since(requested_at) >= Duration::from_millis(700), "{:?}", since(requested_at));
         assert_eq!((code, count(&log, "released")), (Some(128 + 9), 1), "{log}");
-        assert_eq!(lines(&log, "command ended")[0]["how"], "killed");
-        assert!(stage.work("one").is_empty(), "{:?}", stage.work("one"));
-        stage.is_released(&log);
+        assert_eq!(log_lines(&log, "command ended")[0]["how"], "killed");
+        assert!(fixture.work_processes("one").is_empty(), "{:?}", fixture.work_processes("one"));
+        fixture.assert_released(&log);
     }
 }
 
@@ -127,20 +131,21 @@ fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
 #[test]
 #[ignore = "slow"]
 fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_got() {
-    assert!(GRACE * 3 < DRAIN);
-    for shelter in shelters() {
+    assert!(STOP_GRACE * 3 < DRAIN_TIMEOUT);
+    for isolation in isolation_modes() {
         for (signal, name) in [(Signal::SIGTERM, "TERM"), (Signal::SIGQUIT, "QUIT")] {
-            let stage = Stage::new(STEADY);
+            let fixture = ExecFixture::new(LONG_TTL);
             // A shell cannot say which signal it got, unless each has a trap of its own.
             let worker = "trap 'sleep 1.5; echo TERM > finished; exit 0' TERM; \
                           trap 'sleep 1.5; echo QUIT > finished; exit 0' QUIT; \
                           touch ready; while :; do sleep 0.05; done";
-            let agent = stage.exec("one", &shelter, &format!("exec 2>/dev/null; sh -c \"{worker}\"; true"));
-            stage.settled("ready");
+            let agent =
+                fixture.exec("one", &isolation, &format!("exec 2>/dev/null; sh -c \"{worker}\"; true"));
+            fixture.wait_for_file("ready");
             agent.signal(signal);
-            let (code, log) = agent.ended();
+            let (code, log) = agent.wait_for_exit();
             assert_eq!((code, count(&log, "released")), (Some(128 + signal as i32), 1), "{log}");
-            assert_eq!(stage.text("finished"), format!("{name}\n"), "{shelter:?}");
+            assert_eq!(fixture.read_file("finished"), format!("{name}\n"), "{isolation:?}");
         }
     }
 }
@@ -148,76 +153,81 @@ fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_
 /// Under `exec` soft is final: work that was told to stop cannot be told to go on.
 #[test]
 fn a_renewal_after_soft_does_not_bring_leadership_back() {
-    let stage = Stage::for_stopping();
+    let fixture = ExecFixture::with_long_stop_grace();
     let line = "trap 'echo asked >> asked' TERM; touch ready; while :; do sleep 0.02; done";
-    let agent = stage.exec("one", &[], line);
-    stage.settled("ready");
+    let agent = fixture.exec("one", &[], line);
+    fixture.wait_for_file("ready");
     let term = agent.term().unwrap();
-    stage.voters.stop(0..2);
-    let before = stage.until_when("one", "it is asked to stop", || stage.text("asked") == "asked\n");
-    stage.voters.resume(0..2);
+    fixture.voters.stop(0..2);
+    let before =
+        fixture.lease_deadline_when("one", "it is asked to stop", || fixture.read_file("asked") == "asked\n");
+    fixture.voters.resume(0..2);
     while agent.term() == Some(term) {
         let (code, response) = agent.send_request("/leaderz");
         let is_same = response.to_lowercase().contains(&format!("quorate-term: {term}\r\n"));
         assert!(code == 503 || !is_same, "leads again under term {term}");
     }
-    assert!(boot() < before + stage.ttl, "it did not lead on");
+    assert!(boot_time() < before + fixture.ttl, "it did not lead on");
     eventually("it is told that it was killed", || agent.log().contains("\"how\":\"killed\""));
     eventually("it leads a new term", || agent.leads());
-    assert_eq!(stage.text("asked"), "asked\n");
+    assert_eq!(fixture.read_file("asked"), "asked\n");
     assert!(agent.term() > Some(term));
 }
 
 /// The next worker starts only when nothing of the last one is left.
 #[test]
 fn what_a_command_leaves_behind_is_ended_before_the_lease_is_released() {
-    for shelter in shelters() {
-        let stage = Stage::new(STEADY);
+    for isolation in isolation_modes() {
+        let fixture = ExecFixture::new(LONG_TTL);
         let line = "setsid sh -c 'trap \"\" TERM; touch left; while :; do sleep 0.05; done' & \
                     while ! test -e left; do sleep 0.01; done";
-        let agent = stage.exec(
+        let agent = fixture.exec(
             "one",
-            &[&["--on-exit=exit", "--children-timeout=100ms"], &shelter[..]].concat(),
+            &[&["--on-exit=exit", "--children-timeout=100ms"], &isolation[..]].concat(),
             line,
         );
-        let (code, log) = agent.ended();
+        let (code, log) = agent.wait_for_exit();
         assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
-        assert!(stage.path("left").exists() && stage.work("one").is_empty(), "{:?}", stage.work("one"));
+        assert!(
+            fixture.path("left").exists() && fixture.work_processes("one").is_empty(),
+            "{:?}",
+            fixture.work_processes("one")
+        );
     }
 }
 
 #[test]
 fn who_is_asked_to_hand_over_stops_and_lets_others_lead() {
-    let stage = Stage::new(TTL * 5);
-    let first = stage.exec("first", &[], "touch first; exec sleep 60");
-    stage.settled("first");
-    let second = stage.exec("second", &[], "touch second; exec sleep 60");
-    eventually("the second sees the first", || second.sees("first"));
-    let asked = boot();
-    assert_eq!(first.end().0, Some(128 + 15));
-    stage.settled("second");
-    assert!(since(asked) < stage.ttl / 2, "{:?}", since(asked));
+    let fixture = ExecFixture::new(TTL * 5);
+    let first = fixture.exec("first", &[], "touch first; exec sleep 60");
+    fixture.wait_for_file("first");
+    let second = fixture.exec("second", &[], "touch second; exec sleep 60");
+    eventually("the second sees the first", || second.sees_leader("first"));
+    let requested_at = boot_time();
+    assert_eq!(first.terminate().0, Some(128 + 15));
+    fixture.wait_for_file("second");
+    assert!(since(requested_at) < fixture.ttl / 2, "{:?}", since(requested_at));
 }
 
 /// kuberhealthy#1533: after one loss nobody campaigned again. Here: after each.
 #[test]
 #[ignore = "needs python3"]
 fn the_work_ends_by_the_time_alone_and_runs_again_as_often_as_the_voters_come_back() {
-    let stage = Stage::for_killing();
-    let line = format!("echo $QUORATE_TERM >> terms; {}", beater(""));
-    let agent = stage.exec("one", &[], &line);
+    let fixture = ExecFixture::with_wide_fence_margin();
+    let line = format!("echo $QUORATE_TERM >> terms; {}", heartbeat_command(""));
+    let agent = fixture.exec("one", &[], &line);
     for round in 1..=2 {
         eventually("it runs", || {
-            stage.text("terms").lines().count() == round && stage.path("beat.command").exists()
+            fixture.read_file("terms").lines().count() == round && fixture.path("beat.command").exists()
         });
-        stage.voters.stop(0..3);
-        stage.ended_in_time(&agent, &["command"]);
-        std::fs::remove_file(stage.path("beat.command")).unwrap();
-        stage.voters.resume(0..3);
+        fixture.voters.stop(0..3);
+        fixture.assert_work_ends_within_lease(&agent, &["command"]);
+        std::fs::remove_file(fixture.path("beat.command")).unwrap();
+        fixture.voters.resume(0..3);
     }
     drop(agent);
-    let run = Launch::new("other", stage.voters.urls().into_iter().take(3), TTL).start();
+    let run = Launch::new("other", fixture.voters.urls().into_iter().take(3), TTL).start();
     eventually("what is left lapses", || run.leads());
-    send(run.pid(), Signal::SIGTERM);
-    assert_eq!(run.ended().0, Some(0));
+    send_signal(run.pid(), Signal::SIGTERM);
+    assert_eq!(run.wait_for_exit().0, Some(0));
 }

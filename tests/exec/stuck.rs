@@ -6,35 +6,35 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
-use quorate_testkit::wall_clock::compiled;
+use quorate_testkit::candidate::{Agent, Launch, boot_time, count, eventually, log_lines, throughout};
+use quorate_testkit::wall_clock::compile_preload_library;
 
 use crate::freezer::{Freezer, Version};
-use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
-use crate::{STEADY, TTL};
+use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, isolation_modes, send_signal};
+use crate::{LONG_TTL, TTL};
 
-static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compiled("hung_files"));
+static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compile_preload_library("hung_files"));
 
 const DRAIN_TIMEOUT: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
 const SET: &str = "shard-{0..1}";
 /// Runs until the test creates the file `end`.
-const WORK: &str = "touch ready.$QUORATE_ELECTION; until test -e end; do sleep 0.05; done";
+const WORK_SCRIPT: &str = "touch ready.$QUORATE_ELECTION; until test -e end; do sleep 0.05; done";
 
-fn run(stage: &Stage, identity: &str) -> Launch {
-    Launch::new(identity, stage.voters.urls(), TTL)
-        .flag("--status-file", &stage.file(&format!("status.{identity}")))
+fn run(fixture: &ExecFixture, identity: &str) -> Launch {
+    Launch::new(identity, fixture.voters.urls(), TTL)
+        .flag("--status-file", &fixture.file(&format!("status.{identity}")))
 }
 
 fn start(launch: Launch) -> Agent {
     launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "1s").start()
 }
 
-fn hang(stage: &Stage, file: &str) {
-    fs::write(stage.path(&format!("{file}.hangs")), "").unwrap();
+fn hang(fixture: &ExecFixture, file: &str) {
+    fs::write(fixture.path(&format!("{file}.hangs")), "").unwrap();
 }
 
-fn recover(stage: &Stage, file: &str) {
-    fs::remove_file(stage.path(&format!("{file}.hangs"))).unwrap();
+fn recover(fixture: &ExecFixture, file: &str) {
+    fs::remove_file(fixture.path(&format!("{file}.hangs"))).unwrap();
 }
 
 /// Does not wait for the handover.
@@ -54,10 +54,10 @@ fn shows_stuck(agent: &Agent) -> bool {
 }
 
 /// Checks that the agent reports this cause, and has released nothing.
-fn is_stuck(agent: &Agent, cause: &str) {
+fn assert_stuck(agent: &Agent, cause: &str) {
     eventually("it is logged", || count(&agent.log(), "stuck") > 0);
     let log = agent.log();
-    assert!(lines(&log, "stuck")[0]["cause"].as_str().unwrap().contains(cause), "{log}");
+    assert!(log_lines(&log, "stuck")[0]["cause"].as_str().unwrap().contains(cause), "{log}");
     let (code, response) = agent.send_request("/livez");
     assert!(code == 503 && response.contains("stuck"), "{response}");
     assert_eq!(count(&log, "releasing"), 0, "{log}");
@@ -68,24 +68,24 @@ fn is_stuck(agent: &Agent, cause: &str) {
 #[ignore = "slow"]
 fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_file_system() {
     for is_exec in [false, true] {
-        let stage = Stage::new(TTL);
-        let one = start(if is_exec { stage.launch("one", &[], WORK) } else { run(&stage, "one") });
-        eventually("the file says that it leads", || stage.until("one").is_some());
-        let two = run(&stage, "two").start();
-        eventually("it is seen", || two.sees("one"));
-        hang(&stage, "status.one");
+        let fixture = ExecFixture::new(TTL);
+        let one = start(if is_exec { fixture.launch("one", &[], WORK_SCRIPT) } else { run(&fixture, "one") });
+        eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
+        let two = run(&fixture, "two").start();
+        eventually("it is seen", || two.sees_leader("one"));
+        hang(&fixture, "status.one");
         if is_exec {
-            fs::write(stage.path("end"), "").unwrap();
+            fs::write(fixture.path("end"), "").unwrap();
         } else {
             resign(&one);
         }
         eventually("the other leads", || two.leads());
-        assert!(stage.until("one").unwrap() < boot(), "the file still says leader");
-        is_stuck(&one, "statusFile");
+        assert!(fixture.lease_deadline("one").unwrap() < boot_time(), "the file still says leader");
+        assert_stuck(&one, "statusFile");
         assert_eq!(one.code("/readyz"), 503);
-        assert_eq!(two.end().0, Some(0));
+        assert_eq!(two.terminate().0, Some(0));
         throughout(TTL / 3, || assert_eq!(count(&one.log(), "elected"), 1, "it campaigns"));
-        recover(&stage, "status.one");
+        recover(&fixture, "status.one");
         eventually("it leads again", || count(&one.log(), "elected") > 1);
         assert_eq!((one.code("/livez"), count(&one.log(), "no longer stuck")), (200, 1));
     }
@@ -95,21 +95,25 @@ fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_f
 #[ignore = "slow"]
 fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_process_from_ending() {
     for is_exec in [false, true] {
-        let stage = Stage::new(TTL);
-        let one =
-            start(if is_exec { stage.launch("one", &[], WORK) } else { run(&stage, "one") }.election(SET));
-        eventually("it leads both", || stage.text("status.one").matches(r#""role":"leader""#).count() == 2);
-        hang(&stage, "status.one");
+        let fixture = ExecFixture::new(TTL);
+        let one = start(
+            if is_exec { fixture.launch("one", &[], WORK_SCRIPT) } else { run(&fixture, "one") }
+                .election(SET),
+        );
+        eventually("it leads both", || {
+            fixture.read_file("status.one").matches(r#""role":"leader""#).count() == 2
+        });
+        hang(&fixture, "status.one");
         if is_exec {
-            fs::write(stage.path("end"), "").unwrap();
+            fs::write(fixture.path("end"), "").unwrap();
         } else {
             resign(&one);
         }
-        let two = run(&stage, "two").election(SET).start();
+        let two = run(&fixture, "two").election(SET).start();
         eventually("the other leads both", || leads_set(&two));
-        is_stuck(&one, "statusFile");
+        assert_stuck(&one, "statusFile");
         throughout(TTL * 2, || assert_eq!(count(&two.log(), "handing over"), 0, "to a stuck candidate"));
-        let (code, log) = one.end();
+        let (code, log) = one.terminate();
         assert_eq!((code, count(&log, "in jeopardy")), (Some(0), 0), "{log}");
     }
 }
@@ -123,17 +127,17 @@ fn with_long_timeouts(launch: Launch) -> Agent {
 #[ignore = "slow"]
 fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_again() {
     for fault in ["status.one.hangs", "status.one.full"] {
-        let stage = Stage::new(TTL);
-        let one = with_long_timeouts(run(&stage, "one"));
-        eventually("the file says that it leads", || stage.until("one").is_some());
-        let two = run(&stage, "two").start();
-        fs::write(stage.path(fault), "").unwrap();
+        let fixture = ExecFixture::new(TTL);
+        let one = with_long_timeouts(run(&fixture, "one"));
+        eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
+        let two = run(&fixture, "two").start();
+        fs::write(fixture.path(fault), "").unwrap();
         eventually("the other leads", || two.leads());
-        is_stuck(&one, "statusFile hangs or fails");
+        assert_stuck(&one, "statusFile hangs or fails");
         assert_eq!(count(&one.log(), "handing over: the deadline in the status file"), 1);
-        assert_eq!(two.end().0, Some(0));
+        assert_eq!(two.terminate().0, Some(0));
         throughout(TTL * 3 / 2, || assert_eq!(count(&one.log(), "elected"), 1, "it campaigns"));
-        fs::remove_file(stage.path(fault)).unwrap();
+        fs::remove_file(fixture.path(fault)).unwrap();
         eventually("it leads again", || count(&one.log(), "elected") > 1);
         throughout(TTL * 2, || assert!(one.code("/livez") == 200 && !shows_stuck(&one)));
         assert_eq!(count(&one.log(), "handing over"), 1);
@@ -144,38 +148,40 @@ fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_ag
 #[ignore = "slow"]
 fn a_set_whose_status_file_lapses_hands_over_all_elections() {
     for fault in ["status.one.hangs", "status.one.full"] {
-        let stage = Stage::new(TTL);
-        let one = with_long_timeouts(run(&stage, "one").election(SET));
-        eventually("it leads both", || stage.text("status.one").matches(r#""role":"leader""#).count() == 2);
-        fs::write(stage.path(fault), "").unwrap();
-        is_stuck(&one, "statusFile hangs or fails");
-        let two = run(&stage, "two").election(SET).start();
+        let fixture = ExecFixture::new(TTL);
+        let one = with_long_timeouts(run(&fixture, "one").election(SET));
+        eventually("it leads both", || {
+            fixture.read_file("status.one").matches(r#""role":"leader""#).count() == 2
+        });
+        fs::write(fixture.path(fault), "").unwrap();
+        assert_stuck(&one, "statusFile hangs or fails");
+        let two = run(&fixture, "two").election(SET).start();
         eventually("the other leads both", || leads_set(&two));
-        assert_eq!(one.end().0, Some(0));
+        assert_eq!(one.terminate().0, Some(0));
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_ended() {
-    let stage = Stage::new(TTL);
-    let two = run(&stage, "two").start();
+    let fixture = ExecFixture::new(TTL);
+    let two = run(&fixture, "two").start();
     eventually("the other leads", || two.leads());
-    let one = with_long_timeouts(stage.launch("one", &[], WORK));
-    eventually("it is seen", || one.sees("two") && !stage.text("status.one").is_empty());
-    fs::write(stage.path("status.one.full"), "").unwrap();
-    two.end();
-    is_stuck(&one, "statusFile hangs or fails");
+    let one = with_long_timeouts(fixture.launch("one", &[], WORK_SCRIPT));
+    eventually("it is seen", || one.sees_leader("two") && !fixture.read_file("status.one").is_empty());
+    fs::write(fixture.path("status.one.full"), "").unwrap();
+    two.terminate();
+    assert_stuck(&one, "statusFile hangs or fails");
     assert_eq!(count(&one.log(), "command ended"), 1);
-    one.end();
+    one.terminate();
 }
 
 #[test]
 fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
-    let stage = Stage::new(TTL);
-    let one = start(run(&stage, "one"));
-    eventually("the file says that it leads", || stage.until("one").is_some());
-    hang(&stage, "status.one");
+    let fixture = ExecFixture::new(TTL);
+    let one = start(run(&fixture, "one"));
+    eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
+    hang(&fixture, "status.one");
     let said = one.resign(&[]);
     assert!(said.contains("is stuck, so its lease had to expire") && !one.leads(), "{said}");
 }
@@ -183,48 +189,49 @@ fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
 #[test]
 #[ignore = "slow"]
 fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_release() {
-    let stage = Stage::new(TTL);
-    let one = run(&stage, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
-    eventually("the file says that it leads", || stage.until("one").is_some());
-    hang(&stage, "status.one");
+    let fixture = ExecFixture::new(TTL);
+    let one = run(&fixture, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
+    eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
+    hang(&fixture, "status.one");
     one.signal(Signal::SIGTERM);
     throughout(TTL * 3 / 2, || assert!(one.term().is_some() && one.code("/livez") == 200));
-    recover(&stage, "status.one");
-    let (code, log) = one.ended();
+    recover(&fixture, "status.one");
+    let (code, log) = one.wait_for_exit();
     assert_eq!((code, count(&log, "released"), count(&log, "stuck")), (Some(0), 1, 0), "{log}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
-    let stage = Stage::new(TTL);
-    fs::write(stage.path("names"), "shard-0\n").unwrap();
-    let launch = stage.launch("one", &["--election-file", &stage.file("names")], WORK);
+    let fixture = ExecFixture::new(TTL);
+    fs::write(fixture.path("names"), "shard-0\n").unwrap();
+    let launch = fixture.launch("one", &["--election-file", &fixture.file("names")], WORK_SCRIPT);
     let one = start(launch.without("--election=orders"));
-    stage.settled("ready.shard-0");
-    hang(&stage, "names");
+    fixture.wait_for_file("ready.shard-0");
+    hang(&fixture, "names");
     throughout(TTL * 2, || assert_eq!(count(&one.log(), "stopping the work"), 0));
-    let (code, log) = one.end();
+    let (code, log) = one.terminate();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
 }
 
 /// A freezer of version 1 keeps SIGKILL back, as a file system that hangs does.
-fn leaves_a_process_that_does_not_exit(name: &str, shelter: [&str; 2], is_set: bool) {
-    let Some(freezer) = Freezer::new(Version::V1, &format!("{name}-{}", shelter[1])) else { return };
-    let stage = Stage::new(TTL);
-    let launch = stage.launch("one", &shelter, &format!("sleep 1000 & {WORK}"));
+fn assert_unkillable_process_expires_lease(name: &str, isolation: [&str; 2], is_set: bool) {
+    let Some(freezer) = Freezer::new(Version::V1, &format!("{name}-{}", isolation[1])) else { return };
+    let fixture = ExecFixture::new(TTL);
+    let launch = fixture.launch("one", &isolation, &format!("sleep 1000 & {WORK_SCRIPT}"));
     // With one election the fence would kill the process that answers `/livez`.
     let one =
         start(if is_set { launch.election(SET) } else { launch.environment("QUORATE_WATCHDOG", "none") });
     // Dropped before the agent, which waits for the frozen process.
     let freezer = freezer;
-    let left = || stage.work("one").into_iter().filter(|work| work.line.starts_with("sleep 1000"));
+    let left =
+        || fixture.work_processes("one").into_iter().filter(|work| work.line.starts_with("sleep 1000"));
     eventually("each command has a child", || left().count() == if is_set { 2 } else { 1 });
     left().for_each(|work| freezer.add(work.pid));
     freezer.freeze();
-    fs::write(stage.path("end"), "").unwrap();
-    is_stuck(&one, "processes of the command");
-    let two = if is_set { run(&stage, "two").election(SET) } else { run(&stage, "two") }.start();
+    fs::write(fixture.path("end"), "").unwrap();
+    assert_stuck(&one, "processes of the command");
+    let two = if is_set { run(&fixture, "two").election(SET) } else { run(&fixture, "two") }.start();
     eventually("the other leads", || if is_set { leads_set(&two) } else { two.leads() });
     assert_eq!(count(&one.log(), "releasing"), 0);
     freezer.thaw();
@@ -234,28 +241,28 @@ fn leaves_a_process_that_does_not_exit(name: &str, shelter: [&str; 2], is_set: b
 #[test]
 #[ignore = "slow"]
 fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
-    for shelter in shelters() {
-        leaves_a_process_that_does_not_exit("stuck", shelter, false);
+    for isolation in isolation_modes() {
+        assert_unkillable_process_expires_lease("stuck", isolation, false);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn killed_processes_that_do_not_exit_let_the_leases_of_a_set_expire() {
-    for shelter in shelters() {
-        leaves_a_process_that_does_not_exit("stuck-set", shelter, true);
+    for isolation in isolation_modes() {
+        assert_unkillable_process_expires_lease("stuck-set", isolation, true);
     }
 }
 
 #[test]
 fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
-        let options = [&shelter[..], &["--on-exit", "exit"]].concat();
-        let line = format!("trap '' TERM; sleep 1000 & {WORK}; rm end; exit 7");
-        let one = stage.launch("one", &options, &line).start();
-        fs::write(stage.path("end"), "").unwrap();
-        let (code, log) = one.ended();
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
+        let options = [&isolation[..], &["--on-exit", "exit"]].concat();
+        let line = format!("trap '' TERM; sleep 1000 & {WORK_SCRIPT}; rm end; exit 7");
+        let one = fixture.launch("one", &options, &line).start();
+        fs::write(fixture.path("end"), "").unwrap();
+        let (code, log) = one.wait_for_exit();
         assert_eq!((code, count(&log, "released"), count(&log, "stuck")), (Some(7), 1, 0), "{log}");
     }
 }
@@ -263,21 +270,21 @@ fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed()
 #[test]
 #[ignore = "slow"]
 fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
-    if !shelters().contains(&NAMESPACE) {
+    if !isolation_modes().contains(&PID_NAMESPACE) {
         return quorate_testkit::not_tested("a command of another user: run as root");
     }
-    let stage = Stage::new(TTL);
+    let fixture = ExecFixture::new(TTL);
     let line = "exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";
-    let launch = stage.launch("one", &GROUP, line).environment(DRAIN_TIMEOUT, "0s");
-    let one = launch.under("setpriv", &["--bounding-set", "-kill", "--inh-caps", "-kill"]).start();
+    let launch = fixture.launch("one", &PROCESS_GROUP, line).environment(DRAIN_TIMEOUT, "0s");
+    let one = launch.wrapped_in("setpriv", &["--bounding-set", "-kill", "--inh-caps", "-kill"]).start();
     eventually("it is another user's", || {
-        stage.work("one").iter().any(|work| work.line.starts_with("sleep"))
+        fixture.work_processes("one").iter().any(|work| work.line.starts_with("sleep"))
     });
     resign(&one);
     eventually("the kill is refused", || count(&one.log(), "no permission to signal") == 1);
     throughout(TTL + Duration::from_secs(2), || assert!(one.term().is_some()));
-    assert_eq!(one.logged("killed processes have not exited yet").len(), 1, "{}", one.log());
-    stage.work("one").into_iter().for_each(|process| send(process.pid, Signal::SIGKILL));
+    assert_eq!(one.wait_for_log("killed processes have not exited yet").len(), 1, "{}", one.log());
+    fixture.work_processes("one").into_iter().for_each(|process| send_signal(process.pid, Signal::SIGKILL));
     eventually("it releases", || count(&one.log(), "released") == 1);
     assert_eq!(count(&one.log(), "stuck"), 0);
     assert_eq!(count(&one.log(), "the work was killed"), 0, "not by Quorate");
@@ -285,10 +292,10 @@ fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
 
 #[test]
 fn a_candidate_ends_with_an_error_if_the_thread_of_its_status_file_has_ended() {
-    let stage = Stage::new(TTL);
+    let fixture = ExecFixture::new(TTL);
     for name in ["orders", SET] {
-        let one = start(run(&stage, "one").election(name).environment("PLANTED_STATUS_FILE_BREAKS", "1"));
-        let (code, log) = one.ended();
+        let one = start(run(&fixture, "one").election(name).environment("PLANTED_STATUS_FILE_BREAKS", "1"));
+        let (code, log) = one.wait_for_exit();
         assert!(
             code == Some(1) && log.contains("the thread that writes the status file failed"),
             "{code:?}: {log}"

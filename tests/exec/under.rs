@@ -3,33 +3,33 @@
 use std::process::{Command, Output};
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{children, count, eventually, lines};
+use quorate_testkit::candidate::{children, count, eventually, log_lines};
 
-use crate::STEADY;
-use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
+use crate::LONG_TTL;
+use crate::harness::{ExecFixture, PID_NAMESPACE, PROCESS_GROUP, isolation_modes, send_signal};
 
 /// In a PID namespace as its process 1, without a terminal: as the entry point of a container.
-pub const ENTRY_POINT: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"];
+pub const UNSHARE_AS_PID_1: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"];
 
 /// nginx and php-fpm have SIGQUIT as their image's STOPSIGNAL, haproxy has SIGUSR1. They end with 0.
 #[test]
 #[ignore = "slow"]
 fn a_command_that_its_images_stop_signal_has_ended_is_not_run_again() {
-    let stage = Stage::new(STEADY);
-    for shelter in shelters() {
+    let fixture = ExecFixture::new(LONG_TTL);
+    for isolation in isolation_modes() {
         let signals = [(Signal::SIGQUIT, "QUIT"), (Signal::SIGUSR1, "USR1"), (Signal::SIGWINCH, "WINCH")];
         for (signal, name) in signals {
             let line = format!(
                 "trap 'sleep 1; exit 0' {name}; echo ran >> runs; touch ready; while :; do sleep 0.05; done"
             );
-            let agent = stage.exec("one", &shelter, &line);
-            stage.settled("ready");
+            let agent = fixture.exec("one", &isolation, &line);
+            fixture.wait_for_file("ready");
             agent.signal(signal);
-            let (code, log) = agent.ended();
+            let (code, log) = agent.wait_for_exit();
             assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
-            assert_eq!(stage.text("runs"), "ran\n");
+            assert_eq!(fixture.read_file("runs"), "ran\n");
             for file in ["ready", "runs"] {
-                std::fs::remove_file(stage.path(file)).unwrap();
+                std::fs::remove_file(fixture.path(file)).unwrap();
             }
         }
     }
@@ -38,23 +38,26 @@ fn a_command_that_its_images_stop_signal_has_ended_is_not_run_again() {
 /// The stop signals of the images of httpd and `HAProxy`. Elsewhere the first says that a terminal has another size.
 #[test]
 fn the_entry_point_of_a_container_ends_at_its_images_stop_signal_and_other_standbys_do_not() {
-    if shelters().len() < 2 {
+    if isolation_modes().len() < 2 {
         return;
     }
-    let stage = Stage::new(STEADY);
-    let leader = stage.exec("leader", &[], "touch runs; sleep 60");
-    stage.settled("runs");
-    let standby = stage.exec("standby", &[], "true");
+    let fixture = ExecFixture::new(LONG_TTL);
+    let leader = fixture.exec("leader", &[], "touch runs; sleep 60");
+    fixture.wait_for_file("runs");
+    let standby = fixture.exec("standby", &[], "true");
     for signal in [Signal::SIGWINCH, Signal::SIGUSR1] {
-        let contained = stage.launch("contained", &GROUP, "true").under("unshare", &ENTRY_POINT).start();
+        let contained = fixture
+            .launch("contained", &PROCESS_GROUP, "true")
+            .wrapped_in("unshare", &UNSHARE_AS_PID_1)
+            .start();
         for agent in [&standby, &contained] {
-            eventually("it sees the leader", || agent.sees("leader"));
+            eventually("it sees the leader", || agent.sees_leader("leader"));
         }
         standby.signal(signal);
-        send(children(contained.pid())[0], signal);
-        assert_eq!(contained.ended().0, Some(0));
+        send_signal(children(contained.pid())[0], signal);
+        assert_eq!(contained.wait_for_exit().0, Some(0));
     }
-    assert!(standby.sees("leader"), "it goes on");
+    assert!(standby.sees_leader("leader"), "it goes on");
     assert!(leader.leads());
 }
 
@@ -62,26 +65,26 @@ fn the_entry_point_of_a_container_ends_at_its_images_stop_signal_and_other_stand
 #[test]
 #[ignore = "slow"]
 fn numbers_of_processes_differ_from_run_to_run_in_every_new_namespace() {
-    if shelters().len() < 2 {
+    if isolation_modes().len() < 2 {
         return;
     }
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let read_only = "mount --bind /proc/sys /proc/sys && mount -o remount,bind,ro /proc/sys && exec \"$@\"";
-    let in_container = [&ENTRY_POINT[..3], &["sh", "-c", read_only, "sh"]].concat();
-    for (place, shelter, under) in [
-        ("a namespace of ours", NAMESPACE, None),
-        ("a container", GROUP, Some(&ENTRY_POINT[..3])),
-        ("a container that may not write to /proc/sys", GROUP, Some(&in_container[..])),
+    let in_container = [&UNSHARE_AS_PID_1[..3], &["sh", "-c", read_only, "sh"]].concat();
+    for (place, isolation, under) in [
+        ("a namespace of ours", PID_NAMESPACE, None),
+        ("a container", PROCESS_GROUP, Some(&UNSHARE_AS_PID_1[..3])),
+        ("a container that may not write to /proc/sys", PROCESS_GROUP, Some(&in_container[..])),
     ] {
         let run = |_| {
             let launch =
-                stage.launch("one", &[&shelter[..], &["--on-exit", "exit"]].concat(), "echo $$ > number");
+                fixture.launch("one", &[&isolation[..], &["--on-exit", "exit"]].concat(), "echo $$ > number");
             let launch = match under {
-                Some(arguments) => launch.under("unshare", arguments),
+                Some(arguments) => launch.wrapped_in("unshare", arguments),
                 None => launch,
             };
-            assert_eq!(launch.start().ended().0, Some(0));
-            stage.text("number").trim().parse::<u32>().unwrap()
+            assert_eq!(launch.start().wait_for_exit().0, Some(0));
+            fixture.read_file("number").trim().parse::<u32>().unwrap()
         };
         let numbers: Vec<u32> = (0..3).map(run).collect();
         assert!(numbers.iter().any(|number| *number != numbers[0]), "{place}: {numbers:?}");
@@ -89,7 +92,7 @@ fn numbers_of_processes_differ_from_run_to_run_in_every_new_namespace() {
 }
 
 /// Kills every process that calls unshare(2), as `SystemCallFilter` of systemd does.
-const FILTERED: &str = r#"
+const SECCOMP_WRAPPER: &str = r#"
 import ctypes, os, platform, struct, sys
 unshare = {"x86_64": 272, "aarch64": 97}[platform.machine()]
 steps = [(0x20, 0, 0, 0), (0x15, 0, 1, unshare), (6, 0, 0, 0x80000000), (6, 0, 0, 0x7fff0000)]
@@ -103,13 +106,15 @@ os.execv(sys.argv[1], sys.argv[1:])
 #[test]
 #[ignore = "needs python3"]
 fn a_service_that_is_killed_for_making_a_namespace_makes_none() {
-    let stage = Stage::new(STEADY);
-    let launch = stage.launch("one", &["--on-exit", "exit"], "exit 7").under("python3", &["-c", FILTERED]);
-    assert_eq!(launch.start().ended().0, Some(7));
+    let fixture = ExecFixture::new(LONG_TTL);
+    let launch = fixture
+        .launch("one", &["--on-exit", "exit"], "exit 7")
+        .wrapped_in("python3", &["-c", SECCOMP_WRAPPER]);
+    assert_eq!(launch.start().wait_for_exit().0, Some(7));
 }
 
 /// In a network of its own, in which somebody has the default port.
-fn next_to_another(arguments: &[&str]) -> Output {
+fn run_with_default_port_taken(arguments: &[&str]) -> Output {
     let taken = "import socket, subprocess, sys; taken = socket.create_server((\"\", 9797)); \
                  sys.exit(subprocess.run(sys.argv[1:]).returncode)";
     let voters =
@@ -121,7 +126,7 @@ fn next_to_another(arguments: &[&str]) -> Output {
 }
 
 /// In a network of its own, two that chose no port; each line is what one `resign` said and its code.
-const TWO_ON_A_HOST: &str = r#"
+const TWO_CANDIDATES_SCRIPT: &str = r#"
 ip link set lo up && cd "$1" || exit 9
 quorate=$2; shift 2; all=
 trap 'kill $all; wait' EXIT
@@ -138,21 +143,21 @@ done
 #[test]
 #[ignore = "needs iproute2"]
 fn resign_finds_the_one_of_several_that_leads_the_election_and_no_other() {
-    if shelters().len() < 2 {
+    if isolation_modes().len() < 2 {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
     let mut command = Command::new("unshare");
-    command.args(["--net", "sh", "-c", TWO_ON_A_HOST, "sh"]).arg(directory.path());
+    command.args(["--net", "sh", "-c", TWO_CANDIDATES_SCRIPT, "sh"]).arg(directory.path());
     command.args([env!("CARGO_BIN_EXE_quorate"), "--ttl", "1s"]);
     command.args(
         ["a=redis://127.0.0.1:1", "b=redis://127.0.0.1:2", "c=redis://127.0.0.1:3"]
             .map(|voter| format!("--voter={voter}")),
     );
     let output = command.output().unwrap();
-    let said = String::from_utf8(output.stdout).unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
     let log = std::fs::read_to_string(directory.path().join("second")).unwrap();
-    let address = lines(&log, "listening")[0]["address"].as_str().unwrap().replace("[::]", "127.0.0.1");
+    let address = log_lines(&log, "listening")[0]["address"].as_str().unwrap().replace("[::]", "127.0.0.1");
     assert!(!address.ends_with(":9797"), "{log}");
     let expected = [
         format!(r#"0 {{ "agent": "{address}", "election": "second","#),
@@ -162,26 +167,26 @@ fn resign_finds_the_one_of_several_that_leads_the_election_and_no_other() {
             "1 quorate: several quorate processes run on this host (first at 127.0.0.1:9797, second at {address})"
         ),
     ];
-    assert_eq!(said.lines().count(), expected.len(), "{said}");
-    for (line, expected) in said.lines().zip(expected) {
-        assert!(line.starts_with(&expected), "{expected} in\n{said}");
+    assert_eq!(printed.lines().count(), expected.len(), "{printed}");
+    for (line, expected) in printed.lines().zip(expected) {
+        assert!(line.starts_with(&expected), "{expected} in\n{printed}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_second_exec_on_a_host_takes_another_port_unless_one_was_chosen() {
-    if shelters().len() < 2 {
+    if isolation_modes().len() < 2 {
         return;
     }
     let job = ["--acquire-timeout", "0", "--", "true"];
-    let output = next_to_another(&[&["exec"], &job[..]].concat());
+    let output = run_with_default_port_taken(&[&["exec"], &job[..]].concat());
     let log = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(69), "there are no voters: {log}");
     assert_eq!(count(&log, "another process has the default port"), 1, "{log}");
     for arguments in [[&["exec", "--listen", "[::]:9797"], &job[..]].concat(), vec!["run"]] {
-        let output = next_to_another(&arguments);
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert!(output.status.code() == Some(1) && said.contains("cannot be bound"), "{said}");
+        let output = run_with_default_port_taken(&arguments);
+        let printed = String::from_utf8(output.stderr).unwrap();
+        assert!(output.status.code() == Some(1) && printed.contains("cannot be bound"), "{printed}");
     }
 }

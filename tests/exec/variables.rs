@@ -2,59 +2,59 @@
 
 use quorate_config::service_flags;
 use quorate_testkit::candidate::{Launch, eventually};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 
-use crate::STEADY;
-use crate::harness::Stage;
+use crate::LONG_TTL;
+use crate::harness::ExecFixture;
 
 #[test]
 fn variables_configure_a_service_and_its_work_does_not_inherit_them() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let work = "env >inherited; until [ -e checked ]; do sleep 0.1; done; exit 7";
-    let launch = stage
+    let launch = fixture
         .launch("one", &[], work)
         .environment("QUORATE_ON_EXIT", "exit \r\n")
         .environment("QUORATE_LIMIT", "")
-        .environment("QUORATE_HEALTH_CMD", &format!("env >{}", stage.file("checked")))
+        .environment("QUORATE_HEALTH_CMD", &format!("env >{}", fixture.file("checked")))
         .environment("QUORATE_HEALTH_INTERVAL", "100ms");
-    let (code, log) = launch.start().ended();
+    let (code, log) = launch.start().wait_for_exit();
     assert!(code == Some(7) && !log.contains("is unknown"), "{log}");
-    let inherited = stage.text("inherited");
+    let inherited = fixture.read_file("inherited");
     assert!(inherited.contains("QUORATE_TIMING_STOP_GRACE="), "{inherited}");
     assert!(!service_flags::variables().any(|name| inherited.contains(&name)), "{inherited}");
 }
 
 #[test]
 fn a_flag_overrides_its_variable_and_any_other_health_check() {
-    let stage = Stage::new(STEADY);
-    let launch = stage
+    let fixture = ExecFixture::new(LONG_TTL);
+    let launch = fixture
         .launch("one", &["--on-exit", "exit", "--health-cmd=true"], "exit 7")
         .environment("QUORATE_ON_EXIT", "hold")
         .environment("QUORATE_HEALTH_TCP", "localhost:1");
-    assert_eq!(launch.start().ended().0, Some(7));
+    assert_eq!(launch.start().wait_for_exit().0, Some(7));
 }
 
 #[test]
 fn a_job_runs_once_in_the_environment_of_a_service() {
-    let stage = Stage::new(STEADY);
+    let fixture = ExecFixture::new(LONG_TTL);
     let job = |identity| {
-        let launch = stage.launch(identity, &["--once", "--hold-at-least=10m"], "echo >>runs");
+        let launch = fixture.launch(identity, &["--once", "--hold-at-least=10m"], "echo >>runs");
         launch.environment("QUORATE_LIMIT", "2").environment("QUORATE_ON_EXIT", "release").start()
     };
     let _first = job("one");
-    eventually("the job runs", || stage.path("runs").exists());
-    assert_eq!(job("two").ended().0, Some(0));
-    assert_eq!(stage.text("runs"), "\n");
+    eventually("the job runs", || fixture.path("runs").exists());
+    assert_eq!(job("two").wait_for_exit().0, Some(0));
+    assert_eq!(fixture.read_file("runs"), "\n");
 }
 
 #[test]
 fn run_takes_its_health_check_from_the_environment_and_ignores_the_variables_of_exec() {
-    let stage = Stage::new(STEADY);
-    let _candidate = Launch::new("one", stage.voters.urls(), STEADY)
-        .environment("QUORATE_HEALTH_CMD", &format!("echo >{}", stage.file("checked")))
+    let fixture = ExecFixture::new(LONG_TTL);
+    let _candidate = Launch::new("one", fixture.voters.urls(), LONG_TTL)
+        .environment("QUORATE_HEALTH_CMD", &format!("echo >{}", fixture.file("checked")))
         .environment("QUORATE_ON_EXIT", "restart")
         .start();
-    eventually("the check runs", || stage.path("checked").exists());
+    eventually("the check runs", || fixture.path("checked").exists());
 }
 
 /// The unit does not restart after 64.
@@ -83,7 +83,7 @@ fn a_wrong_variable_is_a_refused_configuration_under_its_own_name() {
 
 #[test]
 fn the_help_and_the_manual_name_each_variable() {
-    let help = said(quorate(&["exec", "--help"], [("", ""); 0]).env("QUORATE_LIMIT", "wrong"));
+    let help = stdout_of(quorate(&["exec", "--help"], [("", ""); 0]).env("QUORATE_LIMIT", "wrong"));
     let manual = include_str!("../../docs/reference/configuration.md");
     for name in service_flags::variables() {
         assert!(help.contains(&format!("{name}]")) && manual.contains(&format!("`{name}`")), "{name}");
@@ -93,10 +93,10 @@ fn the_help_and_the_manual_name_each_variable() {
 #[test]
 #[ignore = "slow"]
 fn a_set_runs_more_commands_than_the_limit_of_open_files_allows_and_they_keep_that_limit() {
-    let stage = Stage::new(STEADY);
-    let launch = stage.launch("one", &[], "ulimit -Sn >>limits; exec sleep 600").election("shard-{1..24}");
-    let set = launch.under("sh", &["-c", "ulimit -Sn 56 && exec \"$@\"", "sh"]).start();
-    eventually("all commands run", || stage.text("limits").lines().count() >= 24);
-    assert!(stage.text("limits").lines().all(|limit| limit == "56"));
-    assert!(!set.end().1.contains("Too many open files"));
+    let fixture = ExecFixture::new(LONG_TTL);
+    let launch = fixture.launch("one", &[], "ulimit -Sn >>limits; exec sleep 600").election("shard-{1..24}");
+    let set = launch.wrapped_in("sh", &["-c", "ulimit -Sn 56 && exec \"$@\"", "sh"]).start();
+    eventually("all commands run", || fixture.read_file("limits").lines().count() >= 24);
+    assert!(fixture.read_file("limits").lines().all(|limit| limit == "56"));
+    assert!(!set.terminate().1.contains("Too many open files"));
 }

@@ -6,59 +6,60 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Launch, Voters, boot, eventually, since};
+use quorate_testkit::candidate::{Launch, Voters, boot_time, eventually, since};
 
-use crate::STEADY;
-use crate::harness::tolerant_quorate;
+use crate::LONG_TTL;
+use crate::harness::quorate_with_long_timeout;
 
 fn wait(voters: &Voters, arguments: &[&str]) -> Command {
-    let mut command = tolerant_quorate(&["wait", "--election=orders", "--identity=me"], voters);
+    let mut command = quorate_with_long_timeout(&["wait", "--election=orders", "--identity=me"], voters);
     command.args(arguments).env("QUORATE_TIMING_OBSERVE_INTERVAL", "150ms");
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
-fn reported(child: Child) -> (Option<i32>, String, String) {
+fn wait_for_output(child: Child) -> (Option<i32>, String, String) {
     let Output { status, stdout, stderr } = child.wait_with_output().unwrap();
     (status.code(), String::from_utf8(stdout).unwrap(), String::from_utf8(stderr).unwrap())
 }
 
 #[test]
 fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
-    let voters = Voters::experienced(3, STEADY);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let any = wait(&voters, &[]).spawn().unwrap();
     let mut myself = wait(&voters, &["--self", "--timeout=1m"]).spawn().unwrap();
-    let other = Launch::new("other", voters.urls().into_iter().take(3), STEADY).start();
+    let other = Launch::new("other", voters.urls().into_iter().take(3), LONG_TTL).start();
     eventually("it leads", || other.leads());
     let other_term = other.term().unwrap();
     let line = format!("other {other_term}\n");
-    assert_eq!(reported(any), (Some(0), line.clone(), String::new()));
-    assert_eq!(reported(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
+    assert_eq!(wait_for_output(any), (Some(0), line.clone(), String::new()));
+    assert_eq!(wait_for_output(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
     let seen = format!("quorate: waiting for me to lead: other leads term {other_term}");
     let mut errors = BufReader::new(myself.stderr.take().unwrap()).lines();
     assert!(errors.any(|line| line.unwrap() == seen), "never: {seen}");
     assert!(myself.try_wait().unwrap().is_none(), "another leader is not we");
-    assert_eq!(other.end().0, Some(0));
-    let me = Launch::new("me", voters.urls().into_iter().take(3), STEADY).start();
+    assert_eq!(other.terminate().0, Some(0));
+    let me = Launch::new("me", voters.urls().into_iter().take(3), LONG_TTL).start();
     eventually("it leads", || me.leads());
-    let (code, out, _) = reported(myself);
+    let (code, out, _) = wait_for_output(myself);
     assert_eq!((code, out), (Some(0), format!("me {}\n", me.term().unwrap())));
 }
 
 #[test]
 fn waiting_gives_up_and_says_whether_the_voters_were_there() {
-    let voters = Voters::experienced(3, STEADY);
-    let asked = boot();
-    let (code, out, err) = reported(wait(&voters, &["--leader", "x", "--timeout", "300ms"]).spawn().unwrap());
-    let said = "quorate: waiting for x to lead: nobody leads\nquorate: x does not lead: nobody leads\n";
-    assert_eq!((code, out.as_str(), err.as_str()), (Some(75), "", said));
-    assert!(since(asked) >= Duration::from_millis(300));
-    let (code, _, err) = reported(wait(&voters, &["--timeout", "0"]).spawn().unwrap());
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let requested_at = boot_time();
+    let (code, out, err) =
+        wait_for_output(wait(&voters, &["--leader", "x", "--timeout", "300ms"]).spawn().unwrap());
+    let expected = "quorate: waiting for x to lead: nobody leads\nquorate: x does not lead: nobody leads\n";
+    assert_eq!((code, out.as_str(), err.as_str()), (Some(75), "", expected));
+    assert!(since(requested_at) >= Duration::from_millis(300));
+    let (code, _, err) = wait_for_output(wait(&voters, &["--timeout", "0"]).spawn().unwrap());
     assert_eq!((code, err.as_str()), (Some(75), "quorate: nobody leads\n"), "it looked once");
-    let (code, _, err) = reported(wait(&voters, &["--leader", ""]).spawn().unwrap());
+    let (code, _, err) = wait_for_output(wait(&voters, &["--leader", ""]).spawn().unwrap());
     assert!(code == Some(2) && err.contains("a value is required"), "{err}");
     voters.stop(0..2);
-    let (code, _, err) = reported(
+    let (code, _, err) = wait_for_output(
         wait(&voters, &["--timeout", "300ms"]).env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms").spawn().unwrap(),
     );
     assert_eq!(code, Some(69));

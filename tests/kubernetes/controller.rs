@@ -15,12 +15,12 @@ use kube::runtime::watcher;
 use nix::sys::signal::Signal;
 use quorate::{Election, Leadership};
 use quorate_testkit::candidate::{Voters as Servers, eventually, is_held, throughout};
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use quorate_testkit::process::{Process, outcome, quorate};
 use serde_json::json;
 use tempfile::NamedTempFile;
 
-use crate::space::{Space, annotation};
+use crate::space::{TestNamespace, annotation};
 
 /// No step of these tests waits for a lease to expire, and no stall makes one lapse.
 const TTL: Duration = Duration::from_mins(2);
@@ -34,10 +34,10 @@ struct Replica {
 }
 
 impl Replica {
-    fn start(space: &Space, servers: &Servers, pod: &str) -> Self {
+    fn start(namespace: &TestNamespace, servers: &Servers, pod: &str) -> Self {
         let mut config = serde_json::to_value(Kubeconfig::read().unwrap()).unwrap();
         for context in config["contexts"].as_array_mut().unwrap() {
-            context["context"]["namespace"] = json!(space.name);
+            context["context"]["namespace"] = json!(namespace.name);
         }
         let kubeconfig = NamedTempFile::new().unwrap();
         std::fs::write(&kubeconfig, config.to_string()).unwrap();
@@ -62,18 +62,18 @@ impl Replica {
     }
 }
 
-fn greeting(space: &Space) {
+fn create_greeting(namespace: &TestNamespace) {
     let metadata = json!({"name": "greeting", "labels": {"quorate.dev/fenced": "true"}});
-    space.create::<ConfigMap>(json!({"metadata": metadata, "data": {"text": "hello"}}));
+    namespace.create::<ConfigMap>(json!({"metadata": metadata, "data": {"text": "hello"}}));
 }
 
 /// Changes the object, and waits until the leader of this term has reconciled it.
-fn is_reconciled_in(term: u64, space: &Space, text: &str) {
-    let maps = space.api::<ConfigMap>();
+fn assert_reconciled_in_term(term: u64, namespace: &TestNamespace, text: &str) {
+    let maps = namespace.api::<ConfigMap>();
     let patch = Patch::Merge(json!({"data": {"text": text}}));
-    space.wait(maps.patch("greeting", &PatchParams::default(), &patch)).unwrap();
+    namespace.block_on(maps.patch("greeting", &PatchParams::default(), &patch)).unwrap();
     eventually("it is reconciled", || {
-        let map = space.wait(maps.get("greeting")).unwrap();
+        let map = namespace.block_on(maps.get("greeting")).unwrap();
         annotation(&map.metadata, "quorate.dev/term") == Some(term.to_string())
             && map.data.unwrap().get("upper") == Some(&text.to_uppercase())
     });
@@ -81,50 +81,50 @@ fn is_reconciled_in(term: u64, space: &Space, text: &str) {
 
 #[test]
 fn one_of_two_replicas_reconciles_and_a_switchover_and_sigterm_move_the_work() {
-    let space = Space::new("controller");
-    let servers = Servers::experienced(3, TTL);
-    greeting(&space);
-    let first = Replica::start(&space, &servers, "first");
+    let namespace = TestNamespace::new("controller");
+    let servers = Servers::warmed_up(3, TTL);
+    create_greeting(&namespace);
+    let first = Replica::start(&namespace, &servers, "first");
     let term = first.next_term(None);
-    let mut second = Replica::start(&space, &servers, "second");
+    let mut second = Replica::start(&namespace, &servers, "second");
     let switchover = |more: &[&str]| {
         let mut command = quorate(&["switchover", "--election=capitals", "--to=second"], servers.urls());
         outcome(command.args(more).output().unwrap())
     };
     eventually("the second one campaigns", || switchover(&["--dry-run"]).is_ok());
-    is_reconciled_in(term, &space, "one");
+    assert_reconciled_in_term(term, &namespace, "one");
     assert_eq!(second.lines.try_recv().ok(), None, "a standby does nothing");
 
     switchover(&[]).unwrap();
     let next = second.next_term(None);
     assert!(next > term);
     // The new leader claims an object that is up to date.
-    is_reconciled_in(next, &space, "one");
-    is_reconciled_in(next, &space, "two");
+    assert_reconciled_in_term(next, &namespace, "one");
+    assert_reconciled_in_term(next, &namespace, "two");
 
     second.process.signal(Signal::SIGTERM);
     assert!(second.process.wait().unwrap().success());
     let last = first.next_term(Some(term));
     assert!(last > next);
-    is_reconciled_in(last, &space, "three");
+    assert_reconciled_in_term(last, &namespace, "three");
 }
 
 #[test]
 fn the_example_prints_what_the_page_shows() {
-    let space = Space::new("printed");
-    let servers = Servers::experienced(3, TTL);
-    greeting(&space);
-    let replica = Replica::start(&space, &servers, "first");
+    let namespace = TestNamespace::new("printed");
+    let servers = Servers::warmed_up(3, TTL);
+    create_greeting(&namespace);
+    let replica = Replica::start(&namespace, &servers, "first");
     let lines = [(); 2].map(|()| replica.lines.recv_timeout(WAIT_TIMEOUT).unwrap());
-    Shown::on("libraries/rust.md", "controller").assert_is(&lines.join("\n"));
+    DocumentedOutput::on("libraries/rust.md", "controller").assert_matches(&lines.join("\n"));
 }
 
 /// Dropping the `Controller` only asks tokio to abort its reconciliations.
 #[test]
 fn a_reconciliation_that_outlives_its_controller_keeps_the_lease() {
-    let space = Space::new("outlives");
-    let servers = Servers::experienced(3, TTL);
-    greeting(&space);
+    let namespace = TestNamespace::new("outlives");
+    let servers = Servers::warmed_up(3, TTL);
+    create_greeting(&namespace);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let _inside = runtime.enter();
     let mut election =
@@ -141,7 +141,7 @@ fn a_reconciliation_that_outlives_its_controller_keeps_the_lease() {
             Ok::<_, Infallible>(Action::await_change())
         }
     };
-    let maps = space.api::<ConfigMap>();
+    let maps = namespace.api::<ConfigMap>();
     let leading = runtime.spawn(async move {
         let control = |leadership| {
             Controller::new(maps.clone(), watcher::Config::default())

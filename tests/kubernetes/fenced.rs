@@ -10,30 +10,30 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use quorate_testkit::candidate::eventually;
 use serde_json::{Value, json};
 
-use crate::space::{Space, object};
+use crate::space::{TestNamespace, object};
 
 /// Cluster-wide, gone however the test ends.
-struct Policy<'a>(&'a Space, String);
+struct Policy<'a>(&'a TestNamespace, String);
 
 impl<'a> Policy<'a> {
-    fn new(space: &'a Space) -> Self {
-        let name = format!("quorate-fence-{}", space.name);
+    fn new(namespace: &'a TestNamespace) -> Self {
+        let name = format!("quorate-fence-{}", namespace.name);
         let text = include_str!("../../examples/fencing/kubernetes.yaml").replace("quorate-fence", &name);
         for document in text.split("\n---\n") {
             let mut value: Value = serde_yaml::from_str(document).unwrap();
             let params = PatchParams::apply("test");
             if value["kind"] == "ValidatingAdmissionPolicy" {
-                let api = Api::<ValidatingAdmissionPolicy>::all(space.client.clone());
-                space.wait(api.patch(&name, &params, &Patch::Apply(value))).unwrap();
+                let api = Api::<ValidatingAdmissionPolicy>::all(namespace.client.clone());
+                namespace.block_on(api.patch(&name, &params, &Patch::Apply(value))).unwrap();
             } else {
                 // Other tests' objects are none of ours.
                 value["spec"]["matchResources"] = json!({"namespaceSelector": {
-                    "matchLabels": {"kubernetes.io/metadata.name": space.name}}});
-                let api = Api::<ValidatingAdmissionPolicyBinding>::all(space.client.clone());
-                space.wait(api.patch(&name, &params, &Patch::Apply(value))).unwrap();
+                    "matchLabels": {"kubernetes.io/metadata.name": namespace.name}}});
+                let api = Api::<ValidatingAdmissionPolicyBinding>::all(namespace.client.clone());
+                namespace.block_on(api.patch(&name, &params, &Patch::Apply(value))).unwrap();
             }
         }
-        Self(space, name)
+        Self(namespace, name)
     }
 }
 
@@ -43,18 +43,19 @@ impl Drop for Policy<'_> {
         let params = DeleteParams::default();
         let _ = self
             .0
-            .wait(Api::<ValidatingAdmissionPolicyBinding>::all(client.clone()).delete(&self.1, &params));
-        let _ = self.0.wait(Api::<ValidatingAdmissionPolicy>::all(client).delete(&self.1, &params));
+            .block_on(Api::<ValidatingAdmissionPolicyBinding>::all(client.clone()).delete(&self.1, &params));
+        let _ = self.0.block_on(Api::<ValidatingAdmissionPolicy>::all(client).delete(&self.1, &params));
     }
 }
 
 #[test]
 fn an_object_refuses_writes_with_an_older_term_or_none() {
-    let space = Space::new("fenced");
-    let policy = Policy::new(&space);
-    let maps = space.api::<ConfigMap>();
+    let namespace = TestNamespace::new("fenced");
+    let policy = Policy::new(&namespace);
+    let maps = namespace.api::<ConfigMap>();
     let write = |change: Value| {
-        let written = space.wait(maps.patch("orders", &PatchParams::default(), &Patch::Merge(change)));
+        let written =
+            namespace.block_on(maps.patch("orders", &PatchParams::default(), &Patch::Merge(change)));
         written
             .map(|map| map.data.unwrap_or_default().get("value").cloned())
             .map_err(|error| error.to_string())
@@ -64,12 +65,12 @@ fn an_object_refuses_writes_with_an_older_term_or_none() {
     };
     let fenced = json!({"metadata": {"name": "orders", "labels": {"quorate.dev/fenced": "true"},
         "annotations": {"quorate.dev/term": "1767323045678"}}, "data": {"value": "1"}});
-    space.create::<ConfigMap>(fenced);
+    namespace.create::<ConfigMap>(fenced);
     let try_it = PostParams { dry_run: true, ..PostParams::default() };
     let unfenced = object(json!({"metadata": {"name": "probe", "labels": {"quorate.dev/fenced": "true"}}}));
     eventually("the policy is known", || {
         std::thread::sleep(Duration::from_millis(100));
-        space.wait(maps.create(&try_it, &unfenced)).is_err()
+        namespace.block_on(maps.create(&try_it, &unfenced)).is_err()
     });
 
     assert_eq!(at("1767323045679", "7"), Ok(Some("7".to_owned())), "the claim of a newer term");
@@ -83,8 +84,8 @@ fn an_object_refuses_writes_with_an_older_term_or_none() {
     ] {
         assert!(write(change.clone()).is_err(), "{change}");
     }
-    let now = space.wait(maps.get("orders")).unwrap();
+    let now = namespace.block_on(maps.get("orders")).unwrap();
     assert_eq!(now.data.unwrap()["value"], "8");
-    space.create::<ConfigMap>(json!({"metadata": {"name": "free"}, "data": {"value": "1"}}));
+    namespace.create::<ConfigMap>(json!({"metadata": {"name": "free"}, "data": {"value": "1"}}));
     drop(policy);
 }

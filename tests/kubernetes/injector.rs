@@ -14,7 +14,7 @@ use quorate_testkit::process::outcome;
 use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions};
 use serde_json::{Value, json};
 
-use super::space::Space;
+use super::space::TestNamespace;
 use installation::{Installation, bare_pod, is_injected, template, with_input};
 
 fn workload(kind: &str, name: &str) -> Value {
@@ -59,7 +59,7 @@ fn annotated(annotations: Value) -> Value {
 }
 
 /// Without the name that the API server makes up for the token's volume.
-fn comparable(pod: &Value) -> String {
+fn normalized_spec(pod: &Value) -> String {
     let volumes = pod["spec"]["volumes"].as_array().unwrap();
     let token = volumes
         .iter()
@@ -95,7 +95,7 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
             },
         );
         assert_eq!(election(&pods[0]), format!("$(POD_NAMESPACE)/{name}/{name}"));
-        assert_eq!(comparable(&pods[0]), comparable(&pods[1]));
+        assert_eq!(normalized_spec(&pods[0]), normalized_spec(&pods[1]));
     }
 
     // Without nodes a DaemonSet makes no pods. Another webhook has added a container to this one.
@@ -105,7 +105,7 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
         .as_array_mut()
         .unwrap()
         .insert(0, json!({"name": "proxy", "image": "quorate.test/proxy:1"}));
-    let injected = installation.try_pod(&pod).unwrap();
+    let injected = installation.dry_run_pod(&pod).unwrap();
     assert_eq!(election(&injected), "$(POD_NAMESPACE)/daemonset/daemons");
     assert!(
         injected["metadata"]["annotations"]["quorate.dev/warnings"]
@@ -114,13 +114,13 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
             .contains("container proxy")
     );
     assert_eq!(
-        installation.try_pod(&injected).unwrap()["spec"],
+        installation.dry_run_pod(&injected).unwrap()["spec"],
         injected["spec"],
         "a second call changes nothing"
     );
 
     pod["metadata"]["ownerReferences"][0]["uid"] = "of-a-former-one".into();
-    assert!(installation.try_pod(&pod).unwrap_err().contains("has been replaced"));
+    assert!(installation.dry_run_pod(&pod).unwrap_err().contains("has been replaced"));
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_r
         "quorate.dev/election": text, "quorate.dev/image": "quorate:own", "quorate.dev/options": "--ttl 5s\n",
         "quorate.dev/traffic": "leader",
     });
-    let pod = installation.try_pod(&annotated(options)).unwrap();
+    let pod = installation.dry_run_pod(&annotated(options)).unwrap();
     assert_eq!((election(&pod), &pod["spec"]["initContainers"][0]["image"]), (text, &json!("quorate:own")));
     assert!(pod["spec"]["containers"][0]["command"].to_string().contains(r#""--ttl","5s""#));
     assert!(
@@ -144,7 +144,7 @@ fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_r
     for mode in ["sidecar", "agent"] {
         let election = if mode == "agent" { "" } else { "own" };
         let pod = installation
-            .try_pod(&annotated(json!({"quorate.dev/mode": mode, "quorate.dev/election": election})));
+            .dry_run_pod(&annotated(json!({"quorate.dev/mode": mode, "quorate.dev/election": election})));
         assert_eq!(pod.unwrap()["spec"]["initContainers"][0]["restartPolicy"], "Always");
     }
 
@@ -156,7 +156,7 @@ fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_r
         (json!({"quorate.dev/options": "--ttl soon"}), "--ttl = "),
     ];
     for (annotations, remedy) in refused {
-        let refusal = installation.try_pod(&annotated(annotations)).unwrap_err();
+        let refusal = installation.dry_run_pod(&annotated(annotations)).unwrap_err();
         assert!(
             refusal.contains("this pod cannot get a candidate: ") && refusal.contains(remedy),
             "{refusal}"
@@ -189,7 +189,7 @@ fn no_labelled_pod_is_created_without_a_candidate_and_others_do_not_depend_on_it
         let mut pod = bare_pod("own");
         pod["metadata"]["labels"]["quorate.dev/inject"] = value;
         pod["metadata"]["labels"].as_object_mut().unwrap().retain(|_, value| !value.is_null());
-        installation.try_pod(&pod)
+        installation.dry_run_pod(&pod)
     };
     assert!(labelled("enabled".into()).unwrap_err().contains("failed calling webhook"));
     assert!(
@@ -199,7 +199,7 @@ fn no_labelled_pod_is_created_without_a_candidate_and_others_do_not_depend_on_it
         labelled("true".into()).is_err_and(|why| why.contains("enabled or disabled"))
     });
 
-    let unlisted = Space::new("unlisted");
+    let unlisted = TestNamespace::new("unlisted");
     let in_unlisted = |command: Value| {
         let mut pod = bare_pod("own");
         pod["spec"]["containers"][0]["command"] = command;
@@ -282,7 +282,7 @@ fn the_command_comes_from_a_registry_by_the_allowed_pull_secrets_of_that_pod_alo
         let mut pod = bare_pod("own");
         pod["spec"]["containers"][0] = json!({"name": "work", "image": image});
         pod["spec"]["serviceAccountName"] = account.into();
-        installation.try_pod(&pod).map(|pod| pod["spec"]["containers"][0]["command"].to_string())
+        installation.dry_run_pod(&pod).map(|pod| pod["spec"]["containers"][0]["command"].to_string())
     };
     assert!(command(&image, "allowed").unwrap().ends_with(r#""--","/shop","serve"]"#));
     let refusals = [

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use quorate_testkit::alone::Alone;
+use quorate_testkit::alone::ExclusiveNodes;
 use quorate_testkit::candidate::{Voters, count, eventually};
 
-use crate::space::{Space, TTL};
+use crate::space::{TTL, TestNamespace};
 
 /// Starts it again, however the test ends.
 struct Outage(String);
@@ -35,10 +35,10 @@ fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
         quorate_testkit::not_tested("an outage of the API server: only on a cluster of make cluster-up");
         return;
     };
-    let _alone = Alone::new();
-    let voters = Voters::experienced(3, TTL);
-    let space = Space::new("outage");
-    let (first, second) = space.pair(&voters);
+    let _alone = ExclusiveNodes::new();
+    let voters = Voters::warmed_up(3, TTL);
+    let namespace = TestNamespace::new("outage");
+    let (first, second) = namespace.start_leader_and_standby(&voters);
     let term = first.term();
     let lapses = first.metric("quorate_overruns_total");
 
@@ -50,12 +50,12 @@ fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
     let failing = r#"quorate_gate_failing{gate="lease_mirror"}"#;
     eventually("it is counted", || first.metric(failing) == 1.0);
     // A handover without an API server: the lease is released, and the label is left.
-    let (code, log) = first.end();
+    let (code, log) = first.terminate();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
     eventually("the second leads", || second.leads());
     drop(outage);
 
-    eventually("the second is shown", || space.is_shown("b"));
-    assert!(!space.has_label("a"), "what the first could not take away is repaired");
+    eventually("the second is shown", || namespace.is_published("b"));
+    assert!(!namespace.has_label("a"), "what the first could not take away is repaired");
     eventually("all is well", || second.metric(failing) == 0.0);
 }

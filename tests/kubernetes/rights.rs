@@ -11,14 +11,14 @@ use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::space::{ALL, Space, TTL, annotation, object};
+use crate::space::{ALL_PUBLISHERS, TTL, TestNamespace, annotation, object};
 
 /// What somebody with a token might try, and whether the API server let it.
-fn attempts(space: &Space, client: &Client) -> Vec<(&'static str, bool)> {
-    let pods = api::<Pod>(space, client);
-    let leases = api::<Lease>(space, client);
-    let slices = api::<EndpointSlice>(space, client);
-    let services = api::<Service>(space, client);
+fn attempts(namespace: &TestNamespace, client: &Client) -> Vec<(&'static str, bool)> {
+    let pods = api::<Pod>(namespace, client);
+    let leases = api::<Lease>(namespace, client);
+    let slices = api::<EndpointSlice>(namespace, client);
+    let services = api::<Service>(namespace, client);
     let merge = |value: Value| Patch::Merge(value);
     let params = PatchParams::default();
     let apply = PatchParams::apply("somebody").force();
@@ -31,7 +31,7 @@ fn attempts(space: &Space, client: &Client) -> Vec<(&'static str, bool)> {
         "metadata": {"name": name}, "addressType": "IPv4", "endpoints": []}))
     };
     let note = merge(json!({"metadata": {"annotations": {"note": "x"}}}));
-    space.wait(async {
+    namespace.block_on(async {
         vec![
             ("read a pod", pods.get("b").await.is_ok()),
             ("list pods", pods.list(&ListParams::default()).await.is_ok()),
@@ -61,28 +61,31 @@ fn attempts(space: &Space, client: &Client) -> Vec<(&'static str, bool)> {
             ("apply the Lease", leases.patch("orders-writer", &apply, &lease("orders-writer")).await.is_ok()),
             ("apply another Lease", leases.patch("other", &apply, &lease("other")).await.is_ok()),
             ("delete the Lease", leases.delete("orders-writer", &DeleteParams::default()).await.is_ok()),
-            ("list Events", api::<Event>(space, client).list(&ListParams::default()).await.is_ok()),
-            ("list Secrets", api::<Secret>(space, client).list(&ListParams::default()).await.is_ok()),
+            ("list Events", api::<Event>(namespace, client).list(&ListParams::default()).await.is_ok()),
+            ("list Secrets", api::<Secret>(namespace, client).list(&ListParams::default()).await.is_ok()),
             (
                 "make an Event",
-                api::<Event>(space, client).create(&PostParams::default(), &event(space)).await.is_ok(),
+                api::<Event>(namespace, client)
+                    .create(&PostParams::default(), &event(namespace))
+                    .await
+                    .is_ok(),
             ),
         ]
     })
 }
 
-fn api<K>(space: &Space, client: &Client) -> Api<K>
+fn api<K>(namespace: &TestNamespace, client: &Client) -> Api<K>
 where
     K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
 {
-    Api::namespaced(client.clone(), &space.name)
+    Api::namespaced(client.clone(), &namespace.name)
 }
 
-fn event(space: &Space) -> Event {
+fn event(namespace: &TestNamespace) -> Event {
     object(
         json!({"metadata": {"generateName": "x"}, "eventTime": "2026-01-02T03:04:05.000000Z", "action": "Try",
         "reason": "Trying", "reportingController": "x/x", "reportingInstance": "x", "type": "Normal",
-        "regarding": {"kind": "Pod", "name": "b", "namespace": space.name}}),
+        "regarding": {"kind": "Pod", "name": "b", "namespace": namespace.name}}),
     )
 }
 
@@ -90,48 +93,53 @@ fn allowed(attempts: &[(&'static str, bool)]) -> Vec<&'static str> {
     attempts.iter().filter(|(_, is_allowed)| *is_allowed).map(|(what, _)| *what).collect()
 }
 
-fn tier(name: &'static str, gates: &[(&str, &str)], works: impl Fn(&Space) -> bool, may: &[&str]) {
-    let voters = Voters::experienced(3, TTL);
-    let space = Space::new(name);
-    let account = space.account(name);
-    let pods = ["a", "b"].map(|name| space.pod(name));
-    space.service("orders-leader");
-    let candidate = space.launch(&voters, &pods[0], &account, gates).start();
+fn assert_rbac_tier(
+    name: &'static str,
+    publishers: &[(&str, &str)],
+    works: impl Fn(&TestNamespace) -> bool,
+    expected_permissions: &[&str],
+) {
+    let voters = Voters::warmed_up(3, TTL);
+    let namespace = TestNamespace::new(name);
+    let account = namespace.account(name);
+    let pods = ["a", "b"].map(|name| namespace.pod(name));
+    namespace.service("orders-leader");
+    let candidate = namespace.launch(&voters, &pods[0], &account, publishers).start();
     eventually("it leads", || candidate.leads());
-    eventually("what it needs works", || works(&space));
-    let (code, log) = candidate.end();
+    eventually("what it needs works", || works(&namespace));
+    let (code, log) = candidate.terminate();
     assert_eq!(code, Some(0), "{log}");
-    assert!(!works(&space) || matches!(name, "events" | "none"), "and its end");
+    assert!(!works(&namespace) || matches!(name, "events" | "none"), "and its end");
     assert!(!log.contains("forbidden"), "{log}");
-    let attempts = attempts(&space, &space.client_of(&account));
-    assert_eq!(allowed(&attempts), may);
-    image_is_out_of_reach(&space, &account);
+    let attempts = attempts(&namespace, &namespace.client_of(&account));
+    assert_eq!(allowed(&attempts), expected_permissions);
+    assert_cannot_change_image(&namespace, &account);
 }
 
 /// The status is not a way to what runs.
-fn image_is_out_of_reach(space: &Space, account: &Path) {
-    let pods: Api<Pod> = Api::namespaced(space.client_of(account), &space.name);
+fn assert_cannot_change_image(namespace: &TestNamespace, account: &Path) {
+    let pods: Api<Pod> = Api::namespaced(namespace.client_of(account), &namespace.name);
     let image = json!({"spec": {"containers": [{"name": "quorate", "image": "evil"}]}});
     let patch = Patch::Strategic(image);
     // The API server may take it and leave the image alone.
-    let _ = space.wait(pods.patch_status("b", &PatchParams::default(), &patch));
-    let now = space.pod_now("b").spec.unwrap();
+    let _ = namespace.block_on(pods.patch_status("b", &PatchParams::default(), &patch));
+    let now = namespace.get_pod("b").spec.unwrap();
     assert_eq!(now.containers[0].image.as_deref(), Some("quorate:none"));
 }
 
-const OF_PODS: [&str; 2] = ["read a pod", "patch a pod's status"];
+const POD_PERMISSIONS: [&str; 2] = ["read a pod", "patch a pod's status"];
 
 #[test]
 fn without_a_gate_nothing_is_needed_and_nothing_is_allowed() {
-    tier("none", &[], |_| true, &[]);
+    assert_rbac_tier("none", &[], |_| true, &[]);
 }
 
 #[test]
 fn the_label_needs_pods_and_their_status() {
-    tier(
+    assert_rbac_tier(
         "label",
-        &ALL[..1],
-        |space| space.has_label("a"),
+        &ALL_PUBLISHERS[..1],
+        |namespace| namespace.has_label("a"),
         &["read a pod", "list pods", "patch a pod's status"],
     );
 }
@@ -139,35 +147,46 @@ fn the_label_needs_pods_and_their_status() {
 #[test]
 fn the_deletion_cost_needs_less() {
     let cost = "controller.kubernetes.io/pod-deletion-cost";
-    tier(
+    assert_rbac_tier(
         "deletion-cost",
-        &ALL[3..4],
-        |space| annotation(&space.pod_now("a").metadata, cost).is_some(),
-        &OF_PODS,
+        &ALL_PUBLISHERS[3..4],
+        |namespace| annotation(&namespace.get_pod("a").metadata, cost).is_some(),
+        &POD_PERMISSIONS,
     );
 }
 
 #[test]
 fn the_slice_needs_its_service_and_itself_by_name() {
-    let may = ["read the Service", "apply the slice", "delete the slice"];
-    tier("slice", &ALL[1..3], |space| space.routed().as_deref() == Some("a"), &may);
+    let expected_permissions = ["read the Service", "apply the slice", "delete the slice"];
+    assert_rbac_tier(
+        "slice",
+        &ALL_PUBLISHERS[1..3],
+        |namespace| namespace.routed_pod().as_deref() == Some("a"),
+        &expected_permissions,
+    );
 }
 
 #[test]
 fn events_are_made_and_not_read() {
-    tier("events", &ALL[4..5], |space| !space.events("a").is_empty(), &["make an Event"]);
+    assert_rbac_tier(
+        "events",
+        &ALL_PUBLISHERS[4..5],
+        |namespace| !namespace.events("a").is_empty(),
+        &["make an Event"],
+    );
 }
 
 #[test]
 fn the_mirror_needs_its_lease_by_name() {
-    let shown =
-        |space: &Space| space.lease().is_some_and(|lease| lease.spec.unwrap().holder_identity.is_some());
-    tier("mirror", &ALL[5..], shown, &["apply the Lease", "delete the Lease"]);
+    let shown = |namespace: &TestNamespace| {
+        namespace.lease().is_some_and(|lease| lease.spec.unwrap().holder_identity.is_some())
+    };
+    assert_rbac_tier("mirror", &ALL_PUBLISHERS[5..], shown, &["apply the Lease", "delete the Lease"]);
 }
 
 #[test]
 fn all_of_it_is_the_sum_and_no_more() {
-    let may = [
+    let expected_permissions = [
         "read a pod",
         "list pods",
         "patch a pod's status",
@@ -178,20 +197,25 @@ fn all_of_it_is_the_sum_and_no_more() {
         "delete the Lease",
         "make an Event",
     ];
-    tier("full", &ALL, |space| space.has_label("a") && space.routed().is_some(), &may);
+    assert_rbac_tier(
+        "full",
+        &ALL_PUBLISHERS,
+        |namespace| namespace.has_label("a") && namespace.routed_pod().is_some(),
+        &expected_permissions,
+    );
 }
 
 #[test]
 fn what_is_not_granted_is_reported_with_what_to_grant_and_leading_goes_on() {
-    let voters = Voters::experienced(3, TTL);
-    let space = Space::new("ungranted");
-    let account = space.account("none");
-    let pod = space.pod("a");
-    let candidate = space.launch(&voters, &pod, &account, &ALL).start();
+    let voters = Voters::warmed_up(3, TTL);
+    let namespace = TestNamespace::new("ungranted");
+    let account = namespace.account("none");
+    let pod = namespace.pod("a");
+    let candidate = namespace.launch(&voters, &pod, &account, &ALL_PUBLISHERS).start();
     eventually("it leads", || candidate.leads());
     let failures = r#"quorate_gate_failures_total{gate="pod_label",kind="forbidden"}"#;
     eventually("it is counted", || candidate.metric(failures) >= 2.0);
-    let (code, log) = candidate.end();
+    let (code, log) = candidate.terminate();
     assert_eq!(code, Some(0), "{log}");
     assert!(log.contains("grant the permissions in deploy/rbac"), "{log}");
 }

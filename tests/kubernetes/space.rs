@@ -12,7 +12,7 @@ use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{Api, DeleteParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
-use quorate_testkit::alone::Share;
+use quorate_testkit::alone::SharedNodes;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -21,9 +21,9 @@ use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
 pub const TTL: Duration = Duration::from_secs(2);
-pub const ROLE: &str = "quorate.dev/role";
+pub const ROLE_LABEL: &str = "quorate.dev/role";
 /// Every gate there is.
-pub const ALL: [(&str, &str); 7] = [
+pub const ALL_PUBLISHERS: [(&str, &str); 7] = [
     ("QUORATE_GATES_POD_LABEL_ENABLED", "true"),
     ("QUORATE_GATES_ENDPOINT_SLICE_ENABLED", "true"),
     ("QUORATE_GATES_ENDPOINT_SLICE_SERVICE", "orders-leader"),
@@ -53,17 +53,17 @@ impl<K> Namespaced for K where
 }
 
 /// A namespace, gone with everything in it however the test ends.
-pub struct Space {
+pub struct TestNamespace {
     pub name: String,
     pub client: Client,
     runtime: Runtime,
     folder: TempDir,
-    _share: Share,
+    _share: SharedNodes,
 }
 
-impl Space {
+impl TestNamespace {
     pub fn new(test: &str) -> Self {
-        let share = Share::new();
+        let share = SharedNodes::new();
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         assert!(std::env::var_os("KUBECONFIG").is_some(), "KUBECONFIG names no cluster: run make test-gates");
@@ -73,11 +73,11 @@ impl Space {
         let space = Self { name, client, runtime, folder, _share: share };
         let namespaces = Api::<Namespace>::all(space.client.clone());
         let namespace = object(json!({"metadata": {"name": space.name}}));
-        space.wait(namespaces.create(&PostParams::default(), &namespace)).unwrap();
+        space.block_on(namespaces.create(&PostParams::default(), &namespace)).unwrap();
         space
     }
 
-    pub fn wait<F: Future>(&self, future: F) -> F::Output {
+    pub fn block_on<F: Future>(&self, future: F) -> F::Output {
         self.runtime.block_on(future)
     }
 
@@ -99,7 +99,7 @@ impl Space {
 
     /// None where the API server wants no such object.
     pub fn try_create<K: Namespaced>(&self, value: Value) -> Option<K> {
-        match self.wait(self.api().create(&PostParams::default(), &object::<K>(value))) {
+        match self.block_on(self.api().create(&PostParams::default(), &object::<K>(value))) {
             Err(kube::Error::Api(status)) if status.code == 422 => None,
             created => Some(created.unwrap()),
         }
@@ -137,7 +137,7 @@ impl Space {
             object(json!({"metadata": {}, "spec": {"audiences": [], "expirationSeconds": 3600}}));
         let accounts = self.api::<ServiceAccount>();
         let token: TokenRequest = self
-            .wait(accounts.create_subresource("token", "quorate", &PostParams::default(), &request))
+            .block_on(accounts.create_subresource("token", "quorate", &PostParams::default(), &request))
             .unwrap();
         self.kubeconfig(tier, &token.status.unwrap().token)
     }
@@ -158,7 +158,7 @@ impl Space {
     pub fn client_of(&self, kubeconfig: &std::path::Path) -> Client {
         let config = Kubeconfig::read_from(kubeconfig).unwrap();
         let config =
-            self.wait(Config::from_custom_kubeconfig(config, &KubeConfigOptions::default())).unwrap();
+            self.block_on(Config::from_custom_kubeconfig(config, &KubeConfigOptions::default())).unwrap();
         let _inside = self.runtime.enter();
         Client::try_from(config).unwrap()
     }
@@ -169,18 +169,18 @@ impl Space {
         voters: &Voters,
         pod: &Pod,
         kubeconfig: &std::path::Path,
-        gates: &[(&str, &str)],
+        publishers: &[(&str, &str)],
     ) -> Launch {
         let name = pod.metadata.name.as_deref().unwrap();
-        self.place(Launch::new(name, voters.urls(), TTL), pod, kubeconfig, gates)
+        self.in_pod(Launch::new(name, voters.urls(), TTL), pod, kubeconfig, publishers)
     }
 
-    pub fn place(
+    pub fn in_pod(
         &self,
         launch: Launch,
         pod: &Pod,
         kubeconfig: &std::path::Path,
-        gates: &[(&str, &str)],
+        publishers: &[(&str, &str)],
     ) -> Launch {
         let name = pod.metadata.name.as_deref().unwrap();
         let address = address(name);
@@ -192,63 +192,64 @@ impl Space {
             ("POD_IP", &address),
             ("NODE_NAME", "node-1"),
         ];
-        place.iter().chain(gates).fold(launch, |launch, (name, value)| launch.environment(name, value))
+        place.iter().chain(publishers).fold(launch, |launch, (name, value)| launch.environment(name, value))
     }
 
     /// A candidate with every gate in this pod, once all of them show it.
-    pub fn shown(&self, voters: &Voters, pod: &Pod, kubeconfig: &std::path::Path) -> Agent {
+    pub fn start_published_leader(&self, voters: &Voters, pod: &Pod, kubeconfig: &std::path::Path) -> Agent {
         let name = pod.metadata.name.as_deref().unwrap();
-        let candidate = self.launch(voters, pod, kubeconfig, &ALL).start();
-        eventually("it is shown", || self.is_shown(name) && self.lease().is_some());
+        let candidate = self.launch(voters, pod, kubeconfig, &ALL_PUBLISHERS).start();
+        eventually("it is shown", || self.is_published(name) && self.lease().is_some());
         candidate
     }
 
     /// The leader and its standby, with every gate, in pods `a` and `b`.
-    pub fn pair(&self, voters: &Voters) -> (Agent, Agent) {
+    pub fn start_leader_and_standby(&self, voters: &Voters) -> (Agent, Agent) {
         let full = self.account("full");
         let pods = ["a", "b"].map(|name| self.pod(name));
         self.service("orders-leader");
-        let first = self.shown(voters, &pods[0], &full);
-        let second = self.launch(voters, &pods[1], &full, &ALL).start();
-        eventually("the second is ready", || second.sees("a") && second.code("/readyz") == 200);
+        let first = self.start_published_leader(voters, &pods[0], &full);
+        let second = self.launch(voters, &pods[1], &full, &ALL_PUBLISHERS).start();
+        eventually("the second is ready", || second.sees_leader("a") && second.code("/readyz") == 200);
         (first, second)
     }
 
-    pub fn pod_now(&self, name: &str) -> Pod {
+    pub fn get_pod(&self, name: &str) -> Pod {
         let mut pod = None;
         eventually("the API server answers", || {
-            pod = self.wait(self.api::<Pod>().get(name)).ok();
+            pod = self.block_on(self.api::<Pod>().get(name)).ok();
             pod.is_some()
         });
         pod.unwrap()
     }
 
     pub fn has_label(&self, name: &str) -> bool {
-        label(&self.pod_now(name)) == Some("leader".to_owned())
+        label(&self.get_pod(name)) == Some("leader".to_owned())
     }
 
     /// By the label and the endpoints.
-    pub fn is_shown(&self, name: &str) -> bool {
-        self.has_label(name) && self.routed().as_deref() == Some(name)
+    pub fn is_published(&self, name: &str) -> bool {
+        self.has_label(name) && self.routed_pod().as_deref() == Some(name)
     }
 
     pub fn slice(&self) -> Option<EndpointSlice> {
-        self.wait(self.api().get_opt("orders-leader-ipv4")).unwrap()
+        self.block_on(self.api().get_opt("orders-leader-ipv4")).unwrap()
     }
 
     /// The pod that the slice names.
-    pub fn routed(&self) -> Option<String> {
-        named(&self.slice()?)
+    pub fn routed_pod(&self) -> Option<String> {
+        endpoint_pod(&self.slice()?)
     }
 
     pub fn lease(&self) -> Option<Lease> {
-        self.wait(self.api().get_opt("orders-writer")).unwrap()
+        self.block_on(self.api().get_opt("orders-writer")).unwrap()
     }
 
     /// The reasons of the Events about a pod, oldest first.
     pub fn events(&self, pod: &str) -> Vec<String> {
-        let list = self
-            .wait(self.api::<k8s_openapi::api::events::v1::Event>().list(&kube::api::ListParams::default()));
+        let list = self.block_on(
+            self.api::<k8s_openapi::api::events::v1::Event>().list(&kube::api::ListParams::default()),
+        );
         let mut info: Vec<_> = list.unwrap().items;
         info.retain(|event| event.regarding.as_ref().and_then(|info| info.name.as_deref()) == Some(pod));
         info.sort_by_key(|event| event.event_time.clone().map(|time| time.0));
@@ -256,10 +257,10 @@ impl Space {
     }
 }
 
-impl Drop for Space {
+impl Drop for TestNamespace {
     fn drop(&mut self) {
         let namespaces = Api::<Namespace>::all(self.client.clone());
-        if let Err(error) = self.wait(namespaces.delete(&self.name, &DeleteParams::default())) {
+        if let Err(error) = self.block_on(namespaces.delete(&self.name, &DeleteParams::default())) {
             eprintln!("{} is left: {error}", self.name);
         }
     }
@@ -271,14 +272,14 @@ pub fn address(pod: &str) -> String {
 }
 
 pub fn label(pod: &Pod) -> Option<String> {
-    pod.metadata.labels.as_ref()?.get(ROLE).cloned()
+    pod.metadata.labels.as_ref()?.get(ROLE_LABEL).cloned()
 }
 
 pub fn annotation(meta: &kube::api::ObjectMeta, key: &str) -> Option<String> {
     meta.annotations.as_ref()?.get(key).cloned()
 }
 
-pub fn named(slice: &EndpointSlice) -> Option<String> {
+pub fn endpoint_pod(slice: &EndpointSlice) -> Option<String> {
     slice.endpoints.first()?.target_ref.as_ref()?.name.clone()
 }
 

@@ -9,16 +9,16 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{WatchEvent, WatchParams};
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Agent, Voters, boot, eventually, lines, since};
+use quorate_testkit::candidate::{Agent, Voters, boot_time, eventually, log_lines, since};
 
-use crate::space::{ALL, Space, TTL, label, named};
+use crate::space::{ALL_PUBLISHERS, TTL, TestNamespace, endpoint_pod, label};
 
 /// Enough to see that every change arrives; `ROUNDS=60` measures (docs/design/benchmarks.md).
-const FEW: usize = 3;
+const DEFAULT_ROUNDS: usize = 3;
 /// Elected → shown, asked for in all but one in a hundred; of so few rounds that is every one.
-const ASKED_FOR: Duration = Duration::from_millis(60);
+const TARGET_LATENCY: Duration = Duration::from_millis(60);
 
-type Sight = (SystemTime, String);
+type PodObservation = (SystemTime, String);
 
 /// By the clock of the log.
 fn now() -> SystemTime {
@@ -26,14 +26,14 @@ fn now() -> SystemTime {
 }
 
 /// Everybody who wears the label, and everybody whom the slice names, as a watcher sees them.
-fn watch(space: &Space) -> (mpsc::Receiver<Sight>, mpsc::Receiver<Sight>) {
+fn watch(namespace: &TestNamespace) -> (mpsc::Receiver<PodObservation>, mpsc::Receiver<PodObservation>) {
     let (labels, labelled) = mpsc::channel();
     let (slices, routed) = mpsc::channel();
-    let pods = space.api::<Pod>();
-    let endpoints = space.api::<EndpointSlice>();
-    let pod = space.pod_now("a");
-    let slice = space.slice().unwrap();
-    space.spawn(async move {
+    let pods = namespace.api::<Pod>();
+    let endpoints = namespace.api::<EndpointSlice>();
+    let pod = namespace.get_pod("a");
+    let slice = namespace.slice().unwrap();
+    namespace.spawn(async move {
         let version = pod.metadata.resource_version.unwrap();
         let mut events = pods.watch(&WatchParams::default(), &version).await.unwrap().boxed();
         while let Some(Ok(event)) = events.next().await {
@@ -44,12 +44,12 @@ fn watch(space: &Space) -> (mpsc::Receiver<Sight>, mpsc::Receiver<Sight>) {
             }
         }
     });
-    space.spawn(async move {
+    namespace.spawn(async move {
         let version = slice.metadata.resource_version.unwrap();
         let mut events = endpoints.watch(&WatchParams::default(), &version).await.unwrap().boxed();
         while let Some(Ok(event)) = events.next().await {
             let WatchEvent::Modified(slice) = event else { continue };
-            if let Some(name) = named(&slice)
+            if let Some(name) = endpoint_pod(&slice)
                 && slices.send((now(), name)).is_err()
             {
                 return;
@@ -59,13 +59,13 @@ fn watch(space: &Space) -> (mpsc::Receiver<Sight>, mpsc::Receiver<Sight>) {
     (labelled, routed)
 }
 
-fn elected(agent: &Agent) -> (usize, SystemTime) {
-    let all = lines(&agent.log(), "elected");
+fn election_count_and_time(agent: &Agent) -> (usize, SystemTime) {
+    let all = log_lines(&agent.log(), "elected");
     let at: Timestamp = all.last().unwrap()["timestamp"].as_str().unwrap().parse().unwrap();
     (all.len(), at.into())
 }
 
-fn seen(what: &mpsc::Receiver<Sight>, who: &str) -> SystemTime {
+fn await_observation(what: &mpsc::Receiver<PodObservation>, who: &str) -> SystemTime {
     loop {
         let (at, name) = what.recv_timeout(TEST_TIMEOUT).unwrap();
         if name == who {
@@ -76,30 +76,30 @@ fn seen(what: &mpsc::Receiver<Sight>, who: &str) -> SystemTime {
 
 #[test]
 fn a_watcher_sees_label_and_slice_after_every_hand_over() {
-    let voters = Voters::experienced(3, TTL);
-    let space = Space::new("speed");
-    let full = space.account("full");
-    let pods = ["a", "b"].map(|name| space.pod(name));
-    space.service("orders-leader");
-    let agents = pods.map(|pod| space.launch(&voters, &pod, &full, &ALL).start());
-    eventually("somebody is shown", || space.routed().is_some());
-    let (labelled, routed) = watch(&space);
+    let voters = Voters::warmed_up(3, TTL);
+    let namespace = TestNamespace::new("speed");
+    let full = namespace.account("full");
+    let pods = ["a", "b"].map(|name| namespace.pod(name));
+    namespace.service("orders-leader");
+    let agents = pods.map(|pod| namespace.launch(&voters, &pod, &full, &ALL_PUBLISHERS).start());
+    eventually("somebody is shown", || namespace.routed_pod().is_some());
+    let (labelled, routed) = watch(&namespace);
     let mut labels = Vec::new();
     let mut slices = Vec::new();
-    let rounds = std::env::var("ROUNDS").map_or(FEW, |rounds| rounds.parse().unwrap());
+    let rounds = std::env::var("ROUNDS").map_or(DEFAULT_ROUNDS, |rounds| rounds.parse().unwrap());
     for _ in 0..rounds {
         eventually("one leads and the other is ready", || {
             agents.iter().any(Agent::leads) && agents.iter().all(|agent| agent.code("/readyz") == 200)
         });
         let (old, new) = if agents[0].leads() { (&agents[0], &agents[1]) } else { (&agents[1], &agents[0]) };
-        let before = lines(&new.log(), "elected").len();
-        let begun = boot();
+        let before = log_lines(&new.log(), "elected").len();
+        let begun = boot_time();
         old.resign(&["--for=1s"]);
-        eventually("the other leads", || lines(&new.log(), "elected").len() > before);
-        let (_, at) = elected(new);
+        eventually("the other leads", || log_lines(&new.log(), "elected").len() > before);
+        let (_, at) = election_count_and_time(new);
         let took = |seen: SystemTime| seen.duration_since(at).unwrap_or_default();
-        labels.push(took(seen(&labelled, &new.identity)));
-        slices.push(took(seen(&routed, &new.identity)));
+        labels.push(took(await_observation(&labelled, &new.identity)));
+        slices.push(took(await_observation(&routed, &new.identity)));
         // So that the one that resigned is a candidate again.
         std::thread::sleep(Duration::from_millis(1100).saturating_sub(since(begun)));
     }
@@ -107,10 +107,10 @@ fn a_watcher_sees_label_and_slice_after_every_hand_over() {
         took.sort();
         let median = took[took.len() / 2];
         let worst = took[took.len() * 99 / 100];
-        let verdict = if worst <= ASKED_FOR { "pass" } else { "MISS" };
+        let verdict = if worst <= TARGET_LATENCY { "pass" } else { "MISS" };
         println!(
             "measured: elected until a watcher sees the {what}: median {median:.1?}, p99 {worst:.1?} of {rounds}, \
-             asked for {ASKED_FOR:?}: {verdict}"
+             asked for {TARGET_LATENCY:?}: {verdict}"
         );
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Voters as Servers, eventually, has_lease};
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use quorate_testkit::process::Process;
 
 use crate::{TTL, WAIT_TIMEOUT};
@@ -71,7 +71,7 @@ impl Program {
 
 #[test]
 fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let mut first = Program::lead(&servers);
     let term = first.term();
     assert_eq!(first.line("acting in term "), term.to_string());
@@ -89,21 +89,22 @@ fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
 
 #[test]
 fn the_examples_print_what_the_manual_shows() {
-    let servers = Servers::experienced(3, Duration::from_secs(10));
+    let servers = Servers::warmed_up(3, Duration::from_secs(10));
     let lock = Program::start("lock", &servers);
-    Shown::on("libraries/rust.md", "lock").assert_is(&lock.lines.iter().collect::<Vec<_>>().join("\n"));
+    DocumentedOutput::on("libraries/rust.md", "lock")
+        .assert_matches(&lock.lines.iter().collect::<Vec<_>>().join("\n"));
 
     let leader = Program::lead(&servers);
     let mut lines = [(); 2].map(|()| leader.lines.recv_timeout(WAIT_TIMEOUT).unwrap()).to_vec();
     leader.process.signal(Signal::SIGTERM);
     lines.extend(&leader.lines);
-    Shown::on("libraries/rust.md", "lead").assert_is(&lines.join("\n"));
+    DocumentedOutput::on("libraries/rust.md", "lead").assert_matches(&lines.join("\n"));
 }
 
 /// The process ends as soon as others can take the lock. By then every voter was told.
 #[test]
 fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
-    let servers = Servers::experienced(5, Duration::from_secs(10));
+    let servers = Servers::warmed_up(5, Duration::from_secs(10));
     let mut first = Program::start("lock", &servers);
     let term = first.line("locked: term ").parse::<u64>().unwrap();
     let mut second = Program::start("lock", &servers);
@@ -118,7 +119,7 @@ fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
 #[test]
 #[ignore = "slow"]
 fn the_example_of_shards_serves_all_alone_and_gives_another_one_its_share() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let mut first = Program::start("shards", &servers);
     // On a busy machine a shard may lapse and be served again.
     let mut served = BTreeSet::new();

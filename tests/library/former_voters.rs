@@ -1,13 +1,13 @@
 //! Locks of a program that has both lists of voters.
 
 use quorate::{Error, Voters};
-use quorate_testkit::candidate::{Voters as Servers, eventually, field};
+use quorate_testkit::candidate::{Voters as Servers, eventually, memory_field};
 
-use crate::{TTL, WAIT_TIMEOUT, block_on, soon};
+use crate::{TTL, WAIT_TIMEOUT, block_on, with_timeout};
 
 #[test]
 fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
-    let mut old = Servers::experienced(1, TTL);
+    let mut old = Servers::warmed_up(1, TTL);
     let new = Servers::new(3);
     let url = old.servers[0].url();
     let both = ["x", "y", "z"].into_iter().zip(&new.servers);
@@ -16,11 +16,11 @@ fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
     assert!(both.names().eq(["x", "y", "z"]));
     let former = Voters::from_url(&url).unwrap();
     block_on(async {
-        let first = soon(both.lock("invoice").ttl(TTL).take()).await.unwrap();
-        let refused = soon(former.lock("invoice").ttl(TTL).wait(WAIT_TIMEOUT).try_take()).await;
+        let first = with_timeout(both.lock("invoice").ttl(TTL).take()).await.unwrap();
+        let refused = with_timeout(former.lock("invoice").ttl(TTL).wait(WAIT_TIMEOUT).try_take()).await;
         assert!(matches!(refused, Err(Error::Locked { .. })), "{refused:?}");
         eventually("new voters have a floor", || {
-            new.servers.iter().all(|one| !field(one, ":floor").is_empty())
+            new.servers.iter().all(|one| !memory_field(one, ":floor").is_empty())
         });
         let term = first.term();
         first.release().await;
@@ -32,7 +32,7 @@ fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
                 .unwrap();
         }
         old.servers[0].kill();
-        assert!(soon(both.lock("invoice").ttl(TTL).take()).await.unwrap().term() > term);
+        assert!(with_timeout(both.lock("invoice").ttl(TTL).take()).await.unwrap().term() > term);
     });
 }
 

@@ -6,12 +6,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate::{Assignment, Election, Elections, Voters};
-use quorate_testkit::candidate::{NOWHERE, Voters as Servers};
+use quorate_testkit::candidate::{UNREACHABLE_VOTERS, Voters as Servers};
 use quorate_testkit::process::outcome;
 use serde_json::Value;
 
 use crate::example::{program, voters_variable};
-use crate::{LONG_TTL, block_on, elected, soon};
+use crate::{LONG_TTL, block_on, elected, with_timeout};
 
 const IS_CHILD: &str = "IS_CHILD_OF_TEST";
 
@@ -19,7 +19,7 @@ fn is_child() -> bool {
     std::env::var_os(IS_CHILD).is_some()
 }
 
-fn run_again(test: &str, variables: &[(&str, &str)]) {
+fn rerun_with_env(test: &str, variables: &[(&str, &str)]) {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--exact", &format!("from_env::{test}")]);
     let output = command.env_clear().env(IS_CHILD, "yes").envs(variables.iter().copied()).output().unwrap();
@@ -38,17 +38,19 @@ trustServers: all
 timing: {ttl: 30s, stopGrace: 1s}
 ";
 
-async fn use_the_defaults() {
+async fn assert_env_defaults() {
     let voters = Voters::from_env().unwrap();
     let mut election = Election::builder("orders").start(&voters).unwrap();
     let _leadership = elected(&mut election).await;
     assert_eq!((election.status().ttl_ms, election.status().identity.as_str()), (40_000, "pod-1"));
     let mut set = Elections::builder(["shard"]).balance(quorate::Balance::None).start(&voters).unwrap();
-    let Assignment::Lead(_shard) = soon(set.next()).await.unwrap() else { panic!("nothing to stop yet") };
-    let lock = soon(voters.lock("invoice").take()).await.unwrap();
+    let Assignment::Lead(_shard) = with_timeout(set.next()).await.unwrap() else {
+        panic!("nothing to stop yet")
+    };
+    let lock = with_timeout(voters.lock("invoice").take()).await.unwrap();
     assert!(lock.remaining() > Duration::from_secs(10));
     for name in ["orders", "shard", "invoice"] {
-        let holder = soon(voters.lock(name).key_prefix("shop").holder()).await.unwrap().unwrap();
+        let holder = with_timeout(voters.lock(name).key_prefix("shop").holder()).await.unwrap().unwrap();
         assert_eq!((holder.identity.as_deref(), holder.cluster.as_deref()), (Some("pod-1"), Some("east")));
     }
     assert!(format!("{:?}", voters.lock("any")).contains("priority: Some(7)"));
@@ -63,7 +65,7 @@ async fn use_the_defaults() {
 #[test]
 fn elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unless_the_code_has_its_own() {
     if is_child() {
-        return block_on(use_the_defaults());
+        return block_on(assert_env_defaults());
     }
     let servers = Servers::new(3);
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -75,7 +77,7 @@ fn elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unles
         ("QUORATE_TIMING_TTL", "40s"),
         ("POD_NAME", "pod-1"),
     ];
-    run_again(
+    rerun_with_env(
         "elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unless_the_code_has_its_own",
         &variables,
     );
@@ -86,7 +88,7 @@ fn read(path: &str) -> String {
 }
 
 /// Writes what the volumes of the page's pod have in a release of the chart, below `root`.
-fn mount_as_the_page_does(root: &Path) {
+fn mount_documented_volumes(root: &Path) {
     let page = read("docs/libraries/rust.md");
     let pod = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
     let pod = serde_yaml::from_str::<Value>(pod).unwrap()["template"].take();
@@ -119,16 +121,16 @@ fn mount_as_the_page_does(root: &Path) {
 fn a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart() {
     if is_child() {
         return block_on(async {
-            soon(Voters::from_env().unwrap().lock("orders").take()).await.unwrap().release().await;
+            with_timeout(Voters::from_env().unwrap().lock("orders").take()).await.unwrap().release().await;
         });
     }
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     for server in &servers.servers {
         let user = ["ACL", "SETUSER", "quorate", "on", ">sesame", "~*", "&*", "+@all"];
         server.commands(&[&user, &["ACL", "SETUSER", "default", "-@scripting"]]).unwrap();
     }
     let root = tempfile::tempdir().unwrap();
-    mount_as_the_page_does(root.path());
+    mount_documented_volumes(root.path());
     let file = root.path().join("etc/quorate/quorate.yaml");
     let variables = [
         ("QUORATE_CONFIG", file.to_str().unwrap()),
@@ -136,7 +138,7 @@ fn a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart() {
         // Kubernetes sets this for the release's Service.
         ("QUORATE_PORT", "tcp://10.0.0.1:9797"),
     ];
-    run_again("a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart", &variables);
+    rerun_with_env("a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart", &variables);
 }
 
 #[test]
@@ -148,7 +150,7 @@ fn every_problem_is_named_with_its_variable_and_no_password_is_shown() {
     };
     let message = refusal(&[]);
     assert!(message.contains("set QUORATE_VOTERS=") && !message.contains("--"), "{message}");
-    let voters = voters_variable(NOWHERE).replace("a=redis://", "a=http://:sesame@");
+    let voters = voters_variable(UNREACHABLE_VOTERS).replace("a=redis://", "a=http://:sesame@");
     let message = refusal(&[("QUORATE_VOTERS", &voters), ("QUORATE_TIMING_TTL", "soon")]);
     assert!(message.contains("QUORATE_VOTERS ") && message.contains("QUORATE_TIMING_TTL = "), "{message}");
     assert!(!message.contains("sesame"), "{message}");

@@ -1,13 +1,13 @@
 //! How a leadership or a campaign ends without success. crates/testing/sim tests the order of events.
 
 use quorate::{EndReason, Error};
-use quorate_testkit::candidate::{Voters as Servers, boot, eventually};
+use quorate_testkit::candidate::{Voters as Servers, boot_time, eventually};
 
-use crate::{TTL, block_on, candidate, connect, elected, soon};
+use crate::{TTL, block_on, candidate, connect, elected, with_timeout};
 
 #[test]
 fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         // Twice the time to be told in: the machine may be busy.
         let mut election = candidate("alone").ttl(TTL * 2).start(&connect(&servers)).unwrap();
@@ -17,7 +17,7 @@ fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
         eventually("the work must stop", || !leadership.may_work());
         assert!(leadership.holds(), "there is time to stop in");
         servers.resume(1..3);
-        assert_eq!(soon(leadership.wait()).await, EndReason::Lapsed);
+        assert_eq!(with_timeout(leadership.wait()).await, EndReason::Lapsed);
         assert!(!leadership.may_work());
     });
 }
@@ -25,16 +25,16 @@ fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
 /// As in a program that blocks its only thread: nobody is there to take the leadership back.
 #[test]
 fn without_voters_and_without_a_runtime_it_holds_no_longer_than_it_said() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (_election, leadership) = runtime.block_on(async {
         let mut election = candidate("alone").start(&connect(&servers)).unwrap();
         let leadership = elected(&mut election).await;
         (election, leadership)
     });
-    let end = boot() + leadership.remaining();
+    let end = boot_time() + leadership.remaining();
     assert!(leadership.holds());
-    while boot() < end {
+    while boot_time() < end {
         std::thread::sleep(TTL / 100);
     }
     assert!(!leadership.holds() && leadership.remaining().is_zero());
@@ -42,12 +42,12 @@ fn without_voters_and_without_a_runtime_it_holds_no_longer_than_it_said() {
 
 #[test]
 fn a_record_that_is_not_ours_is_an_error_that_names_both() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let urls = servers.urls().into_iter().zip(["x", "y", "z"]).map(|((_, url), name)| (name, url));
         let voters = quorate::Voters::new(urls).unwrap();
         let mut election = candidate("stranger").start(&voters).unwrap();
-        let error = soon(election.campaign()).await.unwrap_err();
+        let error = with_timeout(election.campaign()).await.unwrap_err();
         let theirs = "a,b,c".to_owned();
         let ours = "x,y,z".to_owned();
         assert_eq!(error, Error::OtherVoters { theirs, ours });
@@ -56,7 +56,7 @@ fn a_record_that_is_not_ours_is_an_error_that_names_both() {
             server.command(&["HSET", "quorate:memory", ":format", "3"]).unwrap();
         }
         let mut election = candidate("old").start(&connect(&servers)).unwrap();
-        let error = soon(election.campaign()).await.unwrap_err();
+        let error = with_timeout(election.campaign()).await.unwrap_err();
         assert_eq!(error, Error::OtherFormat { theirs: "3".to_owned() });
     });
 }

@@ -4,21 +4,21 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate::{EndReason, Error, LockBuilder, LocksBuilder, TrustServers, Voters};
-use quorate_testkit::candidate::{NOWHERE, Voters as Servers};
+use quorate_testkit::candidate::{UNREACHABLE_VOTERS, Voters as Servers};
 use tracing::instrument::WithSubscriber;
 
-use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, soon};
+use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, with_timeout};
 
-fn lock(voters: &Voters, name: &str, who: &str) -> LockBuilder {
-    voters.lock(name).ttl(LONG_TTL).identity(who)
+fn lock(voters: &Voters, name: &str, identity: &str) -> LockBuilder {
+    voters.lock(name).ttl(LONG_TTL).identity(identity)
 }
 
-fn all(voters: &Voters, names: &[&str]) -> LocksBuilder {
+fn lock_all(voters: &Voters, names: &[&str]) -> LocksBuilder {
     voters.lock_all(names.iter().copied()).ttl(LONG_TTL).identity("all")
 }
 
-async fn until(condition: impl AsyncFn() -> bool) {
-    soon(async {
+async fn wait_until(condition: impl AsyncFn() -> bool) {
+    with_timeout(async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -28,30 +28,30 @@ async fn until(condition: impl AsyncFn() -> bool) {
 
 #[test]
 fn work_that_stops_when_it_is_told_still_holds_its_lock() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
         let longest = Duration::from_millis(20);
-        let locks = soon(all(&voters, &["a", "b"]).hold_at_most(longest).take()).await.unwrap();
-        assert_eq!(soon(locks.lost()).await, EndReason::HeldTooLong);
+        let locks = with_timeout(lock_all(&voters, &["a", "b"]).hold_at_most(longest).take()).await.unwrap();
+        assert_eq!(with_timeout(locks.lost()).await, EndReason::HeldTooLong);
         assert!(locks.holds() && locks.verify().await);
-        soon(locks.release()).await;
-        drop(soon(all(&voters, &["a", "b"]).try_take()).await.unwrap());
+        with_timeout(locks.release()).await;
+        drop(with_timeout(lock_all(&voters, &["a", "b"]).try_take()).await.unwrap());
     });
 }
 
 #[test]
 fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
-        let export = |who: &str| lock(&voters, "export", who).limit(3);
+        let export = |identity: &str| lock(&voters, "export", identity).limit(3);
         // The plain lock is slot 0, and a user's name is not a slot.
-        let plain = soon(lock(&voters, "export", "a").take()).await.unwrap();
-        let _alike = soon(lock(&voters, "export #1", "x").try_take()).await.unwrap();
-        let second = soon(export("b").try_take()).await.unwrap();
+        let plain = with_timeout(lock(&voters, "export", "a").take()).await.unwrap();
+        let _alike = with_timeout(lock(&voters, "export #1", "x").try_take()).await.unwrap();
+        let second = with_timeout(export("b").try_take()).await.unwrap();
         assert!(!export("").is_locked().await.unwrap());
-        let third = soon(export("c").take()).await.unwrap();
+        let third = with_timeout(export("c").take()).await.unwrap();
         assert_eq!([plain.slot(), second.slot(), third.slot()], [0, 1, 2]);
         assert_eq!([plain.name(), third.name()], ["export", "export\u{a0}#2"]);
         assert!(matches!(voters.lock(third.name()).take().await, Err(Error::Setting { .. })));
@@ -64,15 +64,15 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
             format!("all 3 slots of export are locked, by a (term {a}), b (term {b}), c (term {c})");
         // Two voters may show different holders while one is still being granted.
         let is_named = async |taker: LockBuilder| taker.take().await.unwrap_err().to_string() == expected;
-        until(async || is_named(export("d").wait(Duration::ZERO)).await).await;
-        until(async || is_named(export("d").wait(Duration::from_millis(200))).await).await;
-        let smaller = soon(export("d").limit(2).try_take()).await.unwrap_err();
+        wait_until(async || is_named(export("d").wait(Duration::ZERO)).await).await;
+        wait_until(async || is_named(export("d").wait(Duration::from_millis(200))).await).await;
+        let smaller = with_timeout(export("d").limit(2).try_take()).await.unwrap_err();
         assert!(matches!(&smaller, Error::AllLocked { holders, .. } if holders.len() == 2), "{smaller}");
 
         let mut waiter = tokio::spawn(export("d").take());
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut waiter).await.is_err());
         second.release().await;
-        let fourth = soon(waiter).await.unwrap().unwrap();
+        let fourth = with_timeout(waiter).await.unwrap().unwrap();
         assert!(fourth.slot() == 1 && fourth.term() > b);
         third.release().await;
         let holders = export("").holders().await.unwrap();
@@ -83,14 +83,14 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
 
 #[test]
 fn of_two_slots_from_one_builder_each_guard_releases_its_own_also_on_another_thread() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let gpus = lock(&connect(&servers), "gpu", "worker").limit(2);
-        let first = soon(gpus.clone().take()).await.unwrap();
-        let second = soon(gpus.clone().take()).await.unwrap();
+        let first = with_timeout(gpus.clone().take()).await.unwrap();
+        let second = with_timeout(gpus.clone().take()).await.unwrap();
         let freed = first.slot();
         std::thread::spawn(move || drop(first)).join().unwrap();
-        let theirs = soon(lock(&connect(&servers), "gpu", "worker").limit(2).take()).await.unwrap();
+        let theirs = with_timeout(lock(&connect(&servers), "gpu", "worker").limit(2).take()).await.unwrap();
         assert_eq!(theirs.slot(), freed);
         assert!(second.verify().await);
     });
@@ -98,11 +98,11 @@ fn of_two_slots_from_one_builder_each_guard_releases_its_own_also_on_another_thr
 
 #[test]
 fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let send_request = async |name: &str| lock(&connect(&servers), name, "asker").holder().await;
         assert_eq!(send_request("job").await, Ok(None));
-        let held = soon(lock(&connect(&servers), "job", "worker").take()).await.unwrap();
+        let held = with_timeout(lock(&connect(&servers), "job", "worker").take()).await.unwrap();
         let holder = send_request("job").await.unwrap().unwrap();
         assert_eq!((holder.identity.as_deref(), holder.term), (Some("worker"), held.term()));
         held.release().await;
@@ -123,7 +123,7 @@ fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
             matches!(&unknown, Error::HolderUnknown { missing, .. } if missing.contains_key("b")),
             "{unknown}"
         );
-        assert_eq!(soon(send_request("unused")).await, Ok(None));
+        assert_eq!(with_timeout(send_request("unused")).await, Ok(None));
         servers.resume(1..2);
     });
 }
@@ -150,7 +150,7 @@ impl std::io::Write for Log {
 
 #[test]
 fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     let log = Log::default();
     let warnings = || String::from_utf8_lossy(&log.0.lock().unwrap()).matches("possible deadlock").count();
     let writer = log.clone();
@@ -159,13 +159,13 @@ fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
     block_on(async {
         let voters = connect(&servers);
         let job = || lock(&voters, "job", "me");
-        let first = soon(job().take()).await.unwrap();
+        let first = with_timeout(job().take()).await.unwrap();
         let other_task = job().wait(Duration::from_millis(100)).take().with_subscriber(logger.clone());
         tokio::spawn(other_task).await.unwrap().unwrap_err();
         assert_eq!(warnings(), 0);
 
         let (second, ()) = tokio::join!(job().wait(WAIT_TIMEOUT).take().with_subscriber(logger), async {
-            until(async || warnings() == 1).await;
+            wait_until(async || warnings() == 1).await;
             first.release().await;
         });
         assert!(second.unwrap().holds());
@@ -180,7 +180,7 @@ fn a_weaker_mode_of_trust_is_logged_as_a_warning() {
         let logger = tracing_subscriber::fmt()
             .with_max_level(tracing::Level::WARN)
             .with_writer(move || writer.clone());
-        let (name, url) = NOWHERE[0];
+        let (name, url) = UNREACHABLE_VOTERS[0];
         let voters = Voters::builder().allow_single_voter().voter(name, url).trust_servers(trust);
         tracing::subscriber::with_default(logger.finish(), || voters.build().unwrap());
         String::from_utf8_lossy(&log.0.lock().unwrap()).matches("reduced safety: two may lead").count()
@@ -190,7 +190,7 @@ fn a_weaker_mode_of_trust_is_logged_as_a_warning() {
 
 #[test]
 fn limits_out_of_range_are_refused_before_any_voter_is_asked() {
-    let voters = Voters::new(NOWHERE).unwrap();
+    let voters = Voters::new(UNREACHABLE_VOTERS).unwrap();
     let many: Vec<_> = (0..1001).map(|number| number.to_string()).collect();
     block_on(async {
         for (refused, why) in [
@@ -198,9 +198,9 @@ fn limits_out_of_range_are_refused_before_any_voter_is_asked() {
             (voters.lock("x").limit(65).holder().await.err(), "limit = \"65\" must be 1 to 64"),
             (voters.lock("").limit(2).take().await.err(), "must not be empty"),
             (voters.lock("x").hold_at_most(Duration::ZERO).take().await.err(), "must be more than zero"),
-            (all(&voters, &[]).take().await.err(), "names must be 1 to 1000, and are 0"),
+            (lock_all(&voters, &[]).take().await.err(), "names must be 1 to 1000, and are 0"),
             (voters.lock_all(many).take().await.err(), "and are 1001"),
-            (all(&voters, &["a", "z\n"]).take().await.err(), "control character"),
+            (lock_all(&voters, &["a", "z\n"]).take().await.err(), "control character"),
         ] {
             let refused = refused.unwrap().to_string();
             assert!(refused.contains(why), "{refused}");

@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use quorate::{Error, Lock, LockBuilder, Voters};
-use quorate_testkit::candidate::{NOWHERE, Voters as Servers, boot, since};
+use quorate_testkit::candidate::{UNREACHABLE_VOTERS, Voters as Servers, boot_time, since};
 
-use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, soon};
+use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, with_timeout};
 
 const NAME: &str = "Rechnung 42/März";
 
-fn lock(voters: &Voters, who: &str) -> LockBuilder {
-    voters.lock(NAME).ttl(TTL).identity(who)
+fn lock(voters: &Voters, identity: &str) -> LockBuilder {
+    voters.lock(NAME).ttl(TTL).identity(identity)
 }
 
-async fn taken(lock: LockBuilder) -> Lock {
-    soon(lock.wait(WAIT_TIMEOUT).take()).await.unwrap()
+async fn acquire(lock: LockBuilder) -> Lock {
+    with_timeout(lock.wait(WAIT_TIMEOUT).take()).await.unwrap()
 }
 
 fn holder(error: Error) -> Option<String> {
@@ -26,26 +26,26 @@ fn holder(error: Error) -> Option<String> {
 
 #[test]
 fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
-    let servers = Servers::experienced(3, TTL);
-    let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(LONG_TTL);
+    let servers = Servers::warmed_up(3, TTL);
+    let lock = |voters: &Voters, identity: &str| lock(voters, identity).ttl(LONG_TTL);
     block_on(async {
         let one = connect(&servers);
         let another = connect(&servers);
-        let first = taken(lock(&one, "first")).await;
+        let first = acquire(lock(&one, "first")).await;
         assert!(first.holds() && !first.remaining().is_zero());
 
-        let begun = boot();
-        let refused = soon(lock(&another, "second").try_take()).await.unwrap_err();
-        let said = refused.to_string();
+        let begun = boot_time();
+        let refused = with_timeout(lock(&another, "second").try_take()).await.unwrap_err();
+        let message = refused.to_string();
         assert!(
-            said.starts_with(&format!("{NAME} is locked by first (term {}), last renewed ", first.term())),
-            "{said}"
+            message.starts_with(&format!("{NAME} is locked by first (term {}), last renewed ", first.term())),
+            "{message}"
         );
-        assert!(said.contains(" s ago; unless it is renewed, a try can succeed in "), "{said}");
+        assert!(message.contains(" s ago; unless it is renewed, a try can succeed in "), "{message}");
         assert_eq!(holder(refused).unwrap(), "first");
         let limit = Duration::from_millis(300);
         let refused = loop {
-            let refused = soon(lock(&another, "second").wait(limit).take()).await.unwrap_err();
+            let refused = with_timeout(lock(&another, "second").wait(limit).take()).await.unwrap_err();
             assert!(since(begun) < LONG_TTL / 20, "a limit is one: {:?}, {refused}", since(begun));
             // On a busy machine the voters may not have answered within the limit.
             if !matches!(refused, Error::Undecided { .. } | Error::VotersMissing { .. }) {
@@ -53,11 +53,11 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
             }
         };
         assert_eq!(holder(refused).unwrap(), "first");
-        drop(taken(one.lock("another name").ttl(TTL)).await);
+        drop(acquire(one.lock("another name").ttl(TTL)).await);
 
         let term = first.term();
         first.release().await;
-        let second = soon(lock(&another, "second").try_take()).await.unwrap();
+        let second = with_timeout(lock(&another, "second").try_take()).await.unwrap();
         assert!(second.term() > term);
     });
 }
@@ -67,18 +67,18 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
 fn a_lock_that_nobody_waits_for_any_more_is_free() {
     // Waiting for it to lapse would take seconds also on a busy machine.
     const TTL: Duration = Duration::from_secs(20);
-    let servers = Servers::experienced(3, TTL);
-    let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(TTL);
+    let servers = Servers::warmed_up(3, TTL);
+    let lock = |voters: &Voters, identity: &str| lock(voters, identity).ttl(TTL);
     block_on(async {
         let one = connect(&servers);
         let another = connect(&servers);
-        drop(taken(lock(&one, "first")).await);
+        drop(acquire(lock(&one, "first")).await);
         let mut has_given_up = false;
         for timeout in (0..20).map(|step| Duration::from_micros(step * 150)) {
             let taking = lock(&one, "first").take();
             has_given_up |= tokio::time::timeout(timeout, taking).await.is_err();
-            let begun = boot();
-            taken(lock(&another, "second")).await.release().await;
+            let begun = boot_time();
+            acquire(lock(&another, "second")).await.release().await;
             assert!(since(begun) < TTL / 2, "{:?}", since(begun));
         }
         assert!(has_given_up);
@@ -87,7 +87,7 @@ fn a_lock_that_nobody_waits_for_any_more_is_free() {
 
 #[test]
 fn refused_connections_are_named_also_after_a_short_wait() {
-    let voters = Voters::new(NOWHERE).unwrap();
+    let voters = Voters::new(UNREACHABLE_VOTERS).unwrap();
     // A voter has half a minute to respond.
     let lock = voters.lock(NAME).ttl(Duration::from_mins(10)).wait(Duration::from_secs(2));
     let refused = block_on(lock.take()).unwrap_err();

@@ -53,11 +53,11 @@ fn with_long_timeouts(election: ElectionBuilder) -> ElectionBuilder {
 }
 
 async fn elected(election: &mut Election) -> Leadership {
-    soon(election.campaign()).await.unwrap()
+    with_timeout(election.campaign()).await.unwrap()
 }
 
 /// The outcome, or the end of the test.
-async fn soon<T>(outcome: impl Future<Output = T>) -> T {
+async fn with_timeout<T>(outcome: impl Future<Output = T>) -> T {
     tokio::time::timeout(WAIT_TIMEOUT, outcome).await.unwrap()
 }
 

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
 use quorate_local_redis::{LocalServer, RestartData};
-use quorate_testkit::candidate::{Voters as Servers, boot, eventually, field};
+use quorate_testkit::candidate::{Voters as Servers, boot_time, eventually, memory_field};
 
-use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
+use crate::{TTL, block_on, candidate, connect, elected, with_long_timeouts, with_timeout};
 
 const ELECTIONS: usize = 12;
 
-fn numbered(identity: &str, number: usize) -> ElectionBuilder {
+fn numbered_election(identity: &str, number: usize) -> ElectionBuilder {
     // Twice the usual times: none of two dozen candidates may lapse on a busy machine.
     Election::builder(format!("orders-{number}")).ttl(TTL * 2).voter_timeout(TTL * 2 / 5).identity(identity)
 }
 
 /// One candidate in each election.
 fn start(identity: &str, voters: &Voters) -> Vec<Election> {
-    (0..ELECTIONS).map(|number| numbered(identity, number).start(voters).unwrap()).collect()
+    (0..ELECTIONS).map(|number| numbered_election(identity, number).start(voters).unwrap()).collect()
 }
 
 type Campaign = tokio::task::JoinHandle<(Election, Leadership)>;
@@ -33,10 +33,10 @@ fn campaign(elections: Vec<Election>) -> Vec<Campaign> {
     elections.into_iter().map(one).collect()
 }
 
-async fn all(campaigns: Vec<Campaign>) -> Vec<(Election, Leadership)> {
+async fn join_campaigns(campaigns: Vec<Campaign>) -> Vec<(Election, Leadership)> {
     let mut won = Vec::new();
     for campaign in campaigns {
-        won.push(soon(campaign).await.unwrap());
+        won.push(with_timeout(campaign).await.unwrap());
     }
     won
 }
@@ -48,15 +48,15 @@ fn connections(server: &LocalServer) -> usize {
 }
 
 fn has_record(server: &LocalServer, number: usize) -> bool {
-    !field(server, &format!("=orders-{number}")).is_empty()
+    !memory_field(server, &format!("=orders-{number}")).is_empty()
 }
 
 #[test]
 fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
-    let mut servers = Servers::experienced(3, TTL * 2);
+    let mut servers = Servers::warmed_up(3, TTL * 2);
     block_on(async {
         let voters = connect(&servers);
-        let led = all(campaign(start("first", &voters))).await;
+        let led = join_campaigns(campaign(start("first", &voters))).await;
         // A connection that was silent for too long is replaced.
         eventually("one to each voter", || servers.servers.iter().all(|server| connections(server) == 1));
 
@@ -67,12 +67,12 @@ fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
         let terms: Vec<_> = given_up.iter().map(|(_, (_, leadership))| leadership.term()).collect();
         let mut idle = Vec::new();
         for (_, (election, leadership)) in given_up {
-            soon(leadership.resign()).await;
+            with_timeout(leadership.resign()).await;
             idle.push(election);
         }
         let (taken, still): (Vec<_>, Vec<_>) =
             waiting.into_iter().enumerate().partition(|(number, _)| number % 2 == 0);
-        let taken = all(taken.into_iter().map(|(_, campaign)| campaign).collect()).await;
+        let taken = join_campaigns(taken.into_iter().map(|(_, campaign)| campaign).collect()).await;
         assert!(taken.iter().zip(&terms).all(|((_, next), former)| next.term() > *former));
         assert!(kept.iter().all(|(_, (_, leadership))| leadership.holds()), "the others are not disturbed");
         assert!(still.iter().all(|(_, campaign)| !campaign.is_finished()));
@@ -91,36 +91,36 @@ fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
 }
 
 /// When a candidate was asked whether it leads, and said yes in this term by the second instant.
-type Yes = (u64, Duration, Duration);
+type LeaderSample = (u64, Duration, Duration);
 
 #[test]
 fn candidates_of_one_election_in_one_process_take_turns_and_never_lead_together() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
         let one = |identity| {
             let mut election = with_long_timeouts(candidate(identity)).start(&voters).unwrap();
             tokio::spawn(async move {
-                let mut said: Vec<Yes> = Vec::new();
+                let mut samples: Vec<LeaderSample> = Vec::new();
                 for _ in 0..6 {
                     let leadership = elected(&mut election).await;
                     for _ in 0..20 {
-                        let asked = boot();
+                        let requested_at = boot_time();
                         assert!(leadership.holds());
-                        said.push((leadership.term(), asked, boot()));
+                        samples.push((leadership.term(), requested_at, boot_time()));
                         tokio::task::yield_now().await;
                     }
                     leadership.resign().await;
                 }
-                said
+                samples
             })
         };
         let candidates: Vec<_> = ["w", "x", "y", "z"].map(one).into_iter().collect();
         let mut spans: BTreeMap<u64, (Duration, Duration)> = BTreeMap::new();
         for candidate in candidates {
-            for (term, asked, answered) in soon(candidate).await.unwrap() {
-                let (first, last) = spans.entry(term).or_insert((answered, asked));
-                (*first, *last) = (answered.min(*first), asked.max(*last));
+            for (term, requested_at, answered) in with_timeout(candidate).await.unwrap() {
+                let (first, last) = spans.entry(term).or_insert((answered, requested_at));
+                (*first, *last) = (answered.min(*first), requested_at.max(*last));
             }
         }
         assert_eq!(spans.len(), 24, "every leadership has a term of its own");

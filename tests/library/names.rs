@@ -7,10 +7,10 @@ use quorate_proto::{
 };
 use quorate_redis::{Scope, Voter};
 use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
-use quorate_testkit::{TEST_TIMEOUT, Version, WHO, grant, observation, ripen, settings};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, Version, grant, join_as_aged, observation, settings};
 use tokio::task::JoinSet;
 
-use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
+use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, with_timeout};
 
 /// What is left of released names: no key and no field but those that they share, once their notes have expired.
 fn is_clean(server: &LocalServer) -> bool {
@@ -21,8 +21,8 @@ fn is_clean(server: &LocalServer) -> bool {
 }
 
 /// Voters that have been watched for long, and write down what they are asked.
-fn watched() -> Servers {
-    let servers = Servers::experienced(3, MAX_TTL);
+fn servers_with_slowlog() -> Servers {
+    let servers = Servers::warmed_up(3, MAX_TTL);
     for server in &servers.servers {
         for (what, value) in [("slowlog-max-len", "1000"), ("slowlog-log-slower-than", "0")] {
             server.command(&["CONFIG", "SET", what, value]).unwrap();
@@ -33,40 +33,40 @@ fn watched() -> Servers {
 
 /// Three round trips make a leader: a majority gets these requests first, and no others. On a busy machine a response may be
 /// so late that a voter is polled again before the grant, so this has to be seen in one of several elections.
-fn is_elected_at_once(elect: impl Fn(&Servers)) {
-    let tries: Vec<_> = (0..5).map_while(|_| requests_of(&elect).err()).collect();
+fn assert_elected_in_three_round_trips(elect: impl Fn(&Servers)) {
+    let tries: Vec<_> = (0..5).map_while(|_| check_first_requests(&elect).err()).collect();
     assert!(tries.len() < 5, "{tries:?}");
 }
 
 /// What each voter was asked first, if it was more than that.
-fn requests_of(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
+fn check_first_requests(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
     const REQUESTS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
-    let servers = watched();
+    let servers = servers_with_slowlog();
     elect(&servers);
-    let asked = |server: &LocalServer| {
+    let requests = |server: &LocalServer| {
         let log = server.command(&["SLOWLOG", "GET", "1000"]).unwrap();
         // The latest is told first.
-        let asked = log.lines().rev().filter(|word| REQUESTS.contains(word));
-        asked.take(3).map(str::to_owned).collect::<Vec<_>>()
+        let requests = log.lines().rev().filter(|word| REQUESTS.contains(word));
+        requests.take(3).map(str::to_owned).collect::<Vec<_>>()
     };
-    let asked: Vec<_> = servers.servers.iter().map(asked).collect();
-    let electors = asked.iter().filter(|asked| **asked == ["observe", "grant", "confirm"]);
-    if electors.count() >= 2 { Ok(()) } else { Err(asked) }
+    let requests: Vec<_> = servers.servers.iter().map(requests).collect();
+    let electors = requests.iter().filter(|requests| **requests == ["observe", "grant", "confirm"]);
+    if electors.count() >= 2 { Ok(()) } else { Err(requests) }
 }
 
 #[test]
 fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
-    is_elected_at_once(|servers| {
+    assert_elected_in_three_round_trips(|servers| {
         block_on(async {
             let mut election = candidate("library").ttl(MAX_TTL).start(&connect(servers)).unwrap();
-            soon(elected(&mut election).await.resign()).await;
+            with_timeout(elected(&mut election).await.resign()).await;
         });
     });
-    is_elected_at_once(|servers| {
+    assert_elected_in_three_round_trips(|servers| {
         let agent = Launch::new("run", servers.urls(), MAX_TTL).start();
         eventually("it leads", || agent.leads());
     });
-    is_elected_at_once(|servers| {
+    assert_elected_in_three_round_trips(|servers| {
         let directory = tempfile::tempdir().unwrap();
         let led = directory.path().join("led");
         let work = ["sh", "-c", "touch \"$0\"; exec sleep 60", led.to_str().unwrap()];
@@ -78,14 +78,14 @@ fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
 
 #[test]
 fn a_released_name_leaves_no_key_and_no_record() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
         for number in 0..5 {
             let builder =
                 Election::builder(format!("invoice-{number}")).ttl(TTL).voter_timeout(VOTER_TIMEOUT);
             let mut election = builder.start(&voters).unwrap();
-            soon(elected(&mut election).await.resign()).await;
+            with_timeout(elected(&mut election).await.resign()).await;
         }
     });
     eventually("nothing is left", || servers.servers.iter().all(is_clean));
@@ -101,7 +101,7 @@ fn names_that_are_taken_and_released_leave_a_memory_of_bounded_size() {
     let server = Version::Redis70.start();
     block_on(async {
         let voters: Vec<_> = (0..CONNECTIONS).map(|_| Voter::new(settings(&server.url()))).collect();
-        let instance = begin(&voters[0]).await;
+        let instance = warm_up(&voters[0]).await;
         let mut workers = JoinSet::new();
         for first in 0..AT_ONCE {
             let voter = voters[first % CONNECTIONS].clone();
@@ -124,15 +124,15 @@ fn scope(name: &str) -> Scope {
 }
 
 async fn send_request(voter: &Voter, scope: &Scope, operation: Operation) -> VoterResponse {
-    voter.send_request(scope, &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await.response
+    voter.send_request(scope, &VoterRequest::from(operation), HOLDER_JSON, TEST_TIMEOUT).await.response
 }
 
 /// Makes a memory that is older than any ttl.
-async fn begin(voter: &Voter) -> Instance {
+async fn warm_up(voter: &Voter) -> Instance {
     let scope = scope("orders");
-    let look = send_request(voter, &scope, Operation::observe(Some(1))).await;
-    let instance = observation(look).memory.instance;
-    assert_eq!(send_request(voter, &scope, ripen(instance, 100, TTL)).await, VoterResponse::Joined);
+    let poll = send_request(voter, &scope, Operation::observe(Some(1))).await;
+    let instance = observation(poll).memory.instance;
+    assert_eq!(send_request(voter, &scope, join_as_aged(instance, 100, TTL)).await, VoterResponse::Joined);
     instance
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
 use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
 
-use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
+use crate::{TTL, block_on, candidate, connect, elected, with_long_timeouts, with_timeout};
 
 fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Elections {
     let set = Elections::builder(names.iter().copied()).name(name);
@@ -14,7 +14,7 @@ fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Electi
 
 async fn lead(set: &mut Elections) -> Leadership {
     loop {
-        if let Assignment::Lead(leadership) = soon(set.next()).await.unwrap() {
+        if let Assignment::Lead(leadership) = with_timeout(set.next()).await.unwrap() {
             return leadership;
         }
     }
@@ -22,7 +22,7 @@ async fn lead(set: &mut Elections) -> Leadership {
 
 async fn next_of(kind: EventKind, events: &mut Events) -> Event {
     loop {
-        let event = soon(events.next()).await.unwrap();
+        let event = with_timeout(events.next()).await.unwrap();
         if event.kind == kind {
             return event;
         }
@@ -37,7 +37,7 @@ fn series(text: &str) -> Vec<&str> {
 }
 
 /// The program gets a leadership before that is counted.
-fn until_it_has(metrics: &Metrics, lines: &[&str]) {
+fn wait_for_series(metrics: &Metrics, lines: &[&str]) {
     for line in lines {
         eventually(line, || metrics.render().lines().any(|present| present == *line));
     }
@@ -45,7 +45,7 @@ fn until_it_has(metrics: &Metrics, lines: &[&str]) {
 
 #[test]
 fn a_program_has_the_series_of_an_agent() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let agent = Launch::new("agent", servers.urls(), TTL).election("orders").start();
     block_on(async {
         let metrics = Metrics::new();
@@ -58,7 +58,7 @@ fn a_program_has_the_series_of_an_agent() {
 
 #[test]
 fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_has_ended() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let metrics = Metrics::new();
         let voters = connect(&servers);
@@ -68,7 +68,7 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
         let mut shards = set("shards", &["a", "b"], &metrics, &voters);
         let mut others = set("others", &["c", "orders"], &metrics, &voters);
         let led = [lead(&mut shards).await, lead(&mut shards).await, lead(&mut others).await];
-        until_it_has(
+        wait_for_series(
             &metrics,
             &[
                 r#"quorate_is_leader{election="orders"} 1"#,
@@ -85,14 +85,14 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
         for leadership in led {
             leadership.resign().await;
         }
-        soon(shards.end()).await;
-        soon(others.end()).await;
-        soon(standby.end()).await;
+        with_timeout(shards.end()).await;
+        with_timeout(others.end()).await;
+        with_timeout(standby.end()).await;
         assert!(!metrics.render().contains("shards"));
         leadership.resign().await;
         let text = metrics.render();
         assert!(text.lines().any(|line| line == r#"quorate_is_leader{election="orders"} 0"#), "{text}");
-        soon(election.end()).await;
+        with_timeout(election.end()).await;
         eventually("no series is left", || metrics.render().is_empty());
     });
 }
@@ -114,14 +114,14 @@ fn one_name_on_other_voters_is_refused_by_the_same_metrics() {
 
 #[test]
 fn events_begin_with_the_present_state_and_end_with_the_candidate() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let mut election = candidate("first").start(&connect(&servers)).unwrap();
         let standby = candidate("second").start(&connect(&servers)).unwrap();
         let onlooker = election.onlooker();
         let mut events = onlooker.events();
         let mut seen = standby.onlooker().events();
-        let present = soon(events.next()).await.unwrap();
+        let present = with_timeout(events.next()).await.unwrap();
         assert_eq!(
             (&*present.election, present.kind, present.leader),
             ("orders", EventKind::LeaderChanged, None)
@@ -131,11 +131,11 @@ fn events_begin_with_the_present_state_and_end_with_the_candidate() {
         let term = Some(leadership.term());
         while next_of(EventKind::LeaderChanged, &mut seen).await.term != term {}
         leadership.resign().await;
-        soon(election.end()).await;
+        with_timeout(election.end()).await;
         assert_eq!(next_of(EventKind::Elected, &mut events).await.term, term);
         let released = next_of(EventKind::Released, &mut events).await;
         assert_eq!((released.term, released.reason, released.missed), (term, Some("resigned"), 0));
-        while soon(events.next()).await.is_some() {}
+        while with_timeout(events.next()).await.is_some() {}
         assert_eq!(events.next().await, None);
     });
 }
@@ -144,14 +144,14 @@ fn events_begin_with_the_present_state_and_end_with_the_candidate() {
 fn events_are_a_stream_and_keep_their_own_method_next() {
     use futures_util::StreamExt;
 
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let mut election = candidate("first").start(&connect(&servers)).unwrap();
         let mut events = election.observer().events();
-        assert_eq!(soon(events.next()).await.unwrap().kind, EventKind::LeaderChanged);
+        assert_eq!(with_timeout(events.next()).await.unwrap().kind, EventKind::LeaderChanged);
         let kinds = tokio::spawn(events.map(|event| event.kind).collect::<Vec<_>>());
         elected(&mut election).await.resign().await;
-        soon(election.end()).await;
-        assert!(soon(kinds).await.unwrap().contains(&EventKind::Elected));
+        with_timeout(election.end()).await;
+        assert!(with_timeout(kinds).await.unwrap().contains(&EventKind::Elected));
     });
 }

@@ -2,9 +2,9 @@
 
 use quorate::{Assignment, Elections, Error};
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, lines};
+use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, log_lines};
 
-use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, WAIT_TIMEOUT, block_on, candidate, connect, soon};
+use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, WAIT_TIMEOUT, block_on, candidate, connect, with_timeout};
 
 fn store_list(server: &LocalServer, list: &str) {
     server.command(&["HSET", "quorate:memory", ":voters", list]).unwrap();
@@ -12,7 +12,7 @@ fn store_list(server: &LocalServer, list: &str) {
 
 #[test]
 fn one_odd_voter_is_reported_and_stops_nobody() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     store_list(&servers.servers[0], "1 a");
     // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
     let agent = Launch::new("agent", servers.urls(), LONG_TTL).start();
@@ -23,19 +23,19 @@ fn one_odd_voter_is_reported_and_stops_nobody() {
     eventually("it is counted", || agent.metric(errors) > 0.0);
     assert_eq!(agent.code("/readyz"), 200);
     let is_about_a = |line: &serde_json::Value| line["voter"] == "a" && line["kind"] == "mismatch";
-    eventually("it is logged", || lines(&agent.log(), "voter error").iter().any(is_about_a));
+    eventually("it is logged", || log_lines(&agent.log(), "voter error").iter().any(is_about_a));
     assert_eq!(count(&agent.log(), "inert"), 0);
 
     let options = ["--acquire-timeout", "0", "--on-exit", "exit"];
     let job = Launch::exec("job", servers.urls(), LONG_TTL, &options, &["true"]).election("job").start();
-    assert_eq!(job.ended().0, Some(0));
+    assert_eq!(job.wait_for_exit().0, Some(0));
     let lock = connect(&servers).lock("lock").ttl(LONG_TTL);
-    block_on(async { soon(lock.try_take()).await.unwrap().release().await });
+    block_on(async { with_timeout(lock.try_take()).await.unwrap().release().await });
 }
 
 #[test]
 fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let store = |list| servers.servers.iter().for_each(|server| store_list(server, list));
     store("1 x,y,z");
     let agent = Launch::new("agent", servers.urls(), TTL).election("agent").start();
@@ -44,13 +44,13 @@ fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
     block_on(async {
         let voters = connect(&servers);
         let mut election = candidate("one").start(&voters).unwrap();
-        assert!(matches!(soon(election.campaign()).await, Err(Error::OtherVoters { .. })));
+        assert!(matches!(with_timeout(election.campaign()).await, Err(Error::OtherVoters { .. })));
         let set = Elections::builder(["shard"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));
         let mut set = set.start(&voters).unwrap();
-        assert!(matches!(soon(set.next()).await, Err(Error::OtherVoters { .. })));
+        assert!(matches!(with_timeout(set.next()).await, Err(Error::OtherVoters { .. })));
 
         store("1 a,b,c");
-        soon(async {
+        with_timeout(async {
             while election.campaign_within(WAIT_TIMEOUT).await.is_err() {
                 tokio::time::sleep(TTL / 20).await;
             }
@@ -61,5 +61,5 @@ fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
     eventually("the agent leads", || agent.leads());
     assert_eq!(agent.code("/readyz"), 200);
     assert!(agent.metric("quorate_inert{reason=\"electorate\"}") < 1.0);
-    agent.logged("no longer inert");
+    agent.wait_for_log("no longer inert");
 }

@@ -16,18 +16,18 @@ const TTL: Duration = Duration::from_secs(10);
 /// More than a process that is not optimised asks for within a voter timeout.
 const BURST: usize = 800;
 /// More than the permits of a process that has just started.
-const MANY: usize = 100;
+const MORE_THAN_PERMITS: usize = 100;
 
-async fn in_the_end<T>(outcome: impl Future<Output = T>) -> T {
+async fn with_long_timeout<T>(outcome: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_mins(2), outcome).await.unwrap()
 }
 
 /// Runs a task for each number.
-async fn at_once<F>(count: usize, task: impl Fn(usize) -> F) -> Vec<F::Output>
+async fn run_concurrently<F>(count: usize, task: impl Fn(usize) -> F) -> Vec<F::Output>
 where
     F: Future<Output: Send> + Send + 'static,
 {
-    in_the_end(join_all((0..count).map(|number| tokio::spawn(task(number)))))
+    with_long_timeout(join_all((0..count).map(|number| tokio::spawn(task(number)))))
         .await
         .into_iter()
         .flatten()
@@ -35,7 +35,7 @@ where
 }
 
 /// How often the scripts of all servers have called this command.
-fn calls(servers: &Servers, command: &str) -> usize {
+fn command_calls(servers: &Servers, command: &str) -> usize {
     let of_server = |server: &quorate_local_redis::LocalServer| {
         let statistics = server.command(&["INFO", "commandstats"]).unwrap();
         let (_, rest) = statistics.split_once(&format!("cmdstat_{command}:calls="))?;
@@ -51,7 +51,7 @@ fn metric(metrics: &Metrics, name: &str) -> usize {
         .unwrap()
 }
 
-fn watched(voters: &Voters) -> Metrics {
+fn metrics_for(voters: &Voters) -> Metrics {
     let metrics = Metrics::new();
     metrics.watch(voters);
     metrics
@@ -60,20 +60,25 @@ fn watched(voters: &Voters) -> Metrics {
 #[test]
 #[ignore = "needs a quiet machine"]
 fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
-        let held = in_the_end(voters.lock("held").take()).await.unwrap();
+        let held = with_long_timeout(voters.lock("held").take()).await.unwrap();
         let one = |number| {
             let lock = voters.lock(format!("name-{number}"));
             async move { lock.try_take().await?.release().map(Ok::<(), Error>).await }
         };
-        let refusals: Vec<_> = at_once(BURST, one).await.into_iter().filter_map(Result::err).collect();
+        let refusals: Vec<_> =
+            run_concurrently(BURST, one).await.into_iter().filter_map(Result::err).collect();
         assert!(!refusals.iter().any(|error| matches!(error, Error::Locked { .. })), "{refusals:?}");
         // A machine that stalls for seconds fails the tries that are under way.
         assert!(refusals.len() < BURST / 10, "{} such as {}", refusals.len(), refusals[0]);
         // Each grant is released, and an attempt asks at most each voter.
-        assert!(calls(&servers, "publish") <= BURST * 3 + MANY, "{}", calls(&servers, "publish"));
+        assert!(
+            command_calls(&servers, "publish") <= BURST * 3 + MORE_THAN_PERMITS,
+            "{}",
+            command_calls(&servers, "publish")
+        );
         assert!(held.leadership().may_work());
     });
 }
@@ -81,17 +86,17 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
 #[test]
 #[ignore = "slow"]
 fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_locks() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let voters = connect(&servers);
-        in_the_end(voters.lock("first").take()).await.unwrap().release().await;
+        with_long_timeout(voters.lock("first").take()).await.unwrap().release().await;
         let one = |number| voters.lock(format!("name-{number}")).try_take().map(Result::err);
         let stall = async {
             tokio::task::yield_now().await;
             std::thread::sleep(TTL / 4);
         };
-        let (refusals, ()) = tokio::join!(biased; join_all((0..3 * MANY).map(one)), stall);
+        let (refusals, ()) = tokio::join!(biased; join_all((0..3 * MORE_THAN_PERMITS).map(one)), stall);
         let refusals: Vec<_> = refusals.into_iter().flatten().collect();
         // The stall hits 64 tries. On a busy machine a few may use up their further tries.
         assert!(refusals.len() < 32, "{} such as {}", refusals.len(), refusals[0]);
@@ -101,22 +106,24 @@ fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_
 #[test]
 #[ignore = "slow"]
 fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
         let others = connect(&servers);
         let lock = |voters: &Voters, name: String| voters.lock(name).ttl(LONG_TTL).take();
-        let held = at_once(MANY, |number| lock(&others, format!("held-{number}"))).await;
-        let waiters: Vec<_> =
-            (0..MANY).map(|number| tokio::spawn(lock(&voters, format!("held-{number}")))).collect();
-        let mut forgotten: Vec<_> =
-            (0..MANY).map(|number| Box::pin(lock(&voters, format!("free-{number}")))).collect();
-        let _won: Vec<_> = forgotten.iter_mut().map(FutureExt::now_or_never).collect();
+        let held =
+            run_concurrently(MORE_THAN_PERMITS, |number| lock(&others, format!("held-{number}"))).await;
+        let waiters: Vec<_> = (0..MORE_THAN_PERMITS)
+            .map(|number| tokio::spawn(lock(&voters, format!("held-{number}"))))
+            .collect();
+        let mut unpolled: Vec<_> =
+            (0..MORE_THAN_PERMITS).map(|number| Box::pin(lock(&voters, format!("free-{number}")))).collect();
+        let _won: Vec<_> = unpolled.iter_mut().map(FutureExt::now_or_never).collect();
 
-        let both = in_the_end(voters.lock_all(["a", "b"]).ttl(LONG_TTL).take()).await.unwrap();
+        let both = with_long_timeout(voters.lock_all(["a", "b"]).ttl(LONG_TTL).take()).await.unwrap();
         assert!(both.holds() && waiters.iter().all(|waiter| !waiter.is_finished()));
         drop(held);
-        assert!(in_the_end(join_all(waiters)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
+        assert!(with_long_timeout(join_all(waiters)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
     });
 }
 
@@ -124,7 +131,7 @@ fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
 #[ignore = "slow"]
 fn a_second_lock_passes_those_who_wait_for_their_first() {
     const TASKS: usize = 400;
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
         let holding = Arc::new(AtomicUsize::new(0));
@@ -139,7 +146,7 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
                 at_a_time
             }
         };
-        let max = at_once(TASKS, one).await.into_iter().max().unwrap();
+        let max = run_concurrently(TASKS, one).await.into_iter().max().unwrap();
         assert!(max < TASKS * 3 / 4, "{max} had a first lock at a time");
     });
 }
@@ -147,13 +154,14 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
 #[test]
 #[ignore = "slow"]
 fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silent() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
-        let metrics = watched(&voters);
-        let _held = in_the_end(voters.lock("held").take()).await.unwrap();
+        let metrics = metrics_for(&voters);
+        let _held = with_long_timeout(voters.lock("held").take()).await.unwrap();
         let short_wait = |number| voters.lock(format!("a-{number}")).wait(Duration::from_millis(5)).take();
-        let refusals: Vec<_> = at_once(BURST, short_wait).await.into_iter().filter_map(Result::err).collect();
+        let refusals: Vec<_> =
+            run_concurrently(BURST, short_wait).await.into_iter().filter_map(Result::err).collect();
         let overloaded: Vec<_> =
             refusals.iter().filter(|error| matches!(error, Error::Overloaded { .. })).collect();
         let text = overloaded[0].to_string();
@@ -161,7 +169,7 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
         assert_eq!(metric(&metrics, "refusals_total"), overloaded.len());
 
         servers.stop(0..2);
-        let tries = at_once(BURST, |number| voters.lock(format!("b-{number}")).try_take()).await;
+        let tries = run_concurrently(BURST, |number| voters.lock(format!("b-{number}")).try_take()).await;
         let missing = tries.iter().filter(|tried| matches!(tried, Err(Error::VotersMissing { .. }))).count();
         // On a busy machine, those that were admitted first may end before their polls have timed out.
         assert!(missing > BURST / 2, "{missing}");
@@ -172,12 +180,12 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
 #[test]
 #[ignore = "slow"]
 fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
         let lock = |name| voters.lock(name).ttl(LONG_TTL).identity("here").take();
-        let metrics = watched(&voters);
-        let _held = in_the_end(lock("hot")).await.unwrap();
+        let metrics = metrics_for(&voters);
+        let _held = with_long_timeout(lock("hot")).await.unwrap();
         assert!(
             size_of_val(&lock("hot")) < 2560,
             "a request that waits has {} bytes",
@@ -190,7 +198,7 @@ fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
         let process = format!("this process (pid {})", std::process::id());
         assert!(refusal.contains(&format!("{process} has 100000 open requests for this name")), "{refusal}");
         assert_eq!(metric(&metrics, "refusals_total"), 1);
-        assert!(in_the_end(lock("cold")).await.is_ok());
+        assert!(with_long_timeout(lock("cold")).await.is_ok());
     });
 }
 
@@ -200,7 +208,7 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
     const ELECTIONS: usize = 150;
     // Its voter timeout outlasts a stall of a second, which would fail all admitted attempts.
     let ttl = TTL * 3;
-    let servers = Servers::experienced(3, ttl);
+    let servers = Servers::warmed_up(3, ttl);
     block_on(async {
         let campaign = |voters: &Voters, number| {
             let mut election = Election::builder(format!("shard-{number}")).ttl(ttl).start(voters).unwrap();
@@ -208,14 +216,18 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
         };
         let first = connect(&servers);
         let second = connect(&servers);
-        let led = at_once(ELECTIONS, |number| campaign(&first, number)).await;
+        let led = run_concurrently(ELECTIONS, |number| campaign(&first, number)).await;
         let waiting: Vec<_> = (0..ELECTIONS).map(|number| tokio::spawn(campaign(&second, number))).collect();
         assert!(led.iter().all(Leadership::may_work));
-        in_the_end(join_all(led.into_iter().map(Leadership::resign))).await;
-        let led: Vec<_> = in_the_end(join_all(waiting)).await.into_iter().flatten().collect();
+        with_long_timeout(join_all(led.into_iter().map(Leadership::resign))).await;
+        let led: Vec<_> = with_long_timeout(join_all(waiting)).await.into_iter().flatten().collect();
         assert_eq!(led.iter().filter(|leadership| leadership.may_work()).count(), ELECTIONS);
         // Three releases for each handover, and those of failed attempts.
-        assert!(calls(&servers, "publish") <= ELECTIONS * 5, "{}", calls(&servers, "publish"));
+        assert!(
+            command_calls(&servers, "publish") <= ELECTIONS * 5,
+            "{}",
+            command_calls(&servers, "publish")
+        );
     });
 }
 
@@ -223,11 +235,11 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
 #[ignore = "slow"]
 fn standbys_take_turns_at_silent_voters_and_lead_when_those_return() {
     const ELECTIONS: usize = 400;
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
-        let metrics = watched(&voters);
-        in_the_end(voters.lock("first").take()).await.unwrap().release().await;
+        let metrics = metrics_for(&voters);
+        with_long_timeout(voters.lock("first").take()).await.unwrap().release().await;
         servers.stop(0..2);
         let refused = voters.lock("second").try_take().await;
         assert!(matches!(refused, Err(Error::VotersMissing { .. })), "{refused:?}");
@@ -245,6 +257,6 @@ fn standbys_take_turns_at_silent_voters_and_lead_when_those_return() {
         })
         .await;
         servers.resume(0..2);
-        assert!(in_the_end(join_all(campaigns)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
+        assert!(with_long_timeout(join_all(campaigns)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
     });
 }

@@ -16,12 +16,12 @@ use syn::{
     UseTree, Visibility, parse_quote,
 };
 
-const PINNED: &str = "tests/library/public_api.txt";
+const SNAPSHOT_PATH: &str = "tests/library/public_api.txt";
 
 #[test]
 fn the_public_surface_is_the_one_that_was_agreed_on() {
-    let seen = surface();
-    let file = package().join(PINNED);
+    let seen = render_public_api();
+    let file = package().join(SNAPSHOT_PATH);
     if std::env::var_os("QUORATE_RENEW").is_some() {
         fs::write(&file, &seen).unwrap();
     }
@@ -31,7 +31,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
     let shown = |text: &str| text.lines().nth(line).unwrap_or("(the end)").to_owned();
     assert!(
         seen == pinned,
-        "the public surface changed at line {} of {PINNED}: {:?} instead of {:?}. If that is meant, say so in \
+        "the public surface changed at line {} of {SNAPSHOT_PATH}: {:?} instead of {:?}. If that is meant, say so in \
          CHANGELOG.md and renew it: QUORATE_RENEW=1 cargo test --test library public_api",
         line + 1,
         shown(&seen),
@@ -44,7 +44,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
 fn whatever_the_surface_names_can_be_named_by_a_program() {
     let exported = exported();
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();
-    let named = identifiers(surface().parse().unwrap());
+    let named = identifiers(render_public_api().parse().unwrap());
     for module in exported.keys() {
         for item in sources(module).iter().flat_map(|file| parse_file(file).items) {
             let (Item::Struct(ItemStruct { ident, vis: Visibility::Public(_), .. })
@@ -90,7 +90,7 @@ fn the_library_has_no_public_module() {
 }
 
 /// The packages that a build with these arguments of cargo has, each with its features.
-fn built_with(arguments: &[&str]) -> String {
+fn dependency_tree(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--edges", "normal", "--prefix", "none", "--format", "{p} {f}"])
         .args(arguments)
@@ -105,7 +105,7 @@ fn built_with(arguments: &[&str]) -> String {
 #[test]
 fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
     for arguments in [&[][..], &["--package=quorate-python"], &["--package=bench-quorate"]] {
-        let tree = built_with(arguments);
+        let tree = dependency_tree(arguments);
         assert!(tree.contains("quorate-proto"), "{tree}");
         for unwanted in ["planted-bugs", "quorate-fakes", "quorate-testkit", "test-support", "test-util"] {
             assert!(!tree.contains(unwanted), "{unwanted} with {arguments:?}");
@@ -115,7 +115,7 @@ fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
 
 #[test]
 fn without_default_features_nothing_of_the_binary_comes_along() {
-    let tree = built_with(&["--package=quorate", "--no-default-features"]);
+    let tree = dependency_tree(&["--package=quorate", "--no-default-features"]);
     let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(crates.contains("redis") && crates.contains("tokio"), "{tree}");
     for foreign in
@@ -145,30 +145,32 @@ fn exported() -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for item in parse("src/lib.rs").items {
         let Item::Use(ItemUse { vis: Visibility::Public(_), tree, .. }) = item else { continue };
-        follow(&tree, &mut Vec::new(), &mut found);
+        collect_exports(&tree, &mut Vec::new(), &mut found);
     }
     found
 }
 
-fn follow(tree: &UseTree, path: &mut Vec<String>, found: &mut BTreeMap<String, BTreeSet<String>>) {
+fn collect_exports(tree: &UseTree, path: &mut Vec<String>, found: &mut BTreeMap<String, BTreeSet<String>>) {
     match tree {
         UseTree::Path(part) => {
             if part.ident != "crate" {
                 path.push(part.ident.to_string());
             }
-            follow(&part.tree, path, found);
+            collect_exports(&part.tree, path, found);
         }
         UseTree::Name(name) => {
             found.entry(path[0].clone()).or_default().insert(name.ident.to_string());
         }
-        UseTree::Group(group) => group.items.iter().for_each(|tree| follow(tree, &mut path.clone(), found)),
-        // A second name of an item that is exported anyway; `surface` pins it.
+        UseTree::Group(group) => {
+            group.items.iter().for_each(|tree| collect_exports(tree, &mut path.clone(), found));
+        }
+        // A second name of an item that is exported anyway; `render_public_api` pins it.
         UseTree::Rename(_) if *path == ["self"] => {}
         _ => panic!("a kind of `pub use` at the crate's root that this test does not follow"),
     }
 }
 
-fn surface() -> String {
+fn render_public_api() -> String {
     let mut items = Vec::new();
     let mut exported = Vec::from_iter(exported());
     // From the lowest layer up.
@@ -182,12 +184,12 @@ fn surface() -> String {
             items.extend(all.iter().filter_map(|item| implementation(item, &name)));
         }
     }
-    items.extend(parse("src/lib.rs").items.into_iter().filter(is_made_at_root));
+    items.extend(parse("src/lib.rs").items.into_iter().filter(is_defined_at_root));
     prettyplease::unparse(&File { items, ..parse_quote!() })
 }
 
 /// Second names, and all else that the root does not merely export from another crate.
-fn is_made_at_root(item: &Item) -> bool {
+fn is_defined_at_root(item: &Item) -> bool {
     !matches!(item, Item::Use(ItemUse { tree: UseTree::Path(path), .. }) if path.ident != "self")
 }
 
@@ -196,7 +198,7 @@ fn definition(item: &Item, name: &str) -> Option<Item> {
     match item {
         Item::Struct(item) if item.ident == name => {
             let mut item = item.clone();
-            item.attrs = visible(item.attrs);
+            item.attrs = api_attributes(item.attrs);
             if let Fields::Named(fields) = &mut item.fields {
                 let all = fields.named.len();
                 *fields = public(fields);
@@ -208,16 +210,16 @@ fn definition(item: &Item, name: &str) -> Option<Item> {
         }
         Item::Enum(item) if item.ident == name => {
             let mut item = item.clone();
-            item.attrs = visible(item.attrs);
+            item.attrs = api_attributes(item.attrs);
             for variant in &mut item.variants {
-                variant.attrs = visible(std::mem::take(&mut variant.attrs));
+                variant.attrs = api_attributes(std::mem::take(&mut variant.attrs));
                 variant.fields.iter_mut().for_each(|field| field.attrs.clear());
             }
             Some(Item::Enum(item))
         }
         Item::Type(item) if item.ident == name => {
             let mut item = item.clone();
-            item.attrs = visible(item.attrs);
+            item.attrs = api_attributes(item.attrs);
             Some(Item::Type(item))
         }
         _ => None,
@@ -252,7 +254,7 @@ fn signature(item: &ImplItem) -> Option<ImplItem> {
     match item {
         ImplItem::Fn(function) if is_public(&function.vis) && !function.attrs.iter().any(is_hidden) => {
             let mut function = function.clone();
-            function.attrs = visible(function.attrs);
+            function.attrs = api_attributes(function.attrs);
             function.block = parse_quote!({});
             Some(ImplItem::Fn(function))
         }
@@ -268,11 +270,11 @@ fn is_public(visibility: &Visibility) -> bool {
 }
 
 /// Attributes that a user of the item feels.
-fn visible(attributes: Vec<Attribute>) -> Vec<Attribute> {
-    let is_felt = |attribute: &Attribute| {
+fn api_attributes(attributes: Vec<Attribute>) -> Vec<Attribute> {
+    let affects_api = |attribute: &Attribute| {
         ["derive", "non_exhaustive", "must_use"].iter().any(|felt| attribute.path().is_ident(felt))
     };
-    attributes.into_iter().filter(is_felt).collect()
+    attributes.into_iter().filter(affects_api).collect()
 }
 
 fn is_hidden(attribute: &Attribute) -> bool {

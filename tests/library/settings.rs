@@ -8,7 +8,7 @@ use crate::block_on;
 
 const SECRET: &str = "hunter2";
 
-fn three(url: &str) -> Result<Voters, Error> {
+fn three_voters(url: &str) -> Result<Voters, Error> {
     Voters::new([("a", url), ("b", "redis://two"), ("c", "redis://three")])
 }
 
@@ -21,8 +21,8 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
         (Voters::new(none), "voters must be 1, 3, 5, 7 or 9, and none is given"),
         (Voters::new(urls(4)), "4 are given: an even number"),
         (Voters::new(urls(11)), "11 are given"),
-        (three("http://one"), "the URL of voter a has a scheme"),
-        (three("redis://TWO:6379/3"), "must be a server of its own, and a is two:6379 already"),
+        (three_voters("http://one"), "the URL of voter a has a scheme"),
+        (three_voters("redis://TWO:6379/3"), "must be a server of its own, and a is two:6379 already"),
         (Voters::new([("a", "redis://one"), ("a", "redis://two"), ("c", "redis://x")]), "a name of its own"),
         (
             Voters::new([("a b", "redis://one"), ("b", "redis://two"), ("c", "redis://x")]),
@@ -48,7 +48,7 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
 
 #[test]
 fn elections_that_cannot_be_are_refused_with_what_to_do() {
-    let voters = three("redis://one").unwrap();
+    let voters = three_voters("redis://one").unwrap();
     let builder = || Election::builder("orders");
     for (refused, expected) in [
         (Election::builder("orders\n"), "election = \"orders\\n\" must be one line of printable text"),
@@ -85,10 +85,10 @@ fn an_election_whose_runtime_is_gone_says_so() {
 fn no_password_is_shown() {
     let url = format!("redis://me:{SECRET}@one");
     let shown = [
-        format!("{:?}", three(&url).unwrap()),
+        format!("{:?}", three_voters(&url).unwrap()),
         format!("{:?}", Voters::builder().voter("a", &url).password(SECRET)),
-        three(&format!("redis://me:{SECRET}@one:x")).unwrap_err().to_string(),
-        format!("{:?}", three(&format!("redis://me:{SECRET}@one#{SECRET}")).unwrap_err()),
+        three_voters(&format!("redis://me:{SECRET}@one:x")).unwrap_err().to_string(),
+        format!("{:?}", three_voters(&format!("redis://me:{SECRET}@one#{SECRET}")).unwrap_err()),
         Voters::builder().voter(&url, "a").build().unwrap_err().to_string(),
         Voters::new([(SECRET, "redis://one"), (SECRET, "redis://two"), ("c", "redis://x")])
             .unwrap_err()

@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use quorate::{Error, NotAcquired, Voters};
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, boot, count, eventually, lines, since};
+use quorate_testkit::candidate::{
+    Agent, Launch, Voters as Servers, boot_time, count, eventually, log_lines, since,
+};
 use quorate_testkit::process::{quorate, unshare_options};
-use quorate_testkit::{RIGHTS, Version, start};
+use quorate_testkit::{ACL_RULES, Version, start};
 
-use crate::{TTL, WAIT_TIMEOUT, block_on, connect, soon};
+use crate::{TTL, WAIT_TIMEOUT, block_on, connect, with_timeout};
 
 const OTHER_HOST: [&str; 5] = ["--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
 const JOB: [&str; 4] = ["--acquire-timeout", "0", "--on-exit", "exit"];
 
 /// Ubuntu 24.04, a chroot and most containers refuse user namespaces.
-fn has_other_host() -> bool {
+fn can_fake_other_host() -> bool {
     let tried = Command::new("unshare").args(unshare_options(&OTHER_HOST)).arg("true").output();
     let can = tried.is_ok_and(|output| output.status.success());
     if !can {
@@ -28,12 +30,12 @@ fn has_other_host() -> bool {
 
 /// One try. It is repeated only if a busy machine made it time out, which shows nothing about the name.
 fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcquired> {
-    let begun = boot();
+    let begun = boot_time();
     let mut has_timed_out = false;
     loop {
         let tried = block_on(async {
             let lock = connect(servers).lock(name).ttl(ttl).identity("try");
-            soon(lock.try_take_explained()).await?.release().await;
+            with_timeout(lock.try_take_explained()).await?.release().await;
             Ok::<_, NotAcquired>(())
         });
         has_timed_out = match tried.as_ref().err().map(|refused| (&refused.error, refused.retry_in)) {
@@ -58,11 +60,11 @@ fn crash(holder: Launch, servers: &Servers) {
     eventually("it holds all", || holder.holds(servers.servers.len()));
     holder.crash();
     // Under `unshare` the candidate is killed a moment after its parent.
-    eventually("it is gone", || !servers.servers.iter().any(is_heard));
+    eventually("it is gone", || !servers.servers.iter().any(has_subscriber));
 }
 
 /// Whether a candidate listens for releases there.
-fn is_heard(server: &LocalServer) -> bool {
+fn has_subscriber(server: &LocalServer) -> bool {
     !server.command(&["PUBSUB", "CHANNELS"]).unwrap().is_empty()
 }
 
@@ -70,22 +72,22 @@ fn job(servers: &Servers, ttl: Duration) -> Launch {
     Launch::exec("job", servers.urls(), ttl, &JOB, &["true"])
 }
 
-fn waits(job: Agent) -> Vec<serde_json::Value> {
-    let (code, log) = job.ended();
+fn logged_waits(job: Agent) -> Vec<serde_json::Value> {
+    let (code, log) = job.wait_for_exit();
     assert_eq!(code, Some(0), "{log}");
-    lines(&log, "waiting")
+    log_lines(&log, "waiting")
 }
 
 #[test]
 fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
     std::thread::sleep(TTL);
     try_once(&servers, "orders", TTL).unwrap();
 
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
     std::thread::sleep(TTL + TTL / 50);
-    assert_eq!(waits(job(&servers, TTL).start()).len(), 0);
+    assert_eq!(logged_waits(job(&servers, TTL).start()).len(), 0);
 }
 
 #[test]
@@ -93,24 +95,24 @@ fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
 fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_says_how_long_it_waits() {
     // The first job has to find the lease key.
     const TTL: Duration = Duration::from_secs(8);
-    if !has_other_host() {
+    if !can_fake_other_host() {
         return;
     }
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let elsewhere =
-        |name| job(&servers, TTL).election(name).under("unshare", &unshare_options(&OTHER_HOST)).start();
+        |name| job(&servers, TTL).election(name).wrapped_in("unshare", &unshare_options(&OTHER_HOST)).start();
     crash(Launch::new("crashed", servers.urls(), TTL).election("unmarked"), &servers);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
-    let (code, log) = elsewhere("orders").ended();
-    let why = lines(&log, "not elected: another candidate leads");
+    let (code, log) = elsewhere("orders").wait_for_exit();
+    let why = log_lines(&log, "not elected: another candidate leads");
     assert_eq!((code, why.len()), (Some(75), 1), "{log}");
     assert!(why[0]["renewed_ago_ms"].is_u64(), "{log}");
     std::thread::sleep(Duration::from_millis(why[0]["retry_in_ms"].as_u64().unwrap()) + TTL / 10);
-    assert_eq!(waits(elsewhere("orders")).len(), 0);
+    assert_eq!(logged_waits(elsewhere("orders")).len(), 0);
 
     let unmarked = elsewhere("unmarked");
     eventually("it runs", || count(&unmarked.log(), "elected") == 1);
-    let reported = waits(unmarked);
+    let reported = logged_waits(unmarked);
     assert_eq!(
         (reported.len(), &reported[0]["level"], &reported[0]["holder"]),
         (1, &"WARN".into(), &"crashed".into())
@@ -123,23 +125,26 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
 #[ignore = "takes long"]
 fn a_job_that_gives_up_always_says_when_to_try_again() {
     const TTL: Duration = Duration::from_mins(1);
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
-    let begun = boot();
+    let begun = boot_time();
     while since(begun) < TTL / 10 {
-        let (_, log) = job(&servers, TTL).start().ended();
-        assert!(lines(&log, "not elected: another candidate leads")[0]["retry_in_ms"].is_u64(), "{log}");
+        let (_, log) = job(&servers, TTL).start().wait_for_exit();
+        assert!(log_lines(&log, "not elected: another candidate leads")[0]["retry_in_ms"].is_u64(), "{log}");
     }
 }
 
-/// On a busy machine a voter may answer too late to count as unused. So `is_at_once` gets several sets of servers, which
+/// On a busy machine a voter may answer too late to count as unused. So `succeeds_without_wait` gets several sets of servers, which
 /// have the documented rights, and have been running for a ttl and 3 s.
-fn on_unused_servers(count: usize, is_at_once: impl Fn(&[(&str, String)]) -> bool) {
-    let options = || Version::Redis70.options().line(format!("user quorate on >secret {RIGHTS}"));
+fn on_unused_servers(count: usize, succeeds_without_wait: impl Fn(&[(&str, String)]) -> bool) {
+    let options = || Version::Redis70.options().line(format!("user quorate on >secret {ACL_RULES}"));
     let sets = [(); 3].map(|()| Servers { servers: (0..count).map(|_| start(options())).collect() });
     std::thread::sleep(TTL + Duration::from_secs(3));
     let with_user = |(name, url): (_, String)| (name, url.replace("//", "//quorate:secret@"));
-    assert!(sets.iter().any(|set| is_at_once(&set.urls().into_iter().map(with_user).collect::<Vec<_>>())));
+    assert!(
+        sets.iter()
+            .any(|set| succeeds_without_wait(&set.urls().into_iter().map(with_user).collect::<Vec<_>>()))
+    );
 }
 
 #[test]
@@ -150,7 +155,7 @@ fn the_first_job_on_unused_servers_does_not_wait_also_after_status_and_check() {
             let output = quorate(&[command, "--election=orders"], urls.iter().cloned()).output().unwrap();
             assert!(!output.stdout.is_empty(), "{output:?}");
         }
-        waits(Launch::exec("job", urls.iter().cloned(), TTL, &JOB, &["true"]).start()).is_empty()
+        logged_waits(Launch::exec("job", urls.iter().cloned(), TTL, &JOB, &["true"]).start()).is_empty()
     });
 }
 
@@ -180,7 +185,7 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
     };
     let own = format!("{:016x}", quorate_host::clock::now().clock.0);
     assert_eq!(id_under("env", &[]), own);
-    if !has_other_host() {
+    if !can_fake_other_host() {
         return;
     }
     let container = unshare_options(&["--pid", "--fork", "--mount-proc"]);
@@ -195,7 +200,7 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
 
 #[test]
 fn an_explained_refusal_is_passed_on_as_its_error() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let pass_on = || -> Result<(), Error> { Ok(try_once(&servers, "", TTL)?) };
     assert_eq!(pass_on().unwrap_err(), try_once(&servers, "", TTL).unwrap_err().error);
 }

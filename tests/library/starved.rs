@@ -6,7 +6,7 @@ use quorate::{Assignment, Elections, EndReason};
 use quorate_testkit::candidate::Voters as Servers;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
+use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, with_timeout};
 
 /// Its tasks run only during its `block_on`.
 fn renewing_runtime() -> Runtime {
@@ -15,31 +15,33 @@ fn renewing_runtime() -> Runtime {
 
 #[test]
 fn a_leadership_lapses() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let renewing = renewing_runtime();
     let mut election = renewing.block_on(async { candidate("alone").start(&connect(&servers)).unwrap() });
     let leadership = renewing.block_on(elected(&mut election));
-    assert_eq!(block_on(soon(leadership.wait())), EndReason::Lapsed);
+    assert_eq!(block_on(with_timeout(leadership.wait())), EndReason::Lapsed);
 }
 
 #[test]
 fn a_lock_reaches_its_hold_limit() {
-    let servers = Servers::experienced(3, LONG_TTL);
+    let servers = Servers::warmed_up(3, LONG_TTL);
     let renewing = renewing_runtime();
     let lock = renewing.block_on(async {
         let lock = connect(&servers).lock("invoice").ttl(LONG_TTL).hold_at_most(Duration::from_secs(1));
-        soon(lock.take()).await.unwrap()
+        with_timeout(lock.take()).await.unwrap()
     });
-    assert_eq!(block_on(soon(lock.leadership().wait())), EndReason::HeldTooLong);
+    assert_eq!(block_on(with_timeout(lock.leadership().wait())), EndReason::HeldTooLong);
 }
 
 #[test]
 fn a_set_reports_the_stop_once() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let renewing = renewing_runtime();
     let set = Elections::builder(["orders"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));
     let mut set = renewing.block_on(async { set.start(&connect(&servers)).unwrap() });
-    let Ok(Assignment::Lead(leadership)) = renewing.block_on(soon(set.next())) else { panic!("not elected") };
+    let Ok(Assignment::Lead(leadership)) = renewing.block_on(with_timeout(set.next())) else {
+        panic!("not elected")
+    };
     // The deadline that the set has seen moves.
     renewing.block_on(async { tokio::time::sleep(TTL / 2).await });
 
@@ -50,7 +52,7 @@ fn a_set_reports_the_stop_once() {
     renewing.block_on(async {
         // Meanwhile the election's task sees the lapse, too.
         assert!(tokio::time::timeout(TTL / 10, set.next()).await.is_err());
-        soon(leadership.resign()).await;
-        assert!(matches!(soon(set.next()).await, Ok(Assignment::Lead(_))));
+        with_timeout(leadership.resign()).await;
+        assert!(matches!(with_timeout(set.next()).await, Ok(Assignment::Lead(_))));
     });
 }

@@ -3,7 +3,7 @@
 use nix::sys::signal::Signal;
 use quorate_local_redis::LocalServer;
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Voters as Servers, boot, eventually};
+use quorate_testkit::candidate::{Voters as Servers, boot_time, eventually};
 use quorate_testkit::forwarder::Forwarder;
 
 use crate::TTL;
@@ -62,7 +62,7 @@ impl Consumer {
     fn serves(&mut self) -> usize {
         for line in self.program.lines.try_iter() {
             // Shown only if the test fails.
-            println!("{:.1?} {}: {line}", boot(), self.program.process.id());
+            println!("{:.1?} {}: {line}", boot_time(), self.program.process.id());
             if line.starts_with("serving ") {
                 self.serves += 1;
             } else if line.starts_with("stopping ") {
@@ -73,7 +73,7 @@ impl Consumer {
     }
 }
 
-fn until_they_share(consumers: &mut [&mut Consumer]) {
+fn wait_until_balanced(consumers: &mut [&mut Consumer]) {
     let min = SHARDS / consumers.len();
     let max = SHARDS.div_ceil(consumers.len());
     eventually("all shards are served, and evenly", || {
@@ -85,24 +85,24 @@ fn until_they_share(consumers: &mut [&mut Consumer]) {
 #[test]
 #[ignore = "takes long"]
 fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_or_stopped() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     let mut stream = Stream { server: Version::Redis70.start(), written: 0 };
     let url = stream.server.url();
     let network = Forwarder::to(stream.server.port());
     stream.write(50);
     let mut killed = Consumer::start(&network.url(), &servers);
     let [mut stopped, mut stays] = [(); 2].map(|()| Consumer::start(&url, &servers));
-    until_they_share(&mut [&mut killed, &mut stopped, &mut stays]);
+    wait_until_balanced(&mut [&mut killed, &mut stopped, &mut stays]);
 
     eventually("every shard is read", || stream.is_done());
 
     // One is killed while its results are on their way.
     stream.write(100);
     network.cut_requests();
-    eventually("a result is on its way", || network.holds_something());
+    eventually("a result is on its way", || network.has_delayed_request());
     killed.program.process.signal(Signal::SIGKILL);
     let mut added = Consumer::start(&url, &servers);
-    until_they_share(&mut [&mut added, &mut stopped, &mut stays]);
+    wait_until_balanced(&mut [&mut added, &mut stopped, &mut stays]);
     eventually("the others have done its work", || stream.is_done());
     let refused = stream.refused();
     network.heal();
@@ -112,7 +112,7 @@ fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_o
     stopped.program.process.signal(Signal::SIGTERM);
     stopped.program.line("released");
     assert!(stopped.program.process.wait().unwrap().success());
-    until_they_share(&mut [&mut added, &mut stays]);
+    wait_until_balanced(&mut [&mut added, &mut stays]);
     stream.write(10);
     eventually("everything is done", || stream.is_done());
     let wanted: Vec<_> = (1..=stream.written).map(|number| format!("done: {number}")).collect();

@@ -4,16 +4,16 @@ use std::future::poll_fn;
 use std::pin::pin;
 
 use quorate::{EndReason, Voters};
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_testkit::candidate::Voters as Servers;
 
-use crate::{TTL, block_on, candidate, connect, elected, soon};
+use crate::{TTL, block_on, candidate, connect, elected, with_timeout};
 
 /// Polls `future` on a runtime that nobody drives, so that its tokio timers never expire.
 async fn with_stopped_timers<T>(future: impl Future<Output = T>) -> T {
     let stopped = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     let mut future = pin!(future);
-    let result = soon(poll_fn(|context| {
+    let result = with_timeout(poll_fn(|context| {
         let _inside = stopped.enter();
         future.as_mut().poll(context)
     }))
@@ -22,11 +22,11 @@ async fn with_stopped_timers<T>(future: impl Future<Output = T>) -> T {
     result
 }
 
-async fn is_renewed_and_told_in_time(servers: &Servers, voters: &Voters) {
+async fn assert_renews_and_stops_in_time(servers: &Servers, voters: &Voters) {
     // Twice the time to be told in: the machine may be busy.
     let mut election = candidate("alone").ttl(TTL * 2).start(voters).unwrap();
     let leadership = elected(&mut election).await;
-    soon(async {
+    with_timeout(async {
         loop {
             let before = leadership.remaining();
             tokio::time::sleep(TTL / 30).await;
@@ -44,21 +44,21 @@ async fn is_renewed_and_told_in_time(servers: &Servers, voters: &Voters) {
 
 #[test]
 fn a_leader_is_told_in_time_although_tokios_timers_have_stopped() {
-    let servers = Servers::experienced(3, TTL * 2);
-    block_on(is_renewed_and_told_in_time(&servers, &connect(&servers)));
+    let servers = Servers::warmed_up(3, TTL * 2);
+    block_on(assert_renews_and_stops_in_time(&servers, &connect(&servers)));
 }
 
 #[test]
 fn on_the_portable_timer_a_lock_passes_on_and_a_leader_renews_and_is_told_in_time() {
-    let servers = Servers::experienced(3, TTL * 2);
+    let servers = Servers::warmed_up(3, TTL * 2);
     block_on(async {
-        let _portable = Alarm::portable().unwrap();
+        let _portable = DeadlineTimer::portable().unwrap();
         let voters = connect(&servers);
-        let held = soon(voters.lock("invoice").ttl(TTL * 2).take()).await.unwrap();
+        let held = with_timeout(voters.lock("invoice").ttl(TTL * 2).take()).await.unwrap();
         let term = held.term();
         let (next, ()) =
-            tokio::join!(soon(connect(&servers).lock("invoice").ttl(TTL * 2).take()), held.release());
+            tokio::join!(with_timeout(connect(&servers).lock("invoice").ttl(TTL * 2).take()), held.release());
         assert!(next.unwrap().term() > term);
-        is_renewed_and_told_in_time(&servers, &voters).await;
+        assert_renews_and_stops_in_time(&servers, &voters).await;
     });
 }

@@ -6,7 +6,7 @@ use quorate::{Election, Elections, Error, ResetPolicy, TrustServers, Voters};
 use quorate_local_redis::LocalServer;
 use quorate_testkit::{Version, start};
 
-use super::{block_on, candidate, elected, soon};
+use super::{block_on, candidate, elected, with_timeout};
 
 /// Nothing may wait for this ttl.
 const LONG_TTL: Duration = Duration::from_mins(10);
@@ -27,7 +27,7 @@ fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
         block_on(async {
             let take = async || {
                 let lock = connect(&server, TrustServers::All).lock("orders").ttl(LONG_TTL);
-                soon(lock.try_take()).await
+                with_timeout(lock.try_take()).await
             };
             let mut held = vec![take().await.unwrap()];
             for loss in [&["DEL", "quorate:{orders}:lease"][..], &["FLUSHALL"]] {
@@ -50,9 +50,9 @@ fn data_elects_without_info_and_other_modes_get_an_error_that_names_both() {
         let mut election = candidate("leader").start(&voters).unwrap();
         let _leadership = elected(&mut election).await;
         let mut set = Elections::builder(["shard"]).each(|each| each.ttl(super::TTL)).start(&voters).unwrap();
-        soon(set.next()).await.unwrap();
+        with_timeout(set.next()).await.unwrap();
         let other = connect(&server, TrustServers::All).lock("other");
-        let error = soon(other.take()).await.unwrap_err();
+        let error = with_timeout(other.take()).await.unwrap_err();
         assert_eq!(error, Error::OtherTrustServers { theirs: TrustServers::Data, ours: TrustServers::All });
         let said = error.to_string();
         assert!(

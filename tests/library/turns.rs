@@ -8,7 +8,7 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
 use tokio::task::JoinHandle;
 
-use crate::{WAIT_TIMEOUT, block_on, connect, soon};
+use crate::{WAIT_TIMEOUT, block_on, connect, with_timeout};
 
 /// So long that neither a poll nor the end of a lease comes in time to hide a turn that is lost.
 const TTL: Duration = Duration::from_mins(10);
@@ -23,8 +23,8 @@ fn queued(servers: &[LocalServer]) -> usize {
     servers.iter().map(|server| queue(server).matches(' ').count()).sum()
 }
 
-async fn until(condition: impl Fn() -> bool) {
-    soon(async {
+async fn wait_until(condition: impl Fn() -> bool) {
+    with_timeout(async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -60,28 +60,28 @@ fn signal_all(agent: &Agent, signal: Signal) {
 
 #[test]
 fn a_waiter_that_is_stopped_or_killed_is_passed_over_and_the_stopped_one_still_gets_the_lock() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let held = lock(&connect(&servers)).take().await.unwrap();
         let stopped = exec(&servers, "stopped", TTL);
-        until(|| queued(&servers.servers) >= 1).await;
+        wait_until(|| queued(&servers.servers) >= 1).await;
         let killed = exec(&servers, "killed", TTL);
-        until(|| queued(&servers.servers) >= 2).await;
+        wait_until(|| queued(&servers.servers) >= 2).await;
         let last = waiter(lock(&connect(&servers)));
-        until(|| queued(&servers.servers) >= 3).await;
+        wait_until(|| queued(&servers.servers) >= 3).await;
         signal_all(&stopped, Signal::SIGSTOP);
         killed.crash();
         held.release().await;
         let taken = last.await;
         signal_all(&stopped, Signal::SIGCONT);
         taken.unwrap();
-        assert_eq!(stopped.ended().0, Some(0));
+        assert_eq!(stopped.wait_for_exit().0, Some(0));
     });
 }
 
 #[test]
 fn without_the_rights_for_a_queue_waiters_race() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     for server in &servers.servers {
         server.command(&["ACL", "SETUSER", "default", "resetchannels", "&*:hint"]).unwrap();
     }
@@ -90,7 +90,7 @@ fn without_the_rights_for_a_queue_waiters_race() {
         let waiters = [(); 3].map(|()| waiter(lock(&connect(&servers))));
         let listeners =
             || servers.servers[0].command(&["PUBSUB", "NUMSUB", "quorate:{orders}:hint"]).unwrap();
-        until(|| listeners().ends_with('3')).await;
+        wait_until(|| listeners().ends_with('3')).await;
         held.release().await;
         terms(waiters.into()).await;
     });

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 
 /// The lines of `cargo tree`: each package with its features.
 fn packages(options: &[&str]) -> BTreeSet<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["tree", "--locked", "--prefix=none", "--format={p} {f}"]).args(options);
-    let tree = said(cargo.current_dir(env!("CARGO_MANIFEST_DIR")));
+    let tree = stdout_of(cargo.current_dir(env!("CARGO_MANIFEST_DIR")));
     let lines = tree.lines().filter(|line| !line.is_empty());
     lines.map(|line| line.trim_end_matches("(*)").trim_end().to_owned()).collect()
 }

@@ -12,7 +12,7 @@ FULL_STAGES = test-more
 $(LANDING_STAGES) $(FULL_STAGES):
 \t@printf '$@$(TESTS)$(FULL:yes=+) ' >>../ran; [ ! -e ../$@.sh ] || sh ../$@.sh
 ";
-const ALL: &str = "lint deny test test-chart test-go";
+const ALL_STAGES: &str = "lint deny test test-chart test-go";
 
 fn repository() -> Checkout {
     let checkout = Checkout::with(&[".ci/run", ".gitignore"]);
@@ -26,7 +26,7 @@ fn repository() -> Checkout {
 
 /// Runs a line that ends with CI, and returns what it printed.
 #[track_caller]
-fn expect(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String {
+fn assert_ci_run(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String {
     let output = checkout.shell(line).output().unwrap();
     let ran = checkout.run("cat ../ran; rm ../ran");
     assert_eq!((output.status.success(), ran.trim()), (passes, stages), "{output:?}");
@@ -37,29 +37,29 @@ fn expect(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String
 #[ignore = "slow"]
 fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
     let checkout = repository();
-    expect(&checkout, ".ci/run", true, ALL);
-    let summary = expect(&checkout, ".ci/run", true, "lint test");
+    assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
+    let summary = assert_ci_run(&checkout, ".ci/run", true, "lint test");
     assert!(summary.contains("skipped test-chart: passed on this machine"), "{summary}");
-    expect(&checkout, "echo line >>CHANGELOG.md; .ci/run", true, "lint test");
-    expect(&checkout, "touch unknown; .ci/run", true, ALL);
-    expect(&checkout, "HOME=$HOME/other .ci/run", true, ALL);
+    assert_ci_run(&checkout, "echo line >>CHANGELOG.md; .ci/run", true, "lint test");
+    assert_ci_run(&checkout, "touch unknown; .ci/run", true, ALL_STAGES);
+    assert_ci_run(&checkout, "HOME=$HOME/other .ci/run", true, ALL_STAGES);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
     let checkout = repository();
-    expect(&checkout, ".ci/run", true, ALL);
-    expect(&checkout, "git init scratch; touch go/one.go; .ci/run", true, ALL);
-    expect(&checkout, "touch target/ci/index.lock go/two.go; .ci/run", true, ALL);
+    assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
+    assert_ci_run(&checkout, "git init scratch; touch go/one.go; .ci/run", true, ALL_STAGES);
+    assert_ci_run(&checkout, "touch target/ci/index.lock go/two.go; .ci/run", true, ALL_STAGES);
 }
 
 #[test]
 #[ignore = "needs make"]
 fn nothing_runs_if_the_files_cannot_be_listed() {
     let checkout = repository();
-    expect(&checkout, ".ci/run", true, ALL);
-    expect(&checkout, "touch ../ran; echo damaged >.git/index; .ci/run", false, "");
+    assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
+    assert_ci_run(&checkout, "touch ../ran; echo damaged >.git/index; .ci/run", false, "");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn nothing_runs_if_the_files_cannot_be_listed() {
 fn a_run_writes_nothing_into_the_repository() {
     let checkout = repository();
     let before = checkout.run("find .git -type f");
-    expect(&checkout, "echo new >go/new.go; .ci/run", true, ALL);
+    assert_ci_run(&checkout, "echo new >go/new.go; .ci/run", true, ALL_STAGES);
     assert_eq!(checkout.run("find .git -type f"), before);
 }
 
@@ -75,17 +75,22 @@ fn a_run_writes_nothing_into_the_repository() {
 #[ignore = "slow"]
 fn a_failed_run_resumes_at_its_failure() {
     let checkout = repository();
-    expect(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL);
-    expect(&checkout, "rm ../test-go.sh; .ci/run", true, "lint test test-go");
+    assert_ci_run(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL_STAGES);
+    assert_ci_run(&checkout, "rm ../test-go.sh; .ci/run", true, "lint test test-go");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
     let checkout = repository();
-    expect(&checkout, "echo 'echo a case >target/not-tested' >../test-go.sh; .ci/run", false, ALL);
-    expect(&checkout, "echo 'touch new' >../test-go.sh; .ci/run", false, "lint test test-go");
-    expect(&checkout, "rm new ../test-go.sh; .ci/run", true, "lint test test-go");
+    assert_ci_run(
+        &checkout,
+        "echo 'echo a case >target/not-tested' >../test-go.sh; .ci/run",
+        false,
+        ALL_STAGES,
+    );
+    assert_ci_run(&checkout, "echo 'touch new' >../test-go.sh; .ci/run", false, "lint test test-go");
+    assert_ci_run(&checkout, "rm new ../test-go.sh; .ci/run", true, "lint test test-go");
 }
 
 #[test]
@@ -100,32 +105,32 @@ fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
     let output = checkout.run("! .ci/run");
     assert!(output.contains("two lead") && output.contains("FAILED  spin"), "{output}");
     assert_eq!(checkout.run("cat ../ran; rm ../ran").matches("spin").count(), 1);
-    expect(&checkout, "rm ../spin.sh; .ci/run", true, "lint test spin");
+    assert_ci_run(&checkout, "rm ../spin.sh; .ci/run", true, "lint test spin");
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
     let checkout = repository();
-    expect(&checkout, ".ci/run", true, ALL);
-    expect(&checkout, ".ci/run --all deny test-go", true, "deny+ test-go+");
+    assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
+    assert_ci_run(&checkout, ".ci/run --all deny test-go", true, "deny+ test-go+");
     let failing = "echo 'exit 1' >../test-more.sh; .ci/run --all";
-    expect(&checkout, failing, false, "lint+ test+ test-chart+ test-more+");
-    expect(&checkout, "rm ../test-more.sh; .ci/run --all", true, "lint+ test+ test-more+");
-    expect(&checkout, "touch ../ran; .ci/run misspelt", false, "");
+    assert_ci_run(&checkout, failing, false, "lint+ test+ test-chart+ test-more+");
+    assert_ci_run(&checkout, "rm ../test-more.sh; .ci/run --all", true, "lint+ test+ test-more+");
+    assert_ci_run(&checkout, "touch ../ran; .ci/run misspelt", false, "");
 }
 
 #[test]
 #[ignore = "needs make"]
 fn variables_do_not_narrow_a_run() {
-    expect(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL);
+    assert_ci_run(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL_STAGES);
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_summary_has_the_processor_time_of_each_stage() {
     let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
-    let summary = expect(&repository(), busy, true, ALL);
+    let summary = assert_ci_run(&repository(), busy, true, ALL_STAGES);
     let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
     assert!(row.split_whitespace().nth(2).unwrap().parse::<u32>().unwrap() >= 1, "{summary}");
     assert!(summary.ends_with(" s of CPU time\n"), "{summary}");
@@ -135,7 +140,12 @@ fn the_summary_has_the_processor_time_of_each_stage() {
 #[ignore = "needs make"]
 fn the_output_of_a_failed_stage_outlasts_the_checkout() {
     let checkout = repository();
-    let summary = expect(&checkout, "echo 'echo two lead >&2; exit 1' >../test-go.sh; .ci/run", false, ALL);
+    let summary = assert_ci_run(
+        &checkout,
+        "echo 'echo two lead >&2; exit 1' >../test-go.sh; .ci/run",
+        false,
+        ALL_STAGES,
+    );
     fs::remove_dir_all(checkout.path("")).unwrap();
     let folder = summary.trim_end().rsplit(": ").next().unwrap();
     assert!(fs::read_to_string(format!("{folder}/test-go.log")).unwrap().contains("two lead"));
@@ -146,6 +156,6 @@ fn the_output_of_a_failed_stage_outlasts_the_checkout() {
 fn a_process_that_a_failed_stage_leaves_behind_does_not_hold_the_run() {
     let checkout = repository();
     checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");
-    expect(&checkout, ".ci/run", false, ALL);
+    assert_ci_run(&checkout, ".ci/run", false, ALL_STAGES);
     checkout.run("pid=$(cat ../pid); grep -q sleep /proc/$pid/cmdline && kill $pid");
 }

@@ -12,7 +12,7 @@ fn a_failed_test_keeps_the_logs_of_running_and_of_ended_processes() {
     let failing = || {
         let mut voters = Voters::new(3);
         let start = |identity| Launch::new(identity, voters.urls(), Duration::from_secs(4)).start();
-        start("ended").end();
+        start("ended").terminate();
         let _running = start("running");
         voters.servers[0].restart(RestartData::Empty).unwrap();
         assert!(voters.servers.is_empty(), "this failure is intended");

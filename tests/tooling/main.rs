@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use tempfile::TempDir;
 
 /// A folder with some files of this repository, and a cache of its own next to it.
@@ -22,7 +22,7 @@ impl Checkout {
         let checkout = Self(tempfile::tempdir().unwrap());
         fs::create_dir(checkout.path("")).unwrap();
         let mut copy = Command::new("cp");
-        said(
+        stdout_of(
             copy.current_dir(env!("CARGO_MANIFEST_DIR")).arg("--parents").args(files).arg(checkout.path("")),
         );
         checkout
@@ -40,6 +40,6 @@ impl Checkout {
     }
 
     fn run(&self, line: &str) -> String {
-        said(&mut self.shell(line))
+        stdout_of(&mut self.shell(line))
     }
 }

@@ -4,7 +4,7 @@ use quorate_testkit::process::outcome;
 
 use crate::Checkout;
 
-fn other_system() -> Checkout {
+fn non_debian_checkout() -> Checkout {
     let checkout = Checkout::with(&["scripts/tools.sh", "rust-toolchain.toml"]);
     checkout.run("mkdir bin; ln -s $(type -P bash dirname flock grep ln mkdir sed) bin");
     checkout
@@ -16,7 +16,7 @@ fn install(checkout: &Checkout, tool: &str) -> Result<String, String> {
 
 #[test]
 fn a_missing_tool_is_named_with_its_remedy() {
-    let checkout = other_system();
+    let checkout = non_debian_checkout();
     checkout.run("ln -s /bin/false bin/dnf; ln -s /bin/false bin/python3");
     for (tool, remedy) in [
         ("rust", "get rustup"),
@@ -33,7 +33,7 @@ fn a_missing_tool_is_named_with_its_remedy() {
 
 #[test]
 fn a_tool_in_the_path_is_used() {
-    let checkout = other_system();
+    let checkout = non_debian_checkout();
     checkout.run("echo 'echo v3.1.0' >bin/helm; echo 'echo v4.1.0' >bin/helm-4; chmod +x bin/helm*");
     install(&checkout, "helm").unwrap();
     assert_eq!(checkout.run(".tools/chart/bin/helm-3; .tools/chart/bin/helm-4"), "v3.1.0\nv4.1.0\n");
@@ -41,7 +41,7 @@ fn a_tool_in_the_path_is_used() {
 
 #[test]
 fn all_that_make_test_lacks_is_named_at_once() {
-    let checkout = other_system();
+    let checkout = non_debian_checkout();
     checkout.run("ln -s $(type -P id) bin");
     let message = install(&checkout, "basics").unwrap_err();
     assert!(message.contains("missing: gcc libc6-dev redis-server redis-tools python3 git"), "{message}");

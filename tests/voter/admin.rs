@@ -4,17 +4,20 @@ use quorate_local_redis::RestartData;
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{FORMER_RIGHTS, NAMES, RIGHTS, Rig, TEST_TIMEOUT, TTL, Version, WHO, settings, start};
+use quorate_testkit::{
+    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, Version, VoterFixture, settings,
+    start,
+};
 
 trait Administer {
     async fn survey(&self) -> Survey;
     async fn remove(&self, survey: &Survey) -> Removal;
     fn exists(&self, key: &str) -> bool;
-    fn other(&mut self, election: &str);
-    fn old_record(&self, election: &str, voters: &str) -> String;
+    fn switch_election(&mut self, election: &str);
+    fn write_format_1_record(&self, election: &str, voters: &str) -> String;
 }
 
-impl Administer for Rig {
+impl Administer for VoterFixture {
     async fn survey(&self) -> Survey {
         let old = self.voter.admin(&self.scope, TEST_TIMEOUT).elections_of_format_1().await.ok();
         self.voter.admin(&self.scope, TEST_TIMEOUT).survey(old.as_ref()).await.unwrap()
@@ -29,16 +32,16 @@ impl Administer for Rig {
     }
 
     /// The same voter, and another election.
-    fn other(&mut self, election: &str) {
+    fn switch_election(&mut self, election: &str) {
         self.scope = Scope::new("quorate", election, NAMES, "a");
     }
 
     /// As a program of format 1 leaves it.
-    fn old_record(&self, election: &str, voters: &str) -> String {
+    fn write_format_1_record(&self, election: &str, voters: &str) -> String {
         let key = format!("quorate:{{{election}}}:record");
         let fields =
             ["format", "1", "electorate", voters, "voter", "a", "standing", "member", "holder", "quorate:1"];
-        let more = ["released", "0", "term", "7", "ttl", "1000", "who", WHO, "version", "3"];
+        let more = ["released", "0", "term", "7", "ttl", "1000", "who", HOLDER_JSON, "version", "3"];
         self.redis(&[&["HSET", &key][..], &fields, &more].concat());
         key
     }
@@ -46,13 +49,13 @@ impl Administer for Rig {
 
 on_every_server! {
     async fn a_survey_shows_all_elections_of_a_prefix_no_matter_who_wrote_them_and_changes_nothing(version) {
-        let mut rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        rig.other("billing");
-        rig.taken_by(2).await;
-        rig.old_record("stock", "1 x,y");
+        let mut rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        rig.switch_election("billing");
+        rig.grant_and_observe(2).await;
+        rig.write_format_1_record("stock", "1 x,y");
         rig.scope = Scope::new("quorate", "orders", ["x", "y", "z"], "y");
-        let before = rig.everything();
+        let before = rig.dump_state();
         let survey = rig.survey().await;
         let owners: Vec<_> = survey.owners.iter().map(|(owner, of)| (&*owner.format, &*owner.voters, of.len())).collect();
         assert_eq!(owners, [("1", "1 x,y", 1), ("2", "1 a,b,c", 0)]);
@@ -60,28 +63,28 @@ on_every_server! {
         let elections: Vec<_> = records.iter().map(|(election, _)| *election).collect();
         assert_eq!(elections, ["billing", "orders", "stock"]);
         let (_, orders) = &records[1];
-        assert_eq!((orders.is_released, orders.ttl, orders.who.as_str()), (false, Some(TTL), WHO));
+        assert_eq!((orders.is_released, orders.ttl, orders.who.as_str()), (false, Some(TTL), HOLDER_JSON));
         assert_eq!((orders.holder.clone(), orders.term), (Ballot(1).to_string(), Some(101)));
         assert_eq!((survey.key, survey.is_complete, survey.has_floor), (SurveyedKey::Ours, true, true));
         assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing happened");
-        assert_eq!(rig.everything(), before);
+        assert_eq!(rig.dump_state(), before);
     }
 }
 
 on_every_server! {
     async fn only_what_was_surveyed_is_removed(version) {
-        let mut rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        rig.other("billing");
-        rig.taken_by(2).await;
-        let old = rig.old_record("stock", "1 a,b,c");
+        let mut rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        rig.switch_election("billing");
+        rig.grant_and_observe(2).await;
+        let old = rig.write_format_1_record("stock", "1 a,b,c");
         let survey = rig.survey().await;
         rig.confirm(2, 102).await;
-        let before = rig.everything();
-        rig.other("orders");
+        let before = rig.dump_state();
+        rig.switch_election("orders");
         assert_eq!(rig.remove(&survey).await, Removal::Changed, "another election was renewed since");
-        rig.other("billing");
-        assert_eq!(rig.everything(), before, "and can be renewed again");
+        rig.switch_election("billing");
+        assert_eq!(rig.dump_state(), before, "and can be renewed again");
         assert!(matches!(rig.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
         let survey = rig.survey().await;
         rig.server.restart(RestartData::Saved).unwrap();
@@ -101,23 +104,23 @@ on_every_server! {
 
 on_every_server! {
     async fn without_the_right_to_list_elections_any_write_counts_as_a_change(version) {
-        let rights = RIGHTS.replace("+hscan ", "");
-        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {rights}")));
+        let rights = ACL_RULES.replace("+hscan ", "");
+        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {rights}")));
         rig.join(100).await;
-        rig.other("billing");
-        rig.taken_by(2).await;
+        rig.switch_election("billing");
+        rig.grant_and_observe(2).await;
         let candidate = std::mem::replace(
             &mut rig.voter,
             Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@"))),
         );
-        rig.other("orders");
+        rig.switch_election("orders");
         let survey = rig.survey().await;
         assert!(!survey.is_complete && survey.records().next().is_none());
         assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing was written");
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
         let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
-        candidate.send_request(&billing, &request, WHO, TEST_TIMEOUT).await;
+        candidate.send_request(&billing, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         assert_ne!(rig.survey().await.fingerprint(), survey.fingerprint());
         assert_eq!(rig.remove(&survey).await, Removal::Changed);
         let survey = rig.survey().await;
@@ -129,7 +132,7 @@ on_every_server! {
 on_every_server! {
     #[ignore = "takes long"]
     async fn a_hundred_thousand_names_are_read_and_removed_without_a_long_command(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
         // In parts, each of which takes less than a command may, also on a busy machine.
         for before in (0..100_000).step_by(10_000) {
@@ -152,7 +155,7 @@ on_every_server! {
 
 on_every_server! {
     async fn a_foreign_lease_key_outlives_a_removal(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let key = rig.scope.lease_key();
         rig.redis(&["SET", key, "redlock", "PX", "60000"]);
         let survey = rig.survey().await;
@@ -168,8 +171,8 @@ on_every_server! {
 
 on_every_server! {
     async fn a_replica_is_neither_surveyed_nor_robbed(version) {
-        let primary = Rig::joined(version).await;
-        let rig = Rig::joined(version).await;
+        let primary = VoterFixture::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let survey = rig.survey().await;
         rig.server.replicate(Some(&primary.server)).unwrap();
         let error = rig.voter.admin(&rig.scope, TEST_TIMEOUT).survey(None).await.unwrap_err();
@@ -182,7 +185,7 @@ on_every_server! {
 
 on_every_server! {
     async fn what_somebody_wrote_by_hand_can_be_shown_and_removed(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let memory = rig.scope.memory_key();
         rig.redis(&["HSET", memory, ":highest", "many", ":voters", "\u{1b}[2J", "=orders", "?", "x", "y"]);
         rig.redis(&["HSET", rig.scope.record_key(), "term", "many", "ttl", "-1"]);
@@ -196,13 +199,13 @@ on_every_server! {
 
 on_every_server! {
     async fn anyone_who_listens_to_notifications_is_counted(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let (sender, _notifications) = tokio::sync::mpsc::channel(1);
         assert_eq!(rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), sender);
         let request = VoterRequest::from(Operation::observe(None));
-        other.send_request(&rig.scope, &request, WHO, TEST_TIMEOUT).await;
+        other.send_request(&rig.scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         let mut count = 0;
         for _ in 0..200 {
             count = rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own;
@@ -215,7 +218,7 @@ on_every_server! {
 }
 
 /// With a user who has these rights.
-async fn inspected(version: Version, rights: &str) -> Inspection {
+async fn inspect_with_permissions(version: Version, rights: &str) -> Inspection {
     let server = start(version.options().line(format!("user quorate on >secret {rights}")));
     let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
     voter.inspect(&quorate_testkit::scope(), TEST_TIMEOUT).await.unwrap()
@@ -223,18 +226,18 @@ async fn inspected(version: Version, rights: &str) -> Inspection {
 
 on_every_server! {
     async fn an_inspection_writes_nothing_and_finds_nothing_wrong_with_the_documented_rights(version) {
-        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {RIGHTS}")));
+        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
         rig.join(100).await;
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
-        let changes = |rig: &Rig| {
+        let changes = |rig: &VoterFixture| {
             let info = rig.redis(&["INFO", "persistence"]);
             let line = info.lines().find(|line| line.starts_with("rdb_changes_since_last_save:"));
             line.unwrap().trim().to_owned()
         };
-        let before = (rig.everything(), changes(&rig));
+        let before = (rig.dump_state(), changes(&rig));
         let inspection = rig.voter.inspect(&rig.scope, TEST_TIMEOUT).await.unwrap();
-        assert_eq!((rig.everything(), changes(&rig)), before);
+        assert_eq!((rig.dump_state(), changes(&rig)), before);
         assert_eq!(inspection.lacking, Vec::<String>::new());
         assert!(inspection.failing.is_empty() && inspection.subscription_error.is_none(), "{inspection:?}");
         assert_eq!(inspection.listeners, None, "a right that nothing else needs");
@@ -249,15 +252,15 @@ on_every_server! {
             "+hmget", "+hset", "+persist", "+set", "+get", "+del", "+pttl", "+pexpire", "+time", "+info",
             "+publish",
         ] {
-            let rights = RIGHTS.replace(&format!("{right} "), "");
-            assert_ne!(rights, RIGHTS);
-            assert_eq!(inspected(version, &rights).await.lacking, [right]);
+            let rights = ACL_RULES.replace(&format!("{right} "), "");
+            assert_ne!(rights, ACL_RULES);
+            assert_eq!(inspect_with_permissions(version, &rights).await.lacking, [right]);
         }
-        assert!(!inspected(version, FORMER_RIGHTS).await.may_clean_up, "a right that programs of format 1 did not need");
-        assert!(inspected(version, RIGHTS).await.may_clean_up);
-        let deaf = inspected(version, &RIGHTS.replace("+subscribe ", "")).await;
+        assert!(!inspect_with_permissions(version, LEGACY_ACL_RULES).await.may_clean_up, "a right that programs of format 1 did not need");
+        assert!(inspect_with_permissions(version, ACL_RULES).await.may_clean_up);
+        let deaf = inspect_with_permissions(version, &ACL_RULES.replace("+subscribe ", "")).await;
         assert_eq!((deaf.lacking.len(), deaf.subscription_error.unwrap().kind), (0, VoterErrorKind::NoPerm));
-        let counting = inspected(version, &format!("{RIGHTS} +pubsub|numsub")).await;
+        let counting = inspect_with_permissions(version, &format!("{ACL_RULES} +pubsub|numsub")).await;
         assert_eq!(counting.listeners, Some(0));
     }
 }
@@ -265,11 +268,11 @@ on_every_server! {
 on_every_server! {
     async fn rights_on_just_these_keys_and_this_channel_are_enough(version) {
         let places = "~quorate:memory ~quorate:{orders}:record ~quorate:{orders}:lease resetchannels &quorate:{orders}:hint";
-        let narrow = RIGHTS.replace("~quorate:* resetchannels &quorate:*", places);
-        assert_ne!(narrow, RIGHTS);
-        let inspection = inspected(version, &narrow).await;
+        let narrow = ACL_RULES.replace("~quorate:* resetchannels &quorate:*", places);
+        assert_ne!(narrow, ACL_RULES);
+        let inspection = inspect_with_permissions(version, &narrow).await;
         assert_eq!((inspection.lacking, inspection.failing.len()), (vec![], 0));
-        let elsewhere = inspected(version, &RIGHTS.replace("~quorate:*", "~other:*")).await;
+        let elsewhere = inspect_with_permissions(version, &ACL_RULES.replace("~quorate:*", "~other:*")).await;
         assert_eq!(elsewhere.lacking, ["~quorate:*"]);
     }
 }

@@ -22,36 +22,36 @@ use std::time::{Duration, Instant};
 
 use quorate_proto::{Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Reply, Voter, VoterError, VoterErrorKind};
-use quorate_testkit::{TEST_TIMEOUT, WHO};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT};
 
-const SHORT: Duration = Duration::from_millis(200);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(200);
 
-async fn look(voter: &Voter, timeout: Duration) -> Reply {
+async fn poll_voter(voter: &Voter, timeout: Duration) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.send_request(&quorate_testkit::scope(), &request, WHO, timeout).await
+    voter.send_request(&quorate_testkit::scope(), &request, HOLDER_JSON, timeout).await
 }
 
-async fn error(voter: &Voter) -> VoterError {
-    let reply = look(voter, TEST_TIMEOUT).await;
+async fn poll_error(voter: &Voter) -> VoterError {
+    let reply = poll_voter(voter, TEST_TIMEOUT).await;
     assert_eq!(reply.response, VoterResponse::Silent);
     reply.error.unwrap()
 }
 
-async fn kind(voter: &Voter) -> VoterErrorKind {
-    error(voter).await.kind
+async fn poll_error_kind(voter: &Voter) -> VoterErrorKind {
+    poll_error(voter).await.kind
 }
 
-fn answered(reply: &Reply) -> bool {
+fn is_observation(reply: &Reply) -> bool {
     matches!(reply.response, VoterResponse::Observed(_))
 }
 
-const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Repeats a request, as a candidate does, until it is true.
 async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
     let begun = Instant::now();
     while !is_done().await {
         assert!(begun.elapsed() < TEST_TIMEOUT * 2, "never: {what}");
-        tokio::time::sleep(BETWEEN_REQUESTS).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }

@@ -16,13 +16,13 @@ use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_local_redis::RestartData;
 use quorate_proto::{
-    Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, ListVersion, Memory as Remembered,
-    Mutation, Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, TrustServers,
-    VoterRequest, VoterResponse, group_of,
+    Ballot, ClockId, GrantTerm, HostClockReading, LeaseKey, ListVersion, Memory as Remembered, Mutation,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerRunId, TrustServers,
+    VersionHighWaterMark, VoterRequest, VoterResponse, hash_bucket_of,
 };
 use quorate_redis::{Scope, Voter, VoterSettings};
 use quorate_testkit::wall_clock::WallClock;
-use quorate_testkit::{Rig, TEST_TIMEOUT, Version, WHO};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, Version, VoterFixture};
 
 /// So long that no key ends during a test.
 const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];
@@ -43,24 +43,24 @@ struct Step {
     choice: u8,
     term: u16,
     /// Which election, and from which host.
-    info: u8,
+    selector: u8,
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = (0..100_u8, 0..3_u8, any::<u8>(), 0..1000_u16, 0..10_u8);
     proptest::collection::vec(
-        step.prop_map(|(kind, ballot, choice, term, info)| Step { kind, ballot, choice, term, info }),
+        step.prop_map(|(kind, ballot, choice, term, selector)| Step { kind, ballot, choice, term, selector }),
         1..=STEPS,
     )
 }
 
 /// A real voter and the model of it, kept in step.
-struct Pair {
-    rig: Rig,
+struct ServerAndModel {
+    rig: VoterFixture,
     wall_clock: WallClock,
     /// Two elections that share the place of their removed records, and one of other voters.
     scopes: [Scope; 2],
-    others: Scope,
+    other_voters_scope: Scope,
     /// What all requests call the voter.
     name: &'static str,
     /// The version of the lists in all requests.
@@ -69,7 +69,7 @@ struct Pair {
     trust: TrustServers,
     version: Version,
     /// Another one only after a restart, and where it becomes a primary or a replica.
-    run: ServerLife,
+    run: ServerRunId,
     primary: bool,
     time_us: u64,
     /// The latest observation of each election, for requests that compare.
@@ -77,23 +77,25 @@ struct Pair {
     /// What the clocks of all hosts show.
     host_ms: u64,
     /// The kinds of answer that were compared.
-    reached: BTreeSet<String>,
+    covered_responses: BTreeSet<String>,
 }
 
-impl Pair {
+impl ServerAndModel {
     fn new(version: Version, trust: TrustServers) -> Self {
         let wall_clock = WallClock::new();
-        let mut rig = Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
+        let mut rig =
+            VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
         rig.voter = Voter::new(VoterSettings { trust, ..quorate_testkit::settings(&rig.server.url()) });
-        let run = run_of(&rig);
-        let neighbour =
-            (0..100_000).map(|tail| format!("n{tail}")).find(|name| group_of(name) == group_of("orders"));
+        let run = server_life(&rig);
+        let neighbour = (0..100_000)
+            .map(|tail| format!("n{tail}"))
+            .find(|name| hash_bucket_of(name) == hash_bucket_of("orders"));
         let scope = |election: &str| Scope::new("quorate", election, quorate_testkit::NAMES, "a");
         Self {
             rig,
             wall_clock,
             scopes: [scope("orders"), scope(&neighbour.unwrap())],
-            others: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
+            other_voters_scope: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
             name: "a",
             list: None,
             model: VoterModel::new(Mutation::none()),
@@ -104,7 +106,7 @@ impl Pair {
             time_us: 0,
             seen: [None; 2],
             host_ms: 1_000_000,
-            reached: BTreeSet::new(),
+            covered_responses: BTreeSet::new(),
         }
     }
 
@@ -114,12 +116,12 @@ impl Pair {
         }
         self.rig.redis(&["FLUSHALL"]);
         self.model = VoterModel::new(Mutation::none()).trusting(self.trust);
-        (self.primary, self.seen, self.run) = (true, [None; 2], run_of(&self.rig));
+        (self.primary, self.seen, self.run) = (true, [None; 2], server_life(&self.rig));
     }
 
-    async fn take(&mut self, step: Step) {
-        let info = usize::from(step.info.is_multiple_of(3));
-        let scope = self.scopes[info].clone();
+    async fn run_step(&mut self, step: Step) {
+        let selector = usize::from(step.selector.is_multiple_of(3));
+        let scope = self.scopes[selector].clone();
         match step.kind {
             // It neither evicts nor replicates.
             5 | 10..=12 if self.version == Version::Simulated => {}
@@ -136,13 +138,13 @@ impl Pair {
                 self.model.drop_memory();
             }
             5 if self.primary => self.evict_everything(),
-            6..=9 if self.primary => self.take_foreign(&scope, step.choice.is_multiple_of(2)),
+            6..=9 if self.primary => self.set_foreign_key(&scope, step.choice.is_multiple_of(2)),
             10..=12 => {
                 let words =
                     if self.primary { ["REPLICAOF", "127.0.0.1", "1"] } else { ["REPLICAOF", "NO", "ONE"] };
                 self.rig.redis(&words);
                 self.primary = !self.primary;
-                self.run = run_of(&self.rig);
+                self.run = server_life(&self.rig);
             }
             13 if self.primary => {
                 let memory =
@@ -151,11 +153,11 @@ impl Pair {
                 if memory == RestartData::Empty {
                     self.model.flush();
                 }
-                self.run = run_of(&self.rig);
+                self.run = server_life(&self.rig);
                 // The first request may be the one that finds the old connection dead.
                 self.send_request(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
             }
-            89..=92 if self.primary => self.ask_together(step).await,
+            89..=92 if self.primary => self.send_batch(step).await,
             85..=88 if self.primary => {
                 let seconds = WALL_STEPS[usize::from(step.choice) % WALL_STEPS.len()];
                 self.wall_clock.step(seconds * 1_000_000);
@@ -166,11 +168,16 @@ impl Pair {
                 }
             }
             14..=16 => {
-                let others = self.others.clone();
-                self.send_request(&others, Operation::observe(Some(step.term.into())).into(), false).await;
+                let other_voters_scope = self.other_voters_scope.clone();
+                self.send_request(
+                    &other_voters_scope,
+                    Operation::observe(Some(step.term.into())).into(),
+                    false,
+                )
+                .await;
             }
             _ => {
-                let seen = self.seen[info];
+                let seen = self.seen[selector];
                 let operation = operation(step, seen);
                 let high_water = high_water(step, seen);
                 let sent = self.reading(step);
@@ -182,23 +189,23 @@ impl Pair {
             self.send_request(&scope, Operation::observe(None).into(), false).await;
         }
         if self.trust == TrustServers::Data && self.primary && step.term.is_multiple_of(3) {
-            self.mark_held_record(info, step).await;
+            self.mark_held_record(selector, step).await;
         }
     }
 
     /// With `data` a record is marked only after its lease key has gone, which random steps seldom reach.
-    async fn mark_held_record(&mut self, info: usize, step: Step) {
-        let Some(seen) = self.seen[info].map(|shown| shown.seen).filter(|seen| !seen.released) else {
+    async fn mark_held_record(&mut self, selector: usize, step: Step) {
+        let Some(seen) = self.seen[selector].map(|shown| shown.seen).filter(|seen| !seen.released) else {
             return;
         };
-        let scope = self.scopes[info].clone();
+        let scope = self.scopes[selector].clone();
         if step.choice & 4 == 0 {
             self.rig.redis(&["DEL", scope.lease_key()]);
             self.model.drop_key(scope.election());
         }
         let options = PollOptions { unchanged: Some(TTLS[0]), ..PollOptions::default() };
         let operation = Operation::Observe { proposal: Some(1), options };
-        let high_water = Some(HighWater { instance: seen.instance, version: seen.version });
+        let high_water = Some(VersionHighWaterMark { instance: seen.instance, version: seen.version });
         self.send_request(
             &scope,
             VoterRequest { operation, high_water, sent: self.reading(step), list: None },
@@ -208,11 +215,11 @@ impl Pair {
     }
 
     /// Some requests have no clocks, and some were overtaken.
-    fn reading(&self, step: Step) -> Option<HostReading> {
+    fn reading(&self, step: Step) -> Option<HostClockReading> {
         let boot_ms = self.host_ms - if step.term.is_multiple_of(7) { 100_000 } else { 0 };
         let reading =
-            HostReading { clock: ClockId(u64::from(step.info / 6)), boot_ms, raw_ms: boot_ms - 500 };
-        (step.info != 9).then_some(reading)
+            HostClockReading { clock: ClockId(u64::from(step.selector / 6)), boot_ms, raw_ms: boot_ms - 500 };
+        (step.selector != 9).then_some(reading)
     }
 
     /// The server is full for a moment, and may remove what it likes.
@@ -225,7 +232,7 @@ impl Pair {
         self.model.flush();
     }
 
-    fn take_foreign(&mut self, scope: &Scope, is_lasting: bool) {
+    fn set_foreign_key(&mut self, scope: &Scope, is_lasting: bool) {
         let key = scope.lease_key();
         let ttl = TTLS[0].as_millis().to_string();
         let words: &[&str] = if is_lasting {
@@ -234,28 +241,29 @@ impl Pair {
             &["SET", key, "redlock", "NX", "PX", &ttl]
         };
         self.rig.redis(words);
-        self.time_us = time_of(&self.rig);
+        self.time_us = server_time_us(&self.rig);
         let server = self.server();
-        self.model.take_foreign(scope.election(), &server, (!is_lasting).then_some(TTLS[0]));
+        self.model.set_foreign_key(scope.election(), &server, (!is_lasting).then_some(TTLS[0]));
     }
 
     /// More requests at a time than go alone: those that wait for the first go in one request, in the same order.
-    async fn ask_together(&mut self, step: Step) {
-        self.time_us = time_of(&self.rig);
+    async fn send_batch(&mut self, step: Step) {
+        self.time_us = server_time_us(&self.rig);
         let request = |number: u8| {
-            let info = usize::from(number % 2);
+            let selector = usize::from(number % 2);
             let step =
                 Step { kind: 35 + (step.choice.wrapping_add(number * 7)) % 35, ballot: number % 3, ..step };
-            let operation = operation(step, self.seen[info]);
+            let operation = operation(step, self.seen[selector]);
             (
-                self.scopes[info].clone(),
+                self.scopes[selector].clone(),
                 VoterRequest { sent: self.reading(step), list: self.list, ..operation.into() },
             )
         };
         let requests: Vec<_> = (0..12).map(request).collect();
         let voter = &self.rig.voter;
-        let asked =
-            requests.iter().map(|(scope, request)| voter.send_request(scope, request, WHO, TEST_TIMEOUT));
+        let asked = requests
+            .iter()
+            .map(|(scope, request)| voter.send_request(scope, request, HOLDER_JSON, TEST_TIMEOUT));
         let replies = futures_util::future::join_all(asked).await;
         for ((scope, request), reply) in requests.iter().zip(replies) {
             let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
@@ -265,24 +273,25 @@ impl Pair {
     }
 
     async fn send_request(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
-        let request = VoterRequest { list: self.list.filter(|_| *scope != self.others), ..request };
-        self.time_us = time_of(&self.rig);
-        let reply = self.rig.voter.send_request(scope, &request, WHO, TEST_TIMEOUT).await;
+        let request =
+            VoterRequest { list: self.list.filter(|_| *scope != self.other_voters_scope), ..request };
+        self.time_us = server_time_us(&self.rig);
+        let reply = self.rig.voter.send_request(scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return reply.response;
         }
         if let VoterResponse::Observed(observation) = reply.response {
             // The time at which the script ran is the one that went into a new instance.
             self.time_us = observation.time_us;
-            if let Some(info) = self.scopes.iter().position(|other| other == scope) {
-                self.seen[info] = Some(observation);
+            if let Some(selector) = self.scopes.iter().position(|other| other == scope) {
+                self.seen[selector] = Some(observation);
             }
         }
-        self.reached.extend(kinds_of(reply.response));
+        self.covered_responses.extend(kinds_of(reply.response));
         let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
         let modelled = self.model.apply(&self.server(), &caller, &request);
         assert!(
-            agree(reply.response, modelled.response),
+            responses_match(reply.response, modelled.response),
             "{} {request:?}, error {:?}\nreal  {:?}\nmodel {:?}",
             scope.election(),
             reply.error,
@@ -304,7 +313,7 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
     let term = step.term.into();
     match (step.kind, seen) {
         (17..=34, Some(Observation { seen, memory, .. })) => {
-            let seen = distorted(seen, step.choice);
+            let seen = maybe_corrupt(seen, step.choice);
             let (term, seen) = match step.choice & 0x30 {
                 0 | 16 => (GrantTerm::Proposed(term), seen),
                 32 => (GrantTerm::Free(term), RecordVersion { version: memory.removals, ..seen }),
@@ -323,7 +332,7 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         (55..=69, _) => Operation::Release { ballot },
         (70..=84, Some(Observation { seen, memory, .. })) => {
             let instance =
-                distorted(RecordVersion { instance: memory.instance, ..seen }, step.choice).instance;
+                maybe_corrupt(RecordVersion { instance: memory.instance, ..seen }, step.choice).instance;
             let floor = (step.choice & 32 == 0).then_some(term);
             let waited = if step.choice & 64 == 0 { memory.waited } else { Duration::from_secs(7) };
             Operation::Join {
@@ -338,21 +347,21 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         _ => {
             let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
             let options =
-                PollOptions { asks_marks: step.choice & 1 != 0, unchanged, ..PollOptions::default() };
+                PollOptions { reads_wait_time: step.choice & 1 != 0, unchanged, ..PollOptions::default() };
             Operation::Observe { proposal: Some(term.into()), options }
         }
     }
 }
 
-fn high_water(step: Step, seen: Option<Observation>) -> Option<HighWater> {
+fn high_water(step: Step, seen: Option<Observation>) -> Option<VersionHighWaterMark> {
     let seen = seen.filter(|_| step.term % 4 != 1)?.seen;
     // Seldom above what is there, which is a rollback.
     let version = if step.term.is_multiple_of(99) { seen.version + 5 } else { seen.version };
-    Some(HighWater { instance: seen.instance, version })
+    Some(VersionHighWaterMark { instance: seen.instance, version })
 }
 
 /// Every answer there is.
-const REACHABLE: [&str; 19] = [
+const EXPECTED_RESPONSES: [&str; 19] = [
     "Amnesia",
     "Confirmed",
     "Granted",
@@ -390,7 +399,7 @@ fn kinds_of(response: VoterResponse) -> Vec<String> {
 }
 
 /// A version seen that is often right and sometimes not.
-fn distorted(mut seen: RecordVersion, choice: u8) -> RecordVersion {
+fn maybe_corrupt(mut seen: RecordVersion, choice: u8) -> RecordVersion {
     match choice % 16 {
         0 => seen.version += 1,
         1 | 2 => seen.released = true,
@@ -401,7 +410,7 @@ fn distorted(mut seen: RecordVersion, choice: u8) -> RecordVersion {
 }
 
 /// Whether two answers are the same but for the time that the test itself took.
-fn agree(real: VoterResponse, model: VoterResponse) -> bool {
+fn responses_match(real: VoterResponse, model: VoterResponse) -> bool {
     let left = |response| match response {
         VoterResponse::Observed(Observation { key: LeaseKey::Holders { left }, .. }) => Some(left),
         VoterResponse::Observed(Observation { key: LeaseKey::Foreign { left }, .. }) => left,
@@ -418,11 +427,11 @@ fn agree(real: VoterResponse, model: VoterResponse) -> bool {
         real.is_some() == model.is_some()
             && real.unwrap_or_default().abs_diff(model.unwrap_or_default()) <= SLACK
     };
-    times(real).into_iter().zip(times(model)).all(is_near) && timeless(real) == timeless(model)
+    times(real).into_iter().zip(times(model)).all(is_near) && without_times(real) == without_times(model)
 }
 
 /// What a new instance says of the time depends on when exactly the script ran.
-fn timeless(response: VoterResponse) -> VoterResponse {
+fn without_times(response: VoterResponse) -> VoterResponse {
     let VoterResponse::Observed(mut observation) = response else { return response };
     (observation.time_us, observation.unchanged, observation.renewed_us) = (0, None, None);
     observation.uptime = observation.uptime.map(|_| Duration::ZERO);
@@ -440,13 +449,13 @@ fn timeless(response: VoterResponse) -> VoterResponse {
     VoterResponse::Observed(observation)
 }
 
-fn time_of(rig: &Rig) -> u64 {
+fn server_time_us(rig: &VoterFixture) -> u64 {
     let time = rig.redis(&["TIME"]);
     let (seconds, us) = time.split_once('\n').unwrap();
     seconds.parse::<u64>().unwrap() * 1_000_000 + us.parse::<u64>().unwrap()
 }
 
-fn run_of(rig: &Rig) -> ServerLife {
+fn server_life(rig: &VoterFixture) -> ServerRunId {
     let field = |section, name: &str| {
         let text = rig.redis(&["INFO", section]);
         let rest = text.split(&format!("\n{name}:")).nth(1).unwrap().to_owned();
@@ -456,7 +465,11 @@ fn run_of(rig: &Rig) -> ServerLife {
 }
 
 /// Takes so many sequences of steps, each on a voter without data. Returns the kinds of answer that were compared.
-fn for_sequences(pair: Pair, cases: u32, take: &impl AsyncFn(&mut Pair, Vec<Step>)) -> BTreeSet<String> {
+fn run_random_sequences(
+    pair: ServerAndModel,
+    cases: u32,
+    run_step: &impl AsyncFn(&mut ServerAndModel, Vec<Step>),
+) -> BTreeSet<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let pair = std::cell::RefCell::new(pair);
     let config = Config { cases, failure_persistence: None, ..Config::default() };
@@ -465,22 +478,23 @@ fn for_sequences(pair: Pair, cases: u32, take: &impl AsyncFn(&mut Pair, Vec<Step
     let outcome = TestRunner::new_with_rng(config, random).run(&steps(), |steps| {
         let mut pair = pair.borrow_mut();
         pair.reset();
-        runtime.block_on(take(&mut pair, steps));
+        runtime.block_on(run_step(&mut pair, steps));
         Ok(())
     });
     // Its own text shows the shortest sequence.
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
-    pair.into_inner().reached
+    pair.into_inner().covered_responses
 }
 
-fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
+fn assert_model_matches_script(version: Version, trust: TrustServers) {
     let is_simulated = version == Version::Simulated;
     let cases = if trust == TrustServers::None && !is_simulated { CASES } else { FEWER_CASES };
-    let reached = for_sequences(Pair::new(version, trust), cases, &async |pair, steps| {
-        for step in steps {
-            pair.take(step).await;
-        }
-    });
+    let covered_responses =
+        run_random_sequences(ServerAndModel::new(version, trust), cases, &async |pair, steps| {
+            for step in steps {
+                pair.run_step(step).await;
+            }
+        });
     // With `all` no memory is young, and no mark proves anything.
     let is_of_waiting = |kind: &str| kind.contains("Joining") || kind.contains("a mark");
     let is_expected = |kind: &&&str| match trust {
@@ -489,48 +503,51 @@ fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
         TrustServers::Data => !kind.contains("a mark of the memory"),
         TrustServers::All => !is_of_waiting(kind),
     };
-    let missing: Vec<_> =
-        REACHABLE.iter().filter(is_expected).filter(|kind| !reached.contains(**kind)).collect();
+    let missing: Vec<_> = EXPECTED_RESPONSES
+        .iter()
+        .filter(is_expected)
+        .filter(|kind| !covered_responses.contains(**kind))
+        .collect();
     assert!(
         missing.is_empty(),
-        "a comparison that reaches too little proves nothing: {missing:?} of {reached:?}"
+        "a comparison that reaches too little proves nothing: {missing:?} of {covered_responses:?}"
     );
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_on_redis_6_2() {
-    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::None);
+    assert_model_matches_script(Version::Redis62, TrustServers::None);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn the_model_answers_as_the_script_does_on_redis_7_0() {
-    the_model_answers_as_the_script_does(Version::Redis70, TrustServers::None);
+    assert_model_matches_script(Version::Redis70, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_on_valkey_8_1() {
-    the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::None);
+    assert_model_matches_script(Version::Valkey81, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs the simulated server"]
 fn the_model_answers_as_the_script_does_on_the_simulated_server() {
-    the_model_answers_as_the_script_does(Version::Simulated, TrustServers::None);
+    assert_model_matches_script(Version::Simulated, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_if_data_is_trusted() {
-    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::Data);
-    the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::Data);
+    assert_model_matches_script(Version::Redis62, TrustServers::Data);
+    assert_model_matches_script(Version::Valkey81, TrustServers::Data);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_if_all_is_trusted() {
-    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::All);
-    the_model_answers_as_the_script_does(Version::Redis70, TrustServers::All);
+    assert_model_matches_script(Version::Redis62, TrustServers::All);
+    assert_model_matches_script(Version::Redis70, TrustServers::All);
 }

@@ -3,27 +3,27 @@
 use std::time::Duration;
 
 use quorate_redis::{
-    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, Retention, Selection, VoterError,
+    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesScope, Retention, Selection, VoterError,
     VoterErrorKind,
 };
 use quorate_testkit::on_real_and_simulated;
-use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
+use quorate_testkit::{TEST_TIMEOUT, VoterFixture, eventually};
 
 fn note(name: &str, text: &str, left: Duration) -> Note {
     Note { name: name.to_owned(), text: text.to_owned(), left }
 }
 
 async fn try_to_write(
-    rig: &Rig,
-    info: NotesAbout,
+    rig: &VoterFixture,
+    about: NotesScope,
     note: Option<&Note>,
 ) -> Result<Vec<Vec<Note>>, VoterError> {
     let notes = note.map_or(&[][..], std::slice::from_ref);
-    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, TEST_TIMEOUT).await
+    rig.voter.notes(&[rig.scope.notes(about, "present")], notes, TEST_TIMEOUT).await
 }
 
-async fn write(rig: &Rig, info: NotesAbout, note: Option<&Note>) -> Vec<(String, String)> {
-    let notes = try_to_write(rig, info, note).await.unwrap().remove(0);
+async fn write(rig: &VoterFixture, about: NotesScope, note: Option<&Note>) -> Vec<(String, String)> {
+    let notes = try_to_write(rig, about, note).await.unwrap().remove(0);
     notes.into_iter().map(|note| (note.name, note.text)).collect()
 }
 
@@ -33,38 +33,38 @@ fn pairs(notes: &[(&str, &str)]) -> Vec<(String, String)> {
 
 on_real_and_simulated! {
     async fn a_note_is_replaced_by_the_next_of_its_name_and_ends_by_itself(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
-        assert_eq!(write(&rig, NotesAbout::Election, None).await, pairs(&[]));
-        write(&rig, NotesAbout::Election, Some(&note("a", "one", minute))).await;
-        write(&rig, NotesAbout::Election, Some(&note("b", "two \"quoted\"\n", minute))).await;
-        let both = write(&rig, NotesAbout::Election, Some(&note("a", "three", minute))).await;
+        assert_eq!(write(&rig, NotesScope::Election, None).await, pairs(&[]));
+        write(&rig, NotesScope::Election, Some(&note("a", "one", minute))).await;
+        write(&rig, NotesScope::Election, Some(&note("b", "two \"quoted\"\n", minute))).await;
+        let both = write(&rig, NotesScope::Election, Some(&note("a", "three", minute))).await;
         assert_eq!(both, pairs(&[("a", "three"), ("b", "two \"quoted\"\n")]));
-        assert_eq!(write(&rig, NotesAbout::Prefix, None).await, pairs(&[]), "about all elections is another place");
-        write(&rig, NotesAbout::Election, Some(&note("a", "", minute))).await;
-        write(&rig, NotesAbout::Election, Some(&note("b", "short", Duration::from_millis(20)))).await;
+        assert_eq!(write(&rig, NotesScope::Prefix, None).await, pairs(&[]), "about all elections is another place");
+        write(&rig, NotesScope::Election, Some(&note("a", "", minute))).await;
+        write(&rig, NotesScope::Election, Some(&note("b", "short", Duration::from_millis(20)))).await;
         eventually("nothing is left", || rig.redis(&["DBSIZE"]) == "0").await;
     }
 }
 
 on_real_and_simulated! {
     async fn notes_are_bounded_and_what_is_too_long_is_refused(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         for number in 0..MAX_NOTES + 5 {
-            write(&rig, NotesAbout::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
+            write(&rig, NotesScope::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
         }
-        let kept = write(&rig, NotesAbout::Prefix, None).await;
+        let kept = write(&rig, NotesScope::Prefix, None).await;
         assert_eq!((kept.len(), kept[0].0.as_str()), (MAX_NOTES, "104"), "the newest");
         let long = note("a", &"x".repeat(MAX_NOTE_BYTES + 1), minute);
-        let refused = try_to_write(&rig, NotesAbout::Prefix, Some(&long)).await;
+        let refused = try_to_write(&rig, NotesScope::Prefix, Some(&long)).await;
         assert_eq!(refused.unwrap_err().kind, VoterErrorKind::Other);
     }
 }
 
 on_real_and_simulated! {
     async fn a_group_may_have_a_thousand_members_and_those_that_leave_are_gone(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
         let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, TEST_TIMEOUT).await;
         // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
@@ -86,15 +86,15 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn several_notes_are_written_and_several_kinds_read_in_one_request(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
-        let (listener, mut heard) = tokio::sync::mpsc::channel(4);
-        let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
+        let (listener, mut notifications) = tokio::sync::mpsc::channel(4);
+        let other = [rig.scope.notes(NotesScope::Prefix, "other")];
         rig.voter.notes(&other, &[note("x", "1", minute)], TEST_TIMEOUT).await.unwrap();
         let changes = rig.scope.for_prefix();
         rig.voter.listen(&changes, listener).unwrap().await;
-        let hint = rig.scope.hint(Some("billing"), quorate_redis::Audience::Prefix);
-        let kinds = [rig.scope.notes(NotesAbout::Election, "present").with_hint(Some(hint)), rig.scope.notes(NotesAbout::Prefix, "other")];
+        let hint = rig.scope.change_notification(Some("billing"), quorate_redis::Audience::Prefix);
+        let kinds = [rig.scope.notes(NotesScope::Election, "present").with_notification(Some(hint)), rig.scope.notes(NotesScope::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
         let read = rig.voter.notes(&kinds, &written, TEST_TIMEOUT).await.unwrap();
         let read: Vec<_> = read
@@ -102,20 +102,20 @@ on_real_and_simulated! {
             .map(|notes| notes.iter().map(|note| (note.name.as_str(), note.text.as_str())).collect::<Vec<_>>())
             .collect();
         assert_eq!(read, [vec![("a", "three"), ("b", "two")], vec![("x", "1")]]);
-        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, heard.recv()).await.unwrap().unwrap().topic.as_deref(), Some("billing"));
+        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap().topic.as_deref(), Some("billing"));
     }
 }
 
 /// Writes these notes in their order, and returns the names that the voter keeps.
-async fn retained(rig: &Rig, retention: Retention, notes: &[Note]) -> Vec<String> {
-    let key = rig.scope.notes(NotesAbout::Prefix, "present").with_retention(retention);
+async fn retained(rig: &VoterFixture, retention: Retention, notes: &[Note]) -> Vec<String> {
+    let key = rig.scope.notes(NotesScope::Prefix, "present").with_retention(retention);
     let kept = rig.voter.notes(&[key], notes, TEST_TIMEOUT).await.unwrap().remove(0);
     kept.into_iter().map(|note| note.name).collect()
 }
 
 on_real_and_simulated! {
     async fn ended_requests_are_stored_last_and_dropped_first(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let hour = Duration::from_hours(1);
         let mut notes = vec![note("paused", r#"{"number":1,"wish":{}}"#, hour), note("unknown", "of a later version", hour)];
         notes.extend((0..300).map(|number| note(&number.to_string(), r#"{"number":1,"wish":null}"#, hour)));
@@ -131,15 +131,15 @@ on_real_and_simulated! {
         let request = |name: &str| note(name, r#"{"number":1,"wish":{}}"#, Duration::from_hours(1));
         let mut notes = vec![request("pause orders")];
         notes.extend((0..300).map(|number| request(&format!("switchover {number}"))));
-        let kept = retained(&Rig::new(version), Retention::Requests, &notes).await;
+        let kept = retained(&VoterFixture::new(version), Retention::Requests, &notes).await;
         assert_eq!(kept[..2], ["pause orders", "switchover 299"]);
     }
 }
 
 on_real_and_simulated! {
     async fn a_request_is_not_replaced_by_an_earlier_one(version) {
-        let rig = Rig::new(version);
-        let keys = [rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::Requests)];
+        let rig = VoterFixture::new(version);
+        let keys = [rig.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::Requests)];
         let [earlier, later] = [r#"{"number":1800000000000001}"#, r#"{"number":1800000000000002}"#];
         let [end, request] = [r#"{"number":7,"wish":null}"#, r#"{"number":7,"wish":{}}"#];
         for (stored, given, kept) in [
@@ -159,7 +159,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn the_history_has_the_newest_hundred_and_the_last_of_each_election(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));
         let runs = |election: &str, count| (0..count).map(|term| entry(term, election)).collect::<Vec<_>>();
         let names = |notes: &[Note]| notes.iter().rev().map(|note| note.name.clone()).collect::<Vec<_>>();
@@ -176,8 +176,8 @@ on_real_and_simulated! {
     }
 }
 
-async fn by_election(rig: &Rig, selection: Selection, notes: &[Note]) -> Vec<String> {
-    let key = rig.scope.notes(NotesAbout::Prefix, "present").with_retention(Retention::ByElection);
+async fn by_election(rig: &VoterFixture, selection: Selection, notes: &[Note]) -> Vec<String> {
+    let key = rig.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::ByElection);
     let read = rig.voter.notes(&[key.with_selection(selection)], notes, TEST_TIMEOUT).await.unwrap();
     read.concat().into_iter().map(|note| note.name).collect()
 }
@@ -186,30 +186,30 @@ fn tenures(election: &str, terms: impl IntoIterator<Item = usize>) -> Vec<Note> 
     terms.into_iter().map(|term| note(&format!("{term} {election}"), "x", Duration::from_hours(1))).collect()
 }
 
-fn only(election: &str, latest: usize) -> Selection {
+fn select_election(election: &str, latest: usize) -> Selection {
     Selection::Elections { names: [election.to_owned()].into(), latest }
 }
 
 on_real_and_simulated! {
     async fn a_read_of_the_history_returns_the_largest_terms_of_the_selected_elections(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let notes = [tenures("a b", [9, 100, 10]), tenures("7", 0..120)].concat();
-        assert_eq!(by_election(&rig, only("a b", 2), &notes).await, ["100 a b", "10 a b"]);
-        assert_eq!(by_election(&rig, only("7", 500), &[]).await.last().unwrap(), "20 7");
+        assert_eq!(by_election(&rig, select_election("a b", 2), &notes).await, ["100 a b", "10 a b"]);
+        assert_eq!(by_election(&rig, select_election("7", 500), &[]).await.last().unwrap(), "20 7");
         assert!(rig.redis(&["PTTL", "quorate:memory:notes:present"]).parse::<i64>().unwrap() > 0);
 
-        let list = rig.scope.notes(NotesAbout::Prefix, "list").with_retention(Retention::History);
-        let read = rig.voter.notes(&[list.with_selection(only("a b", 10))], &notes, TEST_TIMEOUT).await.unwrap();
+        let list = rig.scope.notes(NotesScope::Prefix, "list").with_retention(Retention::History);
+        let read = rig.voter.notes(&[list.with_selection(select_election("a b", 10))], &notes, TEST_TIMEOUT).await.unwrap();
         assert_eq!(read[0].len(), 3);
     }
 }
 
 on_real_and_simulated! {
     async fn in_a_full_group_the_largest_history_shrinks_first_and_then_the_oldest(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let in_group_0 = |name: &String| name.bytes().fold(0, |hash, byte| (hash * 131 + u32::from(byte)) % 1_000_003) % 64 == 0;
         let names: Vec<_> = (0..10_000).map(|number| format!("job-{number}")).filter(in_group_0).take(30).collect();
-        let count = async |index: usize| by_election(&rig, only(&names[index], 100), &[]).await.len();
+        let count = async |index: usize| by_election(&rig, select_election(&names[index], 100), &[]).await.len();
         for (index, name) in names.iter().enumerate() {
             let group = by_election(&rig, Selection::Group(0), &tenures(name, 0..if index == 0 { 10 } else { 20 })).await;
             assert_eq!(group.len(), (10 + 20 * index).min(256));

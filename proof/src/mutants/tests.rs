@@ -14,7 +14,7 @@ use crate::documented;
 const SEEDS: &str = "QUORATE_MUTANTS_SEEDS";
 
 /// Bugs that this many simulations catch are tried in every run of the tests.
-const SOON: u64 = 100;
+const MAX_QUICK_SIMULATIONS: u64 = 100;
 
 /// The test programs of the core, which has the directed tests.
 static PROGRAMS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
@@ -61,8 +61,8 @@ fn failing_in(program: &Path, bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<St
         .env("QUORATE_PLANTED", format!("{bug:?}"))
         .output()
         .unwrap();
-    let said = String::from_utf8(run.stdout).unwrap();
-    let names = said.lines().filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
+    let stdout = String::from_utf8(run.stdout).unwrap();
+    let names = stdout.lines().filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
     names.map(|name| name.rsplit("::").next().unwrap().to_owned()).collect()
 }
 
@@ -88,7 +88,9 @@ fn each_planted_bug_is_caught_as_the_documentation_says() {
         let failing = failing(*bug, &directed[&format!("{bug:?}")]);
         let caught: Vec<_> = failing.iter().map(|name| format!("`{name}`")).collect();
         let row = rows.iter().find(|row| row[0] == words.trim());
-        let soon = row.and_then(|row| row[2].parse::<u64>().ok()).filter(|&simulations| simulations <= SOON);
+        let soon = row
+            .and_then(|row| row[2].parse::<u64>().ok())
+            .filter(|&simulations| simulations <= MAX_QUICK_SIMULATIONS);
         let simulations = match (measured, soon) {
             (Some(seeds), _) => simulations_until_caught(*bug, seeds),
             (None, Some(soon)) => simulations_until_caught(*bug, 4 * soon),

@@ -94,7 +94,7 @@ impl<S: Copy + Eq + Hash> VisitedStates<S> {
     }
 
     fn first_place(&self, state: S) -> usize {
-        let mut mixer = Mixer(0);
+        let mut mixer = FastHasher(0);
         state.hash(&mut mixer);
         usize::try_from(mixer.finish() >> 8).unwrap_or_default() & (self.places.len() - 1)
     }
@@ -124,9 +124,9 @@ impl<S: Copy + Eq + Hash> VisitedStates<S> {
 }
 
 /// A hash function that is several times as fast as the standard one, which has to withstand chosen keys.
-struct Mixer(u64);
+struct FastHasher(u64);
 
-impl Hasher for Mixer {
+impl Hasher for FastHasher {
     fn write(&mut self, bytes: &[u8]) {
         for chunk in bytes.chunks(8) {
             let mut word = [0; 8];

@@ -1,8 +1,10 @@
 //! How each step changes a state, and which promise it breaks.
 
 use super::rules::{AttemptIndex, QUORUM, Rules, Step, Term};
-use super::state::{AttemptState, Bits, Grant, Phase, Shown, State, VOTERS, members, name, others, set};
-use super::voters::{Ask, RecordState};
+use super::state::{
+    AttemptState, Grant, ObservedTerms, Phase, State, VOTERS, VoterBits, members, name, others, set,
+};
+use super::voters::{ModelRequest, RecordState};
 use super::{Ttl, Variant};
 use crate::invariants::Invariant;
 
@@ -13,28 +15,31 @@ impl Rules {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
             Step::AsksMore(attempt, voter) => self.request_grant(state, attempt, voter),
             Step::GrantArrives(attempt, voter) => {
-                let granted =
-                    self.ask(state, voter, Ask::Grant(attempt, state.attempts[attempt].proposed_term));
+                let granted = self.send_request(
+                    state,
+                    voter,
+                    ModelRequest::Grant(attempt, state.attempts[attempt].proposed_term),
+                );
                 state.attempts[attempt].record_grant(voter, granted);
             }
             Step::NotifiedGrantArrives(attempt, voter) => {
-                let ask = Ask::NotifiedGrant(attempt, state.attempts[attempt].proposed_term);
+                let ask = ModelRequest::NotifiedGrant(attempt, state.attempts[attempt].proposed_term);
                 // A voter that refuses may be asked again.
-                if let Some(term) = self.ask(state, voter, ask) {
+                if let Some(term) = self.send_request(state, voter, ask) {
                     state.attempts[attempt].record_grant(voter, Some(term));
                 }
             }
             Step::RefusesGrant(attempt, voter) => {
                 self.wait_for(state, voter, attempt);
-                self.ask(state, voter, Ask::OutdatedGrant(attempt));
+                self.send_request(state, voter, ModelRequest::OutdatedGrant(attempt));
             }
             Step::RefusesAdopt(attempt, voter) => {
-                self.ask(state, voter, Ask::OutdatedAdopt(attempt));
+                self.send_request(state, voter, ModelRequest::OutdatedAdopt(attempt));
             }
             Step::HasQuorum(attempt, quorum) => return self.have_quorum(state, attempt, quorum),
             Step::ConfirmArrives(attempt, voter) => {
                 let now = &state.attempts[attempt];
-                let told = self.ask(state, voter, Ask::Confirm(attempt, now.term));
+                let told = self.send_request(state, voter, ModelRequest::Confirm(attempt, now.term));
                 // Silence is not agreement, and neither is another term.
                 if told == Some(state.attempts[attempt].term) {
                     state.attempts[attempt].confirmed |= 1 << voter;
@@ -43,15 +48,15 @@ impl Rules {
             Step::RoundEnds(attempt) => return self.end_round(state, attempt),
             Step::Fails(attempt) | Step::Ends(attempt) => state.attempts[attempt].give_up(),
             Step::ReleaseArrives(attempt, voter) => {
-                self.ask(state, voter, Ask::Release(attempt));
+                self.send_request(state, voter, ModelRequest::Release(attempt));
             }
             Step::Forgets(voter) => {
                 state.amnesias += 1;
-                state.told[voter] = [Shown::default(); VOTERS];
-                self.ask(state, voter, Ask::Forget);
+                state.told[voter] = [ObservedTerms::default(); VOTERS];
+                self.send_request(state, voter, ModelRequest::Forget);
             }
             Step::Joins(voter, floor, ttl) => {
-                self.ask(state, voter, Ask::Join(ttl, floor));
+                self.send_request(state, voter, ModelRequest::Join(ttl, floor));
             }
             Step::LeaderConfirms(attempt, voter) => self.renew(state, attempt, voter),
             Step::LeaderSeesAndConfirms(attempt, other, voter) => {
@@ -80,18 +85,18 @@ impl Rules {
     }
 
     /// Sends a request to a voter. If it changes the voter, requests that compare the earlier version will be refused.
-    fn ask(&mut self, state: &mut State, voter: usize, ask: Ask) -> Option<Term> {
-        let outcome = self.voters.ask(state.voters[voter], ask);
+    fn send_request(&mut self, state: &mut State, voter: usize, ask: ModelRequest) -> Option<Term> {
+        let outcome = self.voters.send_request(state.voters[voter], ask);
         if outcome.changed {
             state.attempts.iter_mut().for_each(|attempt| attempt.outdate(voter));
         }
         if std::mem::replace(&mut state.voters[voter], outcome.voter) != outcome.voter || outcome.changed {
-            self.record_told(state);
+            self.record_observed_terms(state);
         }
-        outcome.yes
+        outcome.acknowledged_term
     }
 
-    fn begin(&mut self, state: &mut State, attempt: AttemptIndex, asked: Bits, proposed_term: Term) {
+    fn begin(&mut self, state: &mut State, attempt: AttemptIndex, asked: VoterBits, proposed_term: Term) {
         let complete = |&other: &AttemptIndex| state.attempts[other].was_complete;
         let after = (0..attempt).filter(complete).fold(0, |after, other| after | 1 << other);
         let now = &mut state.attempts[attempt];
@@ -114,7 +119,7 @@ impl Rules {
                 return;
             }
             (RecordState::Young(ttl), _) => {
-                self.ask(state, voter, Ask::CountWaiting(ttl));
+                self.send_request(state, voter, ModelRequest::CountWaiting(ttl));
                 ttl
             }
             (RecordState::Held(..), Variant::OwnTtlObserved) => self.bounds.ttls[attempt],
@@ -122,13 +127,18 @@ impl Rules {
         };
         for (attempt, ttl) in state.attempts.iter_mut().zip(self.bounds.ttls) {
             if ttl <= waited {
-                attempt.outlast(voter);
+                attempt.expire_acknowledgements(voter);
             }
         }
     }
 
     /// W and M are known.
-    fn have_quorum(&mut self, state: &mut State, attempt: AttemptIndex, quorum: Bits) -> Option<Invariant> {
+    fn have_quorum(
+        &mut self,
+        state: &mut State,
+        attempt: AttemptIndex,
+        quorum: VoterBits,
+    ) -> Option<Invariant> {
         let now = &mut state.attempts[attempt];
         let granted = |voter: usize| match now.grants[voter] {
             Grant::Granted(term) => term,
@@ -173,11 +183,11 @@ impl Rules {
                 *grant = Grant::Refused;
             }
         }
-        self.broken_promise(state, attempt)
+        self.violated_invariant(state, attempt)
     }
 
     /// What is wrong now that this leadership is complete.
-    fn broken_promise(&self, state: &State, attempt: AttemptIndex) -> Option<Invariant> {
+    fn violated_invariant(&self, state: &State, attempt: AttemptIndex) -> Option<Invariant> {
         let now = &state.attempts[attempt];
         let other = &state.attempts[1 - attempt];
         let is_refused = other.was_complete && other.term > now.term;
@@ -195,15 +205,15 @@ impl Rules {
     }
 
     /// Records the terms and ttls that voters show now.
-    fn record_told(&self, state: &mut State) {
-        let tells = [0, 1, 2].map(|voter| self.view(state, voter).tells);
+    fn record_observed_terms(&self, state: &mut State) {
+        let floor_and_ttl = [0, 1, 2].map(|voter| self.view(state, voter).floor_and_ttl);
         for (voter, told) in state.told.iter_mut().enumerate() {
-            if tells[voter].is_some() {
-                *told = [Shown::default(); VOTERS];
+            if floor_and_ttl[voter].is_some() {
+                *told = [ObservedTerms::default(); VOTERS];
                 continue;
             }
             for other in others(voter) {
-                if let Some(shown) = tells[other] {
+                if let Some(shown) = floor_and_ttl[other] {
                     told[other].add(shown);
                 }
                 if self.variant == Variant::EarlyReseedReads {
@@ -216,7 +226,7 @@ impl Rules {
 
     fn renew(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         let term = state.attempts[attempt].term;
-        let confirmed = self.ask(state, voter, Ask::Confirm(attempt, term));
+        let confirmed = self.send_request(state, voter, ModelRequest::Confirm(attempt, term));
         let now = &mut state.attempts[attempt];
         if confirmed.is_none() {
             return;
@@ -248,7 +258,7 @@ impl Rules {
     fn adopt(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         let term = state.attempts[attempt].adopts[voter] - 1;
         state.attempts[attempt].adopts[voter] = 0;
-        let adopted = self.ask(state, voter, Ask::Adopt(attempt, term));
+        let adopted = self.send_request(state, voter, ModelRequest::Adopt(attempt, term));
         if adopted.is_some() && state.attempts[attempt].phase == Phase::Leading {
             state.attempts[attempt].ledger |= 1 << voter;
         }
@@ -284,7 +294,7 @@ impl AttemptState {
     }
 
     /// Ends what relies on this voter's earlier acknowledgements.
-    fn outlast(&mut self, voter: usize) {
+    fn expire_acknowledgements(&mut self, voter: usize) {
         let place = 1 << voter;
         let took = matches!(self.grants[voter], Grant::Granted(_));
         match self.phase {

@@ -1,7 +1,7 @@
 //! A counterexample for people.
 
 use super::rules::{Rules, Step};
-use super::state::{AttemptState, Bits, Grant, Packed, Phase, State, VOTERS};
+use super::state::{AttemptState, Grant, Packed, Phase, State, VOTERS, VoterBits};
 use super::voters::{RecordState, View};
 use crate::invariants::Invariant;
 
@@ -27,11 +27,11 @@ pub(super) fn path(rules: &mut Rules, states: &[Packed], promise: Invariant) -> 
 fn step_to(
     rules: &mut Rules,
     state: &State,
-    is_it: impl Fn(&State, Option<Invariant>) -> bool,
+    predicate: impl Fn(&State, Option<Invariant>) -> bool,
 ) -> Option<(Step, State)> {
     let mut found = None;
     rules.for_each_step(state, |step, next, breaks| {
-        if found.is_none() && is_it(&next, breaks) {
+        if found.is_none() && predicate(&next, breaks) {
             found = Some((step, next));
         }
     });
@@ -136,7 +136,7 @@ fn name(voter: usize) -> String {
     format!("v{voter}")
 }
 
-fn names(bits: Bits) -> String {
+fn names(bits: VoterBits) -> String {
     let named: Vec<_> = (0..VOTERS).filter(|&voter| bits & (1 << voter) != 0).map(name).collect();
     named.join(" and ")
 }

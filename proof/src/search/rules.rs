@@ -1,6 +1,6 @@
 //! The rules of protocol.md §4 for candidates, written for a search without time: what may happen next in a state.
 
-use super::state::{Bits, Grant, Phase, Shown, State, VOTERS, members, others, set};
+use super::state::{Grant, ObservedTerms, Phase, State, VOTERS, VoterBits, members, others, set};
 use super::voters::{RecordState, View, Voters};
 use super::{Bounds, Ttl, Variant};
 use crate::invariants::Invariant;
@@ -17,7 +17,7 @@ pub(super) const QUORUM: u32 = 2;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     /// The attempt asks these voters, and proposes this term.
-    Begins(AttemptIndex, Bits, Term),
+    Begins(AttemptIndex, VoterBits, Term),
     /// It asks one more.
     AsksMore(AttemptIndex, usize),
     GrantArrives(AttemptIndex, usize),
@@ -29,7 +29,7 @@ pub(super) enum Step {
     RefusesGrant(AttemptIndex, usize),
     RefusesAdopt(AttemptIndex, usize),
     /// The grants of these voters were received first.
-    HasQuorum(AttemptIndex, Bits),
+    HasQuorum(AttemptIndex, VoterBits),
     ConfirmArrives(AttemptIndex, usize),
     /// All of W have confirmed the term.
     RoundEnds(AttemptIndex),
@@ -88,7 +88,7 @@ impl Rules {
             if state.amnesias < self.bounds.amnesias {
                 steps.push(Step::Forgets(voter));
             }
-            if self.view(state, voter).tells.is_none() {
+            if self.view(state, voter).floor_and_ttl.is_none() {
                 self.possible_joins(state, voter, &mut steps);
             }
         }
@@ -103,14 +103,15 @@ impl Rules {
         let ttl = if is_passed_on { one.shortest_ttl().max(other.shortest_ttl()) } else { Ttl::Short };
         let is_largest =
             |&term: &Term| one.has_up_to(term) && other.has_up_to(term) && (one.has(term) || other.has(term));
-        steps.extend((0..Shown::TERMS).filter(is_largest).map(|floor| Step::Joins(voter, floor, ttl)));
+        steps
+            .extend((0..ObservedTerms::TERMS).filter(is_largest).map(|floor| Step::Joins(voter, floor, ttl)));
     }
 
     /// Grants and adopts that say something false about the record.
     fn possible_without_basis(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
         let now = &state.attempts[attempt];
         for voter in 0..VOTERS {
-            if self.bounds.notifications && self.may_ask_more(state, attempt, voter) {
+            if self.bounds.notifications && self.may_request_more_grants(state, attempt, voter) {
                 steps.push(Step::NotifiedGrantArrives(attempt, voter));
             }
             // A voter with a holder refuses without a pin.
@@ -123,7 +124,7 @@ impl Rules {
         }
     }
 
-    fn may_ask_more(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {
+    fn may_request_more_grants(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {
         let now = &state.attempts[attempt];
         matches!(now.phase, Phase::Granting | Phase::Leading)
             && now.grants[voter] == Grant::NotAsked
@@ -133,10 +134,11 @@ impl Rules {
     fn possible_of_attempt(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
         let now = &state.attempts[attempt];
         match now.phase {
-            Phase::Idle => self.possible_beginnings(state, attempt, steps),
+            Phase::Idle => self.possible_attempt_starts(state, attempt, steps),
             Phase::Granting => {
                 let granted = set(|voter| matches!(now.grants[voter], Grant::Granted(_)));
-                let quorums = (1..1 << VOTERS).filter(|quorum: &Bits| quorum.count_ones() == self.quorum());
+                let quorums =
+                    (1..1 << VOTERS).filter(|quorum: &VoterBits| quorum.count_ones() == self.quorum());
                 steps.extend(
                     quorums
                         .filter(|quorum| quorum & !granted == 0)
@@ -161,7 +163,7 @@ impl Rules {
             }
         }
         if self.bounds.heals {
-            let more = (0..VOTERS).filter(|&voter| self.may_ask_more(state, attempt, voter));
+            let more = (0..VOTERS).filter(|&voter| self.may_request_more_grants(state, attempt, voter));
             steps.extend(more.map(|voter| Step::AsksMore(attempt, voter)));
         }
         let grants = (0..VOTERS).filter(|&voter| now.grants[voter] == Grant::UnderWay);
@@ -171,19 +173,19 @@ impl Rules {
     }
 
     /// Attempts begin in the order of their numbers. A candidate may know larger terms than the voters that it asks.
-    fn possible_beginnings(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
+    fn possible_attempt_starts(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
         if attempt > 0 && state.attempts[attempt - 1].phase == Phase::Idle {
             return;
         }
         let eligible = set(|voter| self.is_eligible(state, voter, attempt));
-        let term = |voters: Bits| {
+        let term = |voters: VoterBits| {
             members(voters).map(|voter| self.view(state, voter).term).max().unwrap_or_default()
         };
         let largest = term((1 << VOTERS) - 1);
         // After a notification a candidate begins with one voter.
         let min = if self.bounds.notifications { 1 } else { self.quorum() };
         for asked in
-            (1..1 << VOTERS).filter(|asked: &Bits| asked & !eligible == 0 && asked.count_ones() >= min)
+            (1..1 << VOTERS).filter(|asked: &VoterBits| asked & !eligible == 0 && asked.count_ones() >= min)
         {
             steps.push(Step::Begins(attempt, asked, term(asked) + 1));
             if self.bounds.heals && term(asked) < largest {

@@ -14,14 +14,14 @@ pub(super) type Packed = [u64; 4];
 pub(super) const VOTER_BITS: usize = 12;
 
 /// Some of the voters.
-pub(super) type Bits = u8;
+pub(super) type VoterBits = u8;
 
 /// What a voter has shown at any instant of some time: which terms, and whether a short `:told`. A floor may combine any
 /// of these terms with that ttl, which is more than the polls of a candidate can.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Shown(u16);
+pub(super) struct ObservedTerms(u16);
 
-impl Shown {
+impl ObservedTerms {
     /// Terms are below this. Each has a bit, and the next one is for the ttl.
     pub(super) const TERMS: Term = 11;
     const BITS: usize = Self::TERMS as usize + 1;
@@ -77,28 +77,28 @@ pub(super) struct AttemptState {
     pub(super) proposed_term: Term,
     pub(super) grants: [Grant; VOTERS],
     /// W.
-    pub(super) electors: Bits,
+    pub(super) electors: VoterBits,
     /// M; kept after the end of a complete leadership.
     pub(super) term: Term,
     pub(super) was_complete: bool,
     /// Which of W have confirmed in the present round.
-    pub(super) confirmed: Bits,
+    pub(super) confirmed: VoterBits,
     /// Another candidate has waited for a voter of this attempt, which is then too late to lead.
     pub(super) expired: bool,
     pub(super) believes: bool,
     /// The voters that the validity relies on.
-    pub(super) support: Bits,
+    pub(super) support: VoterBits,
     /// The ledger: voters that this ballot is known to hold.
-    pub(super) ledger: Bits,
+    pub(super) ledger: VoterBits,
     /// Of the present renewal: the voters that were in the ledger when it was sent, and that have acknowledged.
-    pub(super) renewal: (Bits, Bits),
+    pub(super) renewal: (VoterBits, VoterBits),
     /// The voter to be adopted, plus 1, while it is unchanged; and the voters that have confirmed since it was seen.
     pub(super) target: u8,
-    pub(super) fresh: Bits,
+    pub(super) fresh: VoterBits,
     /// Adopts under way, with their terms plus 1, to voters that have not changed.
     pub(super) adopts: [Term; VOTERS],
     /// Which attempts were complete when this began.
-    pub(super) after: Bits,
+    pub(super) after: VoterBits,
 }
 
 /// A state of the search.
@@ -108,7 +108,7 @@ pub(super) struct State {
     pub(super) attempts: [AttemptState; MAX_ATTEMPTS],
     /// For each voter without a floor: what each other voter has shown since the data was lost. A candidate
     /// may have read any of it, and may be about to send it as a floor.
-    pub(super) told: [[Shown; VOTERS]; VOTERS],
+    pub(super) told: [[ObservedTerms; VOTERS]; VOTERS],
     pub(super) amnesias: u8,
 }
 
@@ -129,7 +129,7 @@ impl State {
         Self {
             voters: [voters.free(); VOTERS],
             attempts: [AttemptState::default(); MAX_ATTEMPTS],
-            told: [[Shown::default(); VOTERS]; VOTERS],
+            told: [[ObservedTerms::default(); VOTERS]; VOTERS],
             amnesias: 0,
         }
     }
@@ -212,7 +212,7 @@ impl State {
         let told = &self.told;
         for [one, other] in [[told[voter][one], told[voter][other]], [told[one][voter], told[other][voter]]] {
             for shown in [one.min(other), one.max(other)] {
-                all = (all << Shown::BITS) | u128::from(shown.0);
+                all = (all << ObservedTerms::BITS) | u128::from(shown.0);
             }
         }
         all
@@ -220,7 +220,8 @@ impl State {
 
     /// The voter at each place is the one that `order` names.
     fn renamed(&self, order: [usize; VOTERS]) -> Self {
-        let bits = |bits: Bits| (0..VOTERS).fold(0, |sum, place| sum | ((bits >> order[place]) & 1) << place);
+        let bits =
+            |bits: VoterBits| (0..VOTERS).fold(0, |sum, place| sum | ((bits >> order[place]) & 1) << place);
         let name = |voter: u8| {
             let place = order.iter().position(|&old| old + 1 == usize::from(voter));
             place.map_or(0, |place| u8::try_from(place + 1).unwrap_or_default())
@@ -248,7 +249,7 @@ impl State {
         packer.put(self.amnesias.into(), 2);
         for (voter, told) in self.told.iter().enumerate() {
             for other in others(voter) {
-                packer.put(told[other].0.into(), Shown::BITS);
+                packer.put(told[other].0.into(), ObservedTerms::BITS);
             }
         }
         for attempt in &self.attempts {
@@ -261,10 +262,11 @@ impl State {
         let mut reader = Packer { words: packed, at: 0 };
         let voters = [(); VOTERS].map(|()| VoterId::try_from(reader.take(VOTER_BITS)).unwrap_or_default());
         let amnesias = reader.small(2);
-        let mut told = [[Shown::default(); VOTERS]; VOTERS];
+        let mut told = [[ObservedTerms::default(); VOTERS]; VOTERS];
         for (voter, told) in told.iter_mut().enumerate() {
             for other in others(voter) {
-                told[other] = Shown(u16::try_from(reader.take(Shown::BITS)).unwrap_or_default());
+                told[other] =
+                    ObservedTerms(u16::try_from(reader.take(ObservedTerms::BITS)).unwrap_or_default());
             }
         }
         let attempts = [(); MAX_ATTEMPTS].map(|()| AttemptState::unpack(&mut reader));
@@ -416,7 +418,7 @@ impl Packer {
 }
 
 /// The voters of a set.
-pub(super) fn members(bits: Bits) -> impl Iterator<Item = usize> {
+pub(super) fn members(bits: VoterBits) -> impl Iterator<Item = usize> {
     (0..VOTERS).filter(move |&voter| bits & (1 << voter) != 0)
 }
 
@@ -426,7 +428,7 @@ pub(super) fn others(voter: usize) -> [usize; 2] {
 }
 
 /// The set of the voters for which `is_in` is true.
-pub(super) fn set(is_in: impl Fn(usize) -> bool) -> Bits {
+pub(super) fn set(is_in: impl Fn(usize) -> bool) -> VoterBits {
     (0..VOTERS).filter(|&voter| is_in(voter)).fold(0, |bits, voter| bits | 1 << voter)
 }
 

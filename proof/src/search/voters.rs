@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_proto::{
-    Ballot, GrantTerm, Mutation, Observation, Operation, RecordVersion, ServerLife, VoterResponse,
+    Ballot, GrantTerm, Mutation, Observation, Operation, RecordVersion, ServerRunId, VoterResponse,
     observer_wait,
 };
 
@@ -16,7 +16,7 @@ use super::state::{MAX_ATTEMPTS, VOTER_BITS};
 
 const CALLER: Caller<'static> = Caller { lists: "a,b,c", voter: "a", election: "n" };
 pub(super) const SERVER: Server =
-    Server::primary(ServerLife { process: [1; 20], history: [1; 20] }, 1_700_000_000_000_000);
+    Server::primary(ServerRunId { process: [1; 20], history: [1; 20] }, 1_700_000_000_000_000);
 
 /// The number of a memory.
 pub(super) type VoterId = u16;
@@ -24,11 +24,11 @@ pub(super) type VoterId = u16;
 /// Terms of a search are below this.
 const TERMS: usize = 16;
 /// How many different requests there are: ten kinds, for each attempt or ttl, and each term.
-const ASKS: usize = 10 * MAX_ATTEMPTS * TERMS;
+const REQUEST_COUNT: usize = 10 * MAX_ATTEMPTS * TERMS;
 
 /// A request to a voter. One that compares a version names the present one, unless it is *outdated*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ask {
+pub(super) enum ModelRequest {
     Grant(AttemptIndex, Term),
     /// Says that the record is released, whether it is or not.
     NotifiedGrant(AttemptIndex, Term),
@@ -46,7 +46,7 @@ pub(super) enum Ask {
     Forget,
 }
 
-impl Ask {
+impl ModelRequest {
     /// Its index among all requests.
     fn place(self) -> usize {
         let (kind, whose, term) = match self {
@@ -71,7 +71,7 @@ impl Ask {
 pub(super) struct RequestOutcome {
     pub(super) voter: VoterId,
     /// The voter's term, if it has granted or confirmed.
-    pub(super) yes: Option<Term>,
+    pub(super) acknowledged_term: Option<Term>,
     /// Whether instance or version have changed.
     pub(super) changed: bool,
 }
@@ -84,7 +84,7 @@ pub(super) struct View {
     /// The largest term that it has stored for the election, or a floor above it.
     pub(super) term: Term,
     /// What a voter without a floor can get from it: `:highest` and `:told`. `None`: it has no floor itself.
-    pub(super) tells: Option<(Term, Ttl)>,
+    pub(super) floor_and_ttl: Option<(Term, Ttl)>,
 }
 
 /// The election's record at a voter.
@@ -107,7 +107,7 @@ pub(super) struct Voters {
     views: Vec<View>,
     numbers: HashMap<VoterModel, VoterId>,
     /// For each memory, the outcome of each request that was sent before.
-    outcomes: Vec<[Option<RequestOutcome>; ASKS]>,
+    outcomes: Vec<[Option<RequestOutcome>; REQUEST_COUNT]>,
 }
 
 impl Voters {
@@ -122,7 +122,9 @@ impl Voters {
     /// A voter with an old memory at which the name is free, and that has heard of no long ttl.
     pub(super) fn free(&mut self) -> VoterId {
         let mut memory = VoterModel::new(self.planted);
-        for ask in [Ask::Forget, Ask::Join(Ttl::Short, 0), Ask::CountWaiting(Ttl::Long)] {
+        for ask in
+            [ModelRequest::Forget, ModelRequest::Join(Ttl::Short, 0), ModelRequest::CountWaiting(Ttl::Long)]
+        {
             self.apply(&mut memory, ask);
         }
         self.number(memory)
@@ -133,7 +135,7 @@ impl Voters {
     }
 
     /// Applies a request with the product's model.
-    pub(super) fn ask(&mut self, voter: VoterId, ask: Ask) -> RequestOutcome {
+    pub(super) fn send_request(&mut self, voter: VoterId, ask: ModelRequest) -> RequestOutcome {
         let index = usize::from(voter);
         let place = ask.place();
         if let Some(outcome) = self.outcomes[index][place] {
@@ -141,22 +143,28 @@ impl Voters {
         }
         let mut memory = self.memories[index].clone();
         let before = observed(&memory).seen;
-        let yes = self.apply(&mut memory, ask);
+        let acknowledged_term = self.apply(&mut memory, ask);
         let after = observed(&memory).seen;
-        let changed = ask == Ask::Forget || after.version != before.version;
-        assert!(ask == Ask::Forget || after.version >= before.version, "a version must not fall: {ask:?}");
-        assert!(changed || yes.is_none(), "a candidate that watches a voter must see a renewal: {ask:?}");
-        if yes.is_some() {
+        let changed = ask == ModelRequest::Forget || after.version != before.version;
+        assert!(
+            ask == ModelRequest::Forget || after.version >= before.version,
+            "a version must not fall: {ask:?}"
+        );
+        assert!(
+            changed || acknowledged_term.is_none(),
+            "a candidate that watches a voter must see a renewal: {ask:?}"
+        );
+        if acknowledged_term.is_some() {
             // If the name is released and keeps its record, nobody has to wait for it. So the memory may count as old.
-            self.apply(&mut memory, Ask::CountWaiting(Ttl::Long));
+            self.apply(&mut memory, ModelRequest::CountWaiting(Ttl::Long));
         }
-        let outcome = RequestOutcome { voter: self.number(memory), yes, changed };
+        let outcome = RequestOutcome { voter: self.number(memory), acknowledged_term, changed };
         self.outcomes[index][place] = Some(outcome);
         outcome
     }
 
     fn number(&mut self, mut memory: VoterModel) -> VoterId {
-        memory.forget_history(self.longest_ttl().duration());
+        memory.canonicalize(self.longest_ttl().duration());
         memory.drop_keys();
         if let Some(&number) = self.numbers.get(&memory) {
             return number;
@@ -168,9 +176,9 @@ impl Voters {
         self.views.push(View {
             records: [0, 1].map(|attempt| self.record(&memory, attempt)),
             term: small(shown.term),
-            tells: shown.memory.has_floor.then_some(told),
+            floor_and_ttl: shown.memory.has_floor.then_some(told),
         });
-        self.outcomes.push([None; ASKS]);
+        self.outcomes.push([None; REQUEST_COUNT]);
         self.memories.push(memory.clone());
         self.numbers.insert(memory, number);
         number
@@ -189,9 +197,9 @@ impl Voters {
         let grants_after = |wait: Option<Ttl>| {
             let mut memory = memory.clone();
             if let Some(ttl) = wait {
-                self.apply(&mut memory, Ask::CountWaiting(ttl));
+                self.apply(&mut memory, ModelRequest::CountWaiting(ttl));
             }
-            self.apply(&mut memory, Ask::Grant(attempt, 1)).is_some()
+            self.apply(&mut memory, ModelRequest::Grant(attempt, 1)).is_some()
         };
         if grants_after(None) {
             return RecordState::Free;
@@ -201,8 +209,8 @@ impl Voters {
     }
 
     /// Returns the voter's term, if it has granted or confirmed.
-    fn apply(&self, memory: &mut VoterModel, ask: Ask) -> Option<Term> {
-        if ask == Ask::Forget {
+    fn apply(&self, memory: &mut VoterModel, ask: ModelRequest) -> Option<Term> {
+        if ask == ModelRequest::Forget {
             memory.flush();
         }
         let operation = self.operation(ask, &observed(memory));
@@ -212,7 +220,7 @@ impl Voters {
         }
     }
 
-    fn operation(&self, ask: Ask, shown: &Observation) -> Operation {
+    fn operation(&self, ask: ModelRequest, shown: &Observation) -> Operation {
         let seen = shown.seen;
         let waited = shown.memory.waited;
         let outdated = RecordVersion { version: seen.version + 1, ..seen };
@@ -227,24 +235,24 @@ impl Voters {
             Operation::Join { instance, floor, add, waited, ttl, unused_for: Duration::ZERO }
         };
         match ask {
-            Ask::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(term.into())),
-            Ask::NotifiedGrant(attempt, term) => {
+            ModelRequest::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(term.into())),
+            ModelRequest::NotifiedGrant(attempt, term) => {
                 grant(attempt, RecordVersion { released: true, ..seen }, GrantTerm::Proposed(term.into()))
             }
-            Ask::OutdatedGrant(attempt) => grant(attempt, outdated, GrantTerm::Proposed(0)),
-            Ask::Adopt(attempt, term) => grant(attempt, seen, GrantTerm::Adopt(term.into())),
-            Ask::OutdatedAdopt(attempt) => grant(attempt, outdated, GrantTerm::Adopt(0)),
-            Ask::Confirm(attempt, term) => {
+            ModelRequest::OutdatedGrant(attempt) => grant(attempt, outdated, GrantTerm::Proposed(0)),
+            ModelRequest::Adopt(attempt, term) => grant(attempt, seen, GrantTerm::Adopt(term.into())),
+            ModelRequest::OutdatedAdopt(attempt) => grant(attempt, outdated, GrantTerm::Adopt(0)),
+            ModelRequest::Confirm(attempt, term) => {
                 let ttl = self.ttls[attempt].duration();
                 Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl }
             }
-            Ask::Release(attempt) => Operation::Release { ballot: ballot(attempt) },
-            Ask::Join(ttl, floor) => join(Some(floor.into()), ttl, Duration::ZERO),
-            Ask::CountWaiting(ttl) => {
+            ModelRequest::Release(attempt) => Operation::Release { ballot: ballot(attempt) },
+            ModelRequest::Join(ttl, floor) => join(Some(floor.into()), ttl, Duration::ZERO),
+            ModelRequest::CountWaiting(ttl) => {
                 let age = observer_wait(ttl.min(self.longest_ttl()).duration());
                 join(None, ttl, age.saturating_sub(waited))
             }
-            Ask::Forget => Operation::observe(Some(0)),
+            ModelRequest::Forget => Operation::observe(Some(0)),
         }
     }
 }

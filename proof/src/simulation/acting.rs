@@ -9,14 +9,14 @@ use quorate_proto::{
 use super::{Fault, Simulation, SimulationEvent, Trace};
 use crate::client::{Client, Protocol};
 use crate::coverage::Reached;
-use crate::host::{Belief, ObservedAttempt};
+use crate::host::{BelievedLeadership, ObservedAttempt};
 use crate::invariants::Invariant;
 
 impl Simulation {
     /// Carries out an action. `shown_holder` is the holder in the observation just handled, if it was one.
     pub(super) fn act(&mut self, host: usize, action: &Action, shown_holder: Option<Ballot>) {
         match *action {
-            Action::Ask { id, voter, ref request } => {
+            Action::SendRequest { id, voter, ref request } => {
                 self.watch_request(host, request, shown_holder);
                 self.send(host, voter, id, request);
             }
@@ -65,7 +65,7 @@ impl Simulation {
         {
             // A clock that is ahead is harmless until a floor is taken from it.
             let wall = self.hosts[host].wall;
-            self.lied |= wall.off_us > 1_000_000 && term >= wall.read_us(self.now_ns) / 1000;
+            self.had_wrong_wall_clock |= wall.off_us > 1_000_000 && term >= wall.read_us(self.now_ns) / 1000;
         }
         let lacks_floors =
             matches!(request.operation, Operation::Join { .. }) && self.lacks_floors(host, request);
@@ -118,7 +118,7 @@ impl Simulation {
 
     /// For a reset, or a join that is not a reseed: after a wrong wall clock the floor may be below earlier terms.
     fn watch_floor(&mut self, floor: Term) {
-        if !self.lied {
+        if !self.had_wrong_wall_clock {
             return;
         }
         let lost = self.elections.iter_mut().filter_map(|name| name.begin_above(floor).then_some(()));
@@ -130,10 +130,11 @@ impl Simulation {
     fn on_elected(&mut self, host: usize, term: Term, until: Moment) {
         let elected = &mut self.hosts[host];
         let name = &mut self.elections[elected.election];
-        let until_ns = elected.when_over(until);
+        let until_ns = elected.expiry_true_ns(until);
         name.leaderships += 1;
         let leadership = name.leaderships;
-        elected.belief = Some(Belief { leadership, term, ballot: elected.ballot, until, until_ns });
+        elected.belief =
+            Some(BelievedLeadership { leadership, term, ballot: elected.ballot, until, until_ns });
         elected.work_running = true;
         elected.refused_since_ns = None;
         let life = elected.life;
@@ -157,7 +158,7 @@ impl Simulation {
                 Reached::LockTaken
             });
         }
-        if self.servers.iter().any(|server| server.is_odd) {
+        if self.servers.iter().any(|server| server.has_mismatched_list) {
             self.coverage.note(Reached::ElectedNextToOdd);
         }
         self.note(Trace::Changes, || format!("c{host} ELECTED, term {term}"));
@@ -172,7 +173,7 @@ impl Simulation {
         self.check_promise(host);
         // The leader claims the resource first.
         self.event_queue.add(self.now_ns, SimulationEvent::Acts { host, life });
-        if self.comes_and_goes(host) {
+        if self.exits_after_job(host) {
             let leaves_ns = self.now_ns + self.rng.below(self.base_ttl_ns);
             self.event_queue.add(leaves_ns, SimulationEvent::Leaves { host, life });
         }
@@ -180,7 +181,7 @@ impl Simulation {
 
     fn on_extended(&mut self, host: usize, until: Moment) {
         let extended = &mut self.hosts[host];
-        let until_ns = extended.when_over(until);
+        let until_ns = extended.expiry_true_ns(until);
         if let Some(belief) = &mut extended.belief {
             (belief.until, belief.until_ns) = (until, until_ns);
         }

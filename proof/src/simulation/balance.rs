@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
+use quorate_proto::balance::{BalanceAction, Balancer, MemberId, Members, ObservedLeader};
 use quorate_proto::{Cooldown, Event};
 
 use super::{Simulation, SimulationEvent};
@@ -14,7 +14,7 @@ use crate::names::MAX_ELECTIONS;
 use crate::rng::Rng;
 
 /// In how many of 1000 cases a member's knowledge is right.
-const KNOWN: u64 = 500;
+const CORRECT_VIEW_PER_MILLE: u64 = 500;
 
 pub(super) struct Group {
     rng: Rng,
@@ -31,18 +31,22 @@ impl Group {
 
     fn members(&mut self) -> Members {
         let all = 0..self.balancers.len() as MemberId;
-        let is_right = self.rng.happens(KNOWN);
-        all.filter(|_| is_right || self.rng.happens(KNOWN)).map(|member| (member, 1)).collect()
+        let is_right = self.rng.happens(CORRECT_VIEW_PER_MILLE);
+        all.filter(|_| is_right || self.rng.happens(CORRECT_VIEW_PER_MILLE))
+            .map(|member| (member, 1))
+            .collect()
     }
 
-    fn seen(&mut self, leader: Option<usize>) -> Seen {
+    fn seen(&mut self, leader: Option<usize>) -> ObservedLeader {
         let anybody = self.rng.index(self.balancers.len()) as MemberId;
         match leader {
-            Some(leader) if self.rng.happens(KNOWN) => Seen::Led(leader as MemberId),
-            None if self.rng.happens(KNOWN) => Seen::Free,
-            _ if self.rng.happens(KNOWN) => Seen::Led(anybody),
-            _ if self.rng.happens(KNOWN) => Seen::Free,
-            _ => Seen::Unclear,
+            Some(leader) if self.rng.happens(CORRECT_VIEW_PER_MILLE) => {
+                ObservedLeader::Led(leader as MemberId)
+            }
+            None if self.rng.happens(CORRECT_VIEW_PER_MILLE) => ObservedLeader::Free,
+            _ if self.rng.happens(CORRECT_VIEW_PER_MILLE) => ObservedLeader::Led(anybody),
+            _ if self.rng.happens(CORRECT_VIEW_PER_MILLE) => ObservedLeader::Free,
+            _ => ObservedLeader::Unclear,
         }
     }
 }
@@ -75,11 +79,11 @@ impl Simulation {
                 let Some(host) = self.host_of(member, name) else { continue };
                 let leads = leaders[name] == Some(member);
                 match order {
-                    Order::Campaign => self.tell_if_awake(host, Event::Campaign),
+                    BalanceAction::Campaign => self.notify_if_awake(host, Event::Campaign),
                     // A member that leads goes on until it is told to hand over.
-                    Order::Watch if leads => {}
-                    Order::Watch | Order::HandOver => {
-                        self.tell_if_awake(host, Event::Resign { cooldown: Cooldown::ForGood });
+                    BalanceAction::Watch if leads => {}
+                    BalanceAction::Watch | BalanceAction::HandOver => {
+                        self.notify_if_awake(host, Event::Resign { cooldown: Cooldown::Indefinite });
                     }
                 }
             }

@@ -12,7 +12,7 @@ use crate::coverage::Reached;
 use crate::fault_rates::FaultKind;
 
 /// The host that meets a limit.
-const MISLED: usize = 1;
+const MISCONFIGURED_HOST: usize = 1;
 
 impl Fault {
     /// The change of voters that belongs to it.
@@ -23,7 +23,7 @@ impl Fault {
 
     /// Whether the operator forgets to configure this host.
     pub(super) fn forgets_host(self, host: usize) -> bool {
-        self.change().is_some() && host == MISLED
+        self.change().is_some() && host == MISCONFIGURED_HOST
     }
 }
 
@@ -37,14 +37,16 @@ impl FaultKind {
 impl Simulation {
     /// Whether a server refuses this request, because its sender's configuration is out of date. Connections
     /// with another list of voters were closed when the faults ended.
-    pub(super) fn is_locked_out(&mut self, asked: &RequestInTransit, server: usize) -> bool {
-        let Some(change) = &self.change else { return self.healed_ns.is_some() && asked.electorate != 0 };
+    pub(super) fn is_locked_out(&mut self, in_transit: &RequestInTransit, server: usize) -> bool {
+        let Some(change) = &self.change else {
+            return self.healed_ns.is_some() && in_transit.electorate != 0;
+        };
         if self.healed_ns.is_some() {
-            return !self.is_up_to_date(asked.electorate);
+            return !self.is_up_to_date(in_transit.electorate);
         }
-        let lists = self.electorates[asked.electorate].lists;
+        let lists = self.electorates[in_transit.electorate].lists;
         let list = VoterList::new(lists.former, lists.present);
-        let list = asked.request.list.map_or(list, |version| list.at(version));
+        let list = in_transit.request.list.map_or(list, |version| list.at(version));
         let would_mislead = |(number, plan): (usize, &ChangePlan)| {
             let text = &self.electorates[both_lists(number)].text;
             let lacks_mark = |&server: &usize| {
@@ -58,7 +60,7 @@ impl Simulation {
             let former = plan.lists.former;
             // A forgotten program may give the former voters a floor, as it does for a name of its own.
             let is_lease =
-                matches!(asked.request.operation, Operation::Grant { .. } | Operation::Confirm { .. });
+                matches!(in_transit.request.operation, Operation::Grant { .. } | Operation::Confirm { .. });
             let is_harmless = lists.former.is_empty() && !is_lease;
             plan.progress >= Progress::Marked
                 && lists != plan.lists
@@ -86,9 +88,11 @@ impl Simulation {
     }
 
     /// After 1 to 3 the original server restarts empty, and a host that was forgotten finds it first.
-    pub(super) fn forget_the_mark(&mut self) {
+    pub(super) fn wipe_former_voter(&mut self) {
         if self.change.as_ref().is_some_and(|change| change.plans[0].progress == Progress::Done) {
-            (0..self.hosts.len()).filter(|&host| host != MISLED).for_each(|host| self.isolate(host, 0..1));
+            (0..self.hosts.len())
+                .filter(|&host| host != MISCONFIGURED_HOST)
+                .for_each(|host| self.isolate(host, 0..1));
             self.servers[0].memory.flush();
             self.servers[0].restart(&mut self.rng, self.now_ns);
         }
@@ -97,8 +101,8 @@ impl Simulation {
     /// Before 1 to 3 a host gets the present list alone, and does not reach the original server.
     pub(super) fn give_present_list_early(&mut self) {
         let Some(change) = &mut self.change else { return };
-        change.configured[MISLED] = both_lists(0) + 1;
-        self.cuts[MISLED][0] = [u64::MAX; 2];
+        change.configured[MISCONFIGURED_HOST] = both_lists(0) + 1;
+        self.cuts[MISCONFIGURED_HOST][0] = [u64::MAX; 2];
     }
 
     fn is_up_to_date(&self, electorate: usize) -> bool {

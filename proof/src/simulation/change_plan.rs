@@ -62,12 +62,12 @@ impl ChangeKind {
             Self::ThreeOthers => (&[0, 1, 2], &[3, 4, 5]),
             Self::Gone | Self::Rivals => (&[0, 1, 2], &[0, 1, 3]),
         };
-        let first = ChangePlan::drawn(rng, former, present);
+        let first = ChangePlan::random(rng, former, present);
         match self {
             Self::Gone => vec![ChangePlan { gone: [2].into_iter().collect(), ..first }],
-            Self::Rivals => vec![first, ChangePlan::drawn(rng, former, &[4])],
+            Self::Rivals => vec![first, ChangePlan::random(rng, former, &[4])],
             _ if rng.happens(400) => {
-                vec![first, ChangePlan { number: 4, ..ChangePlan::drawn(rng, present, former) }]
+                vec![first, ChangePlan { number: 4, ..ChangePlan::random(rng, present, former) }]
             }
             _ => vec![first],
         }
@@ -98,7 +98,7 @@ pub(super) struct ChangePlan {
 }
 
 impl ChangePlan {
-    fn drawn(rng: &mut Rng, former: &[usize], present: &[usize]) -> Self {
+    fn random(rng: &mut Rng, former: &[usize], present: &[usize]) -> Self {
         let set = |servers: &[usize]| servers.iter().copied().collect();
         Self {
             lists: Configuration { former: set(former), present: set(present) },

@@ -62,7 +62,7 @@ pub(super) fn both_lists(plan: usize) -> usize {
 
 impl Change {
     /// Adds the hosts for the command, and the electorates of the change.
-    pub(super) fn drawn(
+    pub(super) fn random(
         setting: &Scenario,
         hosts: &mut Vec<Host>,
         electorates: &mut Vec<Electorate>,
@@ -78,7 +78,7 @@ impl Change {
         let lists = plans.iter().flat_map(|plan| [plan.lists, Configuration::of(plan.lists.present)]);
         electorates.extend(lists.map(Electorate::of));
         for _ in 0..COMMANDS {
-            hosts.push(Host { is_retired: true, ..Host::drawn(&mut rng, hosts[0].ttl, RATE_BOUND_PPM) });
+            hosts.push(Host { is_retired: true, ..Host::random(&mut rng, hosts[0].ttl, RATE_BOUND_PPM) });
         }
         Some(Self {
             kind,
@@ -115,12 +115,12 @@ impl Change {
 
 impl Simulation {
     /// Lets the faults fit a change: strangers and voters that die have their place in its plan.
-    pub(super) fn set_out_change(&mut self) {
+    pub(super) fn adapt_faults_to_change(&mut self) {
         let Some(change) = &mut self.change else { return };
         self.fault_rates.faults.retain(|fault| !fault.has_another_list());
         (self.fault_rates.dying, self.ends_with_tries, self.faults_end_ns) = (0, false, super::FAULTS_NS);
         for command in &mut self.hosts[change.candidates..] {
-            (command.tries, command.is_visitor) = (None, false);
+            (command.tries, command.is_short_lived) = (None, false);
         }
         // The first server may be an old primary, which cannot be kept from losing the mark.
         self.pair.take_if(|_| change.plans.iter().any(|plan| plan.keeper == 0));
@@ -137,10 +137,10 @@ impl Simulation {
     /// The operator's next step.
     pub(super) fn operate(&mut self) {
         let (Some(change), None) = (&mut self.change, self.healed_ns) else { return };
-        let next_ns = self.now_ns + change.rng.magnitude(self.base_ttl_ns / 100, self.base_ttl_ns);
+        let next_ns = self.now_ns + change.rng.log_uniform(self.base_ttl_ns / 100, self.base_ttl_ns);
         self.event_queue.add(next_ns, SimulationEvent::Operates);
         let is_led = self.hosts.iter().any(|host| host.believes(self.now_ns).is_some());
-        let is_hasty = !change.is_calm && change.rng.happens(100);
+        let ignores_obstacles = !change.is_calm && change.rng.happens(100);
         let done = change.plans.iter().rposition(|plan| plan.progress == Progress::Done);
         match change.phase {
             Phase::NotBegun => {
@@ -148,7 +148,7 @@ impl Simulation {
                 change.phase = Phase::GivingBothLists;
             }
             Phase::GivingBothLists
-                if is_hasty || change.to_restart.is_empty() && (is_led || !change.is_calm) =>
+                if ignores_obstacles || change.to_restart.is_empty() && (is_led || !change.is_calm) =>
             {
                 self.start_commands();
             }
@@ -177,7 +177,7 @@ impl Simulation {
         }
         change.configured[host] = electorate;
         let ends_ns = self.now_ns + change.rng.below(self.base_ttl_ns / 4);
-        self.tell_if_awake(host, Event::Resign { cooldown: Cooldown::ForGood });
+        self.notify_if_awake(host, Event::Resign { cooldown: Cooldown::Indefinite });
         if self.change.as_ref().is_some_and(|change| change.is_calm) {
             // At once, so that the command does not begin next to a leader with one list.
             self.hosts[host].work_running = false;
@@ -197,7 +197,7 @@ impl Simulation {
         for host in change.candidates..self.hosts.len() {
             change.configured[host] = both_lists(change.plan_of(host));
             self.hosts[host].is_retired = false;
-            let start_ns = self.now_ns + change.rng.magnitude(1000, self.base_ttl_ns);
+            let start_ns = self.now_ns + change.rng.log_uniform(1000, self.base_ttl_ns);
             self.event_queue.add(start_ns, SimulationEvent::Starts { host });
         }
     }
@@ -276,11 +276,12 @@ impl Simulation {
             planted: self.scenario.planted,
         };
         if self.healed_ns.is_none() && change.rng.happens(600) {
-            let ends_ns = self.now_ns + change.rng.magnitude(self.fault_rates.usual_ns, 2 * self.base_ttl_ns);
+            let ends_ns =
+                self.now_ns + change.rng.log_uniform(self.fault_rates.usual_ns, 2 * self.base_ttl_ns);
             self.event_queue.add(ends_ns, SimulationEvent::Ends { host, life: starting.life });
         }
-        let is_hasty = !change.is_calm && change.rng.happens(300);
-        Some(Client::of_command(Command::new(settings, is_hasty, change.rng.fork()), lists))
+        let ignores_obstacles = !change.is_calm && change.rng.happens(300);
+        Some(Client::of_command(Command::new(settings, ignores_obstacles, change.rng.fork()), lists))
     }
 
     /// Records how far a command has come, or that a leader has met another list. `before` is the stage of its lists
@@ -308,7 +309,7 @@ impl Simulation {
             ChangeStep::Done => change.has_ended = true,
             ChangeStep::Looking => {
                 for (_, obstacle) in command.change().obstacles() {
-                    if let ChangeObstacle::Young(wait) = obstacle {
+                    if let ChangeObstacle::DataTooRecent(wait) = obstacle {
                         change.aging_ns = change.aging_ns.max(nanos(wait));
                     }
                 }

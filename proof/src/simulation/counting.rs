@@ -9,16 +9,21 @@ use super::{RequestInTransit, Simulation};
 use crate::coverage::Reached;
 
 impl Simulation {
-    pub(super) fn count_reply(&mut self, asked: &RequestInTransit, server: usize, response: &VoterResponse) {
-        let name = self.hosts[asked.host].election;
+    pub(super) fn count_reply(
+        &mut self,
+        in_transit: &RequestInTransit,
+        server: usize,
+        response: &VoterResponse,
+    ) {
+        let name = self.hosts[in_transit.host].election;
         let was_member = self.servers[server].is_member;
         let is_current = |ballot| {
-            let host = &self.hosts[asked.host];
-            host.life == asked.life && host.ballot == Some(ballot)
+            let host = &self.hosts[in_transit.host];
+            host.life == in_transit.life && host.ballot == Some(ballot)
         };
-        let reached = match (&asked.request.operation, response) {
+        let reached = match (&in_transit.request.operation, response) {
             (Operation::Join { floor: Some(_), .. }, VoterResponse::Joined) => {
-                let others = self.addresses[asked.host].iter().filter(|&&other| other != server);
+                let others = self.addresses[in_transit.host].iter().filter(|&&other| other != server);
                 let members = others.filter(|&&other| self.servers[other].is_member).count();
                 (members > self.scenario.voters / 2).then_some(Reached::Reseed)
             }
@@ -51,7 +56,7 @@ impl Simulation {
         let member_now = match response {
             VoterResponse::Observed(observation) => observation.memory.has_floor,
             VoterResponse::Joined
-                if matches!(asked.request.operation, Operation::Join { floor: Some(_), .. }) =>
+                if matches!(in_transit.request.operation, Operation::Join { floor: Some(_), .. }) =>
             {
                 true
             }
@@ -60,7 +65,7 @@ impl Simulation {
         };
         self.servers[server].is_member = member_now;
         if let (Some(ballot), VoterResponse::Granted { .. } | VoterResponse::Confirmed { .. }) =
-            (ballot_of(&asked.request.operation), response)
+            (ballot_of(&in_transit.request.operation), response)
         {
             self.servers[server].granted[name] = Some(ballot);
         }
@@ -69,7 +74,7 @@ impl Simulation {
     /// Counts what a request did with the record of its election, which was there `before` and `after` it or not.
     pub(super) fn count_records(
         &mut self,
-        asked: &RequestInTransit,
+        in_transit: &RequestInTransit,
         server: usize,
         response: &VoterResponse,
         before: bool,
@@ -87,14 +92,15 @@ impl Simulation {
             }
         }
         let Operation::Grant { seen, term: GrantTerm::Proposed(_) | GrantTerm::Free(_), .. } =
-            asked.request.operation
+            in_transit.request.operation
         else {
             return;
         };
-        let host = &self.hosts[asked.host];
+        let host = &self.hosts[in_transit.host];
         let ttl = Duration::from_nanos(self.elections[host.election].base_ttl_ns);
-        let is_young = host.life == asked.life && Duration::from_nanos(self.now_ns - host.started_ns) < ttl;
-        let memory = host.known[asked.voter]
+        let is_young =
+            host.life == in_transit.life && Duration::from_nanos(self.now_ns - host.started_ns) < ttl;
+        let memory = host.known[in_transit.voter]
             .map(|known| known.memory)
             .filter(|memory| memory.instance == seen.instance);
         let is_granted = matches!(response, VoterResponse::Granted { .. });

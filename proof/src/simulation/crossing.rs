@@ -9,15 +9,15 @@ use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
 
 /// Where the addresses of voters lead.
-pub(super) struct Crossings {
+pub(super) struct AddressSwaps {
     /// Separate, so that simulations without crossings stay the same.
     rng: Rng,
     /// The voter whose server a host reaches under each voter's address.
     reached: Vec<Vec<usize>>,
 }
 
-impl Crossings {
-    pub(super) fn drawn(scenario: &Scenario, hosts: usize) -> Option<Self> {
+impl AddressSwaps {
+    pub(super) fn random(scenario: &Scenario, hosts: usize) -> Option<Self> {
         let reached = vec![(0..scenario.voters).collect(); hosts];
         scenario.has_crossings.then(|| Self { rng: Rng::of_seed(!scenario.seed), reached })
     }
@@ -40,11 +40,12 @@ impl Simulation {
     /// Corrects all addresses; or lets one lead to another voter's server, and mostly that voter's to the first one's. Often
     /// both servers have just restarted, so that they have no name yet.
     pub(super) fn on_crossing(&mut self) {
-        let Some(Crossings { rng, reached }) = self.crossings.as_mut().filter(|_| self.healed_ns.is_none())
+        let Some(AddressSwaps { rng, reached }) =
+            self.crossings.as_mut().filter(|_| self.healed_ns.is_none())
         else {
             return;
         };
-        let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 10, 10 * self.base_ttl_ns);
+        let next_ns = self.now_ns + rng.log_uniform(self.base_ttl_ns / 10, 10 * self.base_ttl_ns);
         self.event_queue.add(next_ns, SimulationEvent::Crosses);
         let voters = self.scenario.voters;
         let one = rng.index(voters);
@@ -62,7 +63,7 @@ impl Simulation {
         let shown = format!("CROSSED {reached:?}");
         self.note(Trace::Changes, || shown);
         let restart = FaultKind::VoterRestartEmpty;
-        if restarts && restart.is_borne_by(self.scenario.trust) {
+        if restarts && restart.is_tolerated_by(self.scenario.trust) {
             self.inject_fault(restart, 0, one, 0);
             self.inject_fault(restart, 0, other, 0);
         }

@@ -12,8 +12,8 @@ use crate::client::Client;
 use crate::coverage::Reached;
 
 /// The way to a voter, and the way back.
-const THERE: usize = 0;
-const BACK: usize = 1;
+const TO_VOTER: usize = 0;
+const FROM_VOTER: usize = 1;
 
 impl Simulation {
     /// Sends a candidate's request to a voter.
@@ -25,7 +25,7 @@ impl Simulation {
         let electorate = sender.electorate;
         let sent = request.sent.filter(|_| !sender.sends_no_clocks);
         let request = VoterRequest { sent, ..*request };
-        let mut asked = RequestInTransit {
+        let mut in_transit = RequestInTransit {
             host,
             life,
             voter,
@@ -36,14 +36,16 @@ impl Simulation {
             electorate,
             naming: None,
         };
-        let Some(leaves_ns) = self.query_witnesses(&mut asked) else { return self.time_out(&asked) };
+        let Some(leaves_ns) = self.query_witnesses(&mut in_transit) else {
+            return self.time_out(&in_transit);
+        };
         for _ in 0..self.copies() {
-            match self.arrival(host, voter, THERE) {
+            match self.arrival(host, voter, TO_VOTER) {
                 Some(at_ns) => {
                     self.event_queue
-                        .add(at_ns + (leaves_ns - sent_ns), SimulationEvent::RequestArrives(asked));
+                        .add(at_ns + (leaves_ns - sent_ns), SimulationEvent::RequestArrives(in_transit));
                 }
-                None => self.time_out(&asked),
+                None => self.time_out(&in_transit),
             }
         }
     }
@@ -51,8 +53,11 @@ impl Simulation {
     /// Sometimes gives a leader the reading of another election of its process, instead of sending its poll. Here that
     /// is its own last reading, which says less than another election's would.
     pub(super) fn share_poll(&mut self, host: usize, client: &Client, action: &Action) -> bool {
-        let Action::Ask { id, voter, request: VoterRequest { operation: Operation::Observe { .. }, .. } } =
-            *action
+        let Action::SendRequest {
+            id,
+            voter,
+            request: VoterRequest { operation: Operation::Observe { .. }, .. },
+        } = *action
         else {
             return false;
         };
@@ -81,54 +86,54 @@ impl Simulation {
     }
 
     /// A request arrives at the server that the host finds under the voter's address.
-    pub(super) fn on_asked(&mut self, asked: &RequestInTransit) {
-        let RequestInTransit { host, voter, .. } = *asked;
+    pub(super) fn on_request(&mut self, in_transit: &RequestInTransit) {
+        let RequestInTransit { host, voter, .. } = *in_transit;
         self.coverage.event(self.now_ns, 16 + voter as u64);
         let index = self.server_reached(host, voter);
-        if self.now_ns < self.servers[index].down_until_ns || self.is_locked_out(asked, index) {
+        if self.now_ns < self.servers[index].down_until_ns || self.is_locked_out(in_transit, index) {
             // A machine whose server is down refuses at once. A request to a machine that is gone is lost.
             if self.rng.happens(500) {
-                self.reply(asked, &VoterResponse::Silent);
+                self.reply(in_transit, &VoterResponse::Silent);
             } else {
-                self.time_out(asked);
+                self.time_out(in_transit);
             }
             return;
         }
-        if matches!(asked.request.operation, Operation::Grant { .. }) {
+        if matches!(in_transit.request.operation, Operation::Grant { .. }) {
             self.lock_busy_name(index);
         }
         let name = self.servers[self.addresses[host][voter]].name.clone();
         let sender = &self.hosts[host];
         let server = &mut self.servers[index];
-        server.is_unused &= !loads_marker(&asked.request);
+        server.is_unused &= !loads_marker(&in_transit.request);
         let caller = Caller {
-            lists: &self.electorates[asked.electorate].text,
+            lists: &self.electorates[in_transit.electorate].text,
             voter: &name,
             election: &self.elections[sender.election].name,
         };
         let before = server.memory.has_record(caller.election);
         let held = server.memory.held();
-        let reply = server.memory.apply(&server.at(self.now_ns), &caller, &asked.request);
+        let reply = server.memory.apply(&server.at(self.now_ns), &caller, &in_transit.request);
         let after = server.memory.has_record(caller.election);
-        if self.keeps_released && matches!(asked.request.operation, Operation::Release { .. }) {
+        if self.keeps_released && matches!(in_transit.request.operation, Operation::Release { .. }) {
             server.replicate();
         }
-        if matches!(asked.request.operation, Operation::Join { .. }) && server.memory.held() < held {
+        if matches!(in_transit.request.operation, Operation::Join { .. }) && server.memory.held() < held {
             self.coverage.note(Reached::ClearedUp);
         }
-        self.count_reply(asked, index, &reply.response);
-        self.count_records(asked, index, &reply.response, before, after);
-        let level = match asked.request.operation {
+        self.count_reply(in_transit, index, &reply.response);
+        self.count_records(in_transit, index, &reply.response, before, after);
+        let level = match in_transit.request.operation {
             Operation::Observe { .. } => Trace::Everything,
             _ => Trace::Changes,
         };
-        self.note(level, || told(asked, reply.response));
+        self.note(level, || describe_exchange(in_transit, reply.response));
         if reply.notification.is_some() {
             let name = self.hosts[host].election;
             let listeners = (0..self.hosts.len()).filter(|&listener| self.hosts[listener].election == name);
             for listener in listeners.collect::<Vec<_>>() {
                 let life = self.hosts[listener].life;
-                if let Some(at_ns) = self.arrival(listener, voter, BACK) {
+                if let Some(at_ns) = self.arrival(listener, voter, FROM_VOTER) {
                     let released = reply.notification;
                     let hinted = SimulationEvent::NotificationArrives {
                         host: listener,
@@ -141,47 +146,49 @@ impl Simulation {
                 }
             }
         }
-        self.reply(asked, &reply.response);
+        self.reply(in_transit, &reply.response);
     }
 
-    fn reply(&mut self, asked: &RequestInTransit, response: &VoterResponse) {
+    fn reply(&mut self, in_transit: &RequestInTransit, response: &VoterResponse) {
         for _ in 0..self.copies() {
-            let deadline_ns = self.deadline_ns(asked);
-            let confirmed_ns = asked.naming.map_or(Some(0), |naming| naming.confirmed_ns);
+            let deadline_ns = self.deadline_ns(in_transit);
+            let confirmed_ns = in_transit.naming.map_or(Some(0), |naming| naming.confirmed_ns);
             match self
-                .arrival(asked.host, asked.voter, BACK)
+                .arrival(in_transit.host, in_transit.voter, FROM_VOTER)
                 .zip(confirmed_ns)
                 .map(|(one, other)| one.max(other))
             {
-                Some(at_ns) if at_ns <= deadline_ns => self.event_queue.add(at_ns, answered(asked, response)),
-                _ => self.time_out(asked),
+                Some(at_ns) if at_ns <= deadline_ns => {
+                    self.event_queue.add(at_ns, answered(in_transit, response));
+                }
+                _ => self.time_out(in_transit),
             }
         }
     }
 
     /// Until when the driver waits for the response.
-    fn deadline_ns(&self, asked: &RequestInTransit) -> u64 {
+    fn deadline_ns(&self, in_transit: &RequestInTransit) -> u64 {
         if !self.fault_rates.driver_times_out {
             return u64::MAX;
         }
-        asked.sent_ns + asked.timeout_ns
+        in_transit.sent_ns + in_transit.timeout_ns
     }
 
     /// No response will arrive in time: a driver with a timeout reports that when it is over.
-    pub(super) fn time_out(&mut self, asked: &RequestInTransit) {
-        let deadline_ns = self.deadline_ns(asked);
+    pub(super) fn time_out(&mut self, in_transit: &RequestInTransit) {
+        let deadline_ns = self.deadline_ns(in_transit);
         if deadline_ns != u64::MAX {
-            self.event_queue.add(deadline_ns.max(self.now_ns), answered(asked, &VoterResponse::Silent));
+            self.event_queue.add(deadline_ns.max(self.now_ns), answered(in_transit, &VoterResponse::Silent));
         }
     }
 
-    pub(super) fn on_answered(&mut self, answered: &ResponseInTransit) {
+    pub(super) fn on_response(&mut self, answered: &ResponseInTransit) {
         let ResponseInTransit { host, life, .. } = *answered;
         if self.hosts[host].life != life {
             return;
         }
         if self.now_ns < self.hosts[host].paused_until_ns {
-            self.put_off(answered);
+            self.defer_response(answered);
             return;
         }
         let received = answered.received.unwrap_or_else(|| self.hosts[host].moment(self.now_ns));
@@ -208,7 +215,7 @@ impl Simulation {
     }
 
     /// A response that arrives in a pause is handled afterwards. Its receive time is read at once, or afterwards, too.
-    fn put_off(&mut self, answered: &ResponseInTransit) {
+    fn defer_response(&mut self, answered: &ResponseInTransit) {
         let mut again = *answered;
         let addressed = &self.hosts[answered.host];
         if addressed.reads_while_paused {
@@ -262,8 +269,8 @@ impl Simulation {
     }
 }
 
-fn answered(asked: &RequestInTransit, response: &VoterResponse) -> SimulationEvent {
-    let &RequestInTransit { host, life, voter, id, sent_ns, ref request, .. } = asked;
+fn answered(in_transit: &RequestInTransit, response: &VoterResponse) -> SimulationEvent {
+    let &RequestInTransit { host, life, voter, id, sent_ns, ref request, .. } = in_transit;
     SimulationEvent::ResponseArrives(ResponseInTransit {
         host,
         life,
@@ -295,11 +302,11 @@ pub(super) fn ballot_of(operation: &Operation) -> Option<Ballot> {
 }
 
 /// A request and its response for people: ballots and instances by their first digits.
-fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
-    let RequestInTransit { host, voter, .. } = *asked;
-    let list = asked.request.list.map_or(1, |version| version.number);
+fn describe_exchange(in_transit: &RequestInTransit, response: VoterResponse) -> String {
+    let RequestInTransit { host, voter, .. } = *in_transit;
+    let list = in_transit.request.list.map_or(1, |version| version.number);
     let short = |ballot: Ballot| format!("{:04x}", ballot.0 >> 112);
-    let asked = match asked.request.operation {
+    let in_transit = match in_transit.request.operation {
         Operation::Observe { .. } => "observe".into(),
         Operation::Grant { ballot, seen, term, .. } => {
             let holder = seen.holder.map_or("nobody".into(), short);
@@ -325,7 +332,7 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
             )
         }
     };
-    let said = match response {
+    let stdout = match response {
         VoterResponse::Observed(shown) => {
             let holder = shown.seen.holder.map_or("nobody".into(), short);
             let standing = shown.standing;
@@ -347,5 +354,5 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
         }
         other => format!("{other:?}"),
     };
-    format!("c{host} -> v{voter}, list {list}: {asked} -> {said}")
+    format!("c{host} -> v{voter}, list {list}: {in_transit} -> {stdout}")
 }

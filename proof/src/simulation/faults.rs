@@ -23,8 +23,8 @@ impl Simulation {
         let fault = self.fault_rates.faults[self.rng.index(self.fault_rates.faults.len())];
         let host = self.victim();
         let voter = self.rng.index(self.scenario.voters);
-        let while_ns = self.rng.magnitude(self.base_ttl_ns / 100, 3 * self.base_ttl_ns);
-        self.inject_fault(fault, host, voter, while_ns);
+        let duration_ns = self.rng.log_uniform(self.base_ttl_ns / 100, 3 * self.base_ttl_ns);
+        self.inject_fault(fault, host, voter, duration_ns);
     }
 
     /// The host for a fault: leaders are chosen more often than standbys.
@@ -37,76 +37,76 @@ impl Simulation {
     }
 
     /// Causes a fault of one candidate, one voter, or the link between them.
-    pub(super) fn inject_fault(&mut self, fault: FaultKind, host: usize, voter: usize, while_ns: u64) {
+    pub(super) fn inject_fault(&mut self, fault: FaultKind, host: usize, voter: usize, duration_ns: u64) {
         self.coverage.event(self.now_ns, 33);
-        self.note(Trace::Changes, || format!("FAULT {fault:?} (c{host}, v{voter}, {} ms)", while_ns / MS));
+        self.note(Trace::Changes, || format!("FAULT {fault:?} (c{host}, v{voter}, {} ms)", duration_ns / MS));
         match fault {
             FaultKind::CandidateCrash => self.crash(host, 0),
             FaultKind::Stranger => {
-                self.met_strangers = true;
+                self.has_seen_foreign_voter_list = true;
                 self.crash(host, 1);
             }
-            FaultKind::Stray => self.stray(host, voter, while_ns),
+            FaultKind::Stray => self.stray(host, voter, duration_ns),
             FaultKind::Reboot => self.reboot(host),
             FaultKind::CandidatePause => {
                 self.hosts[host].reads_while_paused = self.rng.happens(500);
-                self.hosts[host].pause(self.now_ns, while_ns);
+                self.hosts[host].pause(self.now_ns, duration_ns);
             }
-            FaultKind::CandidateSuspend => self.stop_clocks(host, while_ns, false),
+            FaultKind::CandidateSuspend => self.stop_clocks(host, duration_ns, false),
             FaultKind::CandidateWallStep => {
-                self.lied = true;
-                let step_us = self.rng.either_way(60_000_000);
+                self.had_wrong_wall_clock = true;
+                let step_us = self.rng.plus_or_minus(60_000_000);
                 self.step_wall(host, step_us);
             }
             FaultKind::Resign => {
                 let life = self.hosts[host].life;
-                let again_ns = self.now_ns + while_ns;
+                let again_ns = self.now_ns + duration_ns;
                 let cooldown = if self.rng.happens(300) {
                     self.event_queue.add(again_ns, SimulationEvent::Campaigns { host, life });
-                    Cooldown::ForGood
+                    Cooldown::Indefinite
                 } else {
-                    Cooldown::For(Duration::from_nanos(while_ns / 4))
+                    Cooldown::For(Duration::from_nanos(duration_ns / 4))
                 };
-                self.tell_if_awake(host, Event::Resign { cooldown });
-                if while_ns.is_multiple_of(16) {
-                    self.tell_if_awake(host, Event::LimitCooldown { to: Duration::ZERO });
+                self.notify_if_awake(host, Event::Resign { cooldown });
+                if duration_ns.is_multiple_of(16) {
+                    self.notify_if_awake(host, Event::LimitCooldown { to: Duration::ZERO });
                 }
             }
-            FaultKind::Verify => self.tell_if_awake(host, Event::Verify { request: self.now_ns }),
+            FaultKind::Verify => self.notify_if_awake(host, Event::Verify { request: self.now_ns }),
             FaultKind::LinkCut => {
                 let ways = self.rng.between(1, 3);
-                self.cut(host, voter, ways, while_ns);
+                self.cut(host, voter, ways, duration_ns);
             }
             FaultKind::Isolation => {
                 for voter in 0..self.scenario.voters {
                     let ways = self.rng.between(0, 3);
-                    self.cut(host, voter, ways, while_ns);
+                    self.cut(host, voter, ways, duration_ns);
                 }
             }
             FaultKind::NotificationFlood => self.flood(host, voter),
-            FaultKind::FalseRelease => self.feign_release(self.hosts[host].election),
-            FaultKind::VoterWallStep if self.rng.happens(200) => self.step_all_walls(),
-            _ => self.inject_server_fault(fault, voter, while_ns),
+            FaultKind::FalseRelease => self.forge_release_notifications(self.hosts[host].election),
+            FaultKind::VoterWallStep if self.rng.happens(200) => self.step_all_wall_clocks(),
+            _ => self.inject_server_fault(fault, voter, duration_ns),
         }
     }
 
     /// Steps the wall clocks of all voters, as their common time source does when it is corrected.
-    fn step_all_walls(&mut self) {
-        self.lied = true;
-        let step_us = self.rng.either_way(60_000_000);
+    fn step_all_wall_clocks(&mut self) {
+        self.had_wrong_wall_clock = true;
+        let step_us = self.rng.plus_or_minus(60_000_000);
         self.servers.iter_mut().for_each(|server| server.step_wall(step_us));
     }
 
-    pub(super) fn tell_if_awake(&mut self, host: usize, event: Event) {
+    pub(super) fn notify_if_awake(&mut self, host: usize, event: Event) {
         if self.now_ns >= self.hosts[host].paused_until_ns {
             self.send_event(host, event);
         }
     }
 
-    fn cut(&mut self, host: usize, voter: usize, ways: u64, while_ns: u64) {
+    fn cut(&mut self, host: usize, voter: usize, ways: u64, duration_ns: u64) {
         for (way, until_ns) in self.cuts[host][voter].iter_mut().enumerate() {
             if ways & (1 << way) != 0 {
-                *until_ns = self.now_ns + while_ns;
+                *until_ns = self.now_ns + duration_ns;
             }
         }
     }
@@ -120,19 +120,19 @@ impl Simulation {
             return self.event_queue.add(next_ns, SimulationEvent::Starts { host });
         }
         if self.rng.happens(300) {
-            let ttl = drawn_ttl(&mut self.rng, self.elections[self.hosts[host].election].base_ttl_ns);
+            let ttl = random_ttl(&mut self.rng, self.elections[self.hosts[host].election].base_ttl_ns);
             self.hosts[host].set_ttl(ttl);
         }
-        let back_ns = self.now_ns + self.rng.magnitude(self.base_ttl_ns / 1000, 2 * self.base_ttl_ns);
+        let back_ns = self.now_ns + self.rng.log_uniform(self.base_ttl_ns / 1000, 2 * self.base_ttl_ns);
         self.event_queue.add(back_ns, SimulationEvent::Starts { host });
     }
 
     /// One voter, always the same, restarts empty. For a while only a candidate with another list of voters reaches it.
-    fn stray(&mut self, host: usize, voter: usize, while_ns: u64) {
+    fn stray(&mut self, host: usize, voter: usize, duration_ns: u64) {
         let voter = *self.stray_voter.get_or_insert(voter);
         self.inject_server_fault(FaultKind::VoterRestartEmpty, voter, 0);
         for other in (0..self.hosts.len()).filter(|&other| other != host) {
-            self.cut(other, voter, 3, while_ns);
+            self.cut(other, voter, 3, duration_ns);
         }
         self.crash(host, 1);
         self.hosts[host].reaches_only = Some(voter);
@@ -141,14 +141,17 @@ impl Simulation {
 
     /// The lease keys vanish, and each voter seems to publish a release with the version that the record has, or will have
     /// after the next renewal. Channels are shared by all databases of a server, so another election can do that.
-    fn feign_release(&mut self, election: usize) {
+    fn forge_release_notifications(&mut self, election: usize) {
         let name = self.elections[election].name.clone();
         let ahead = u64::from(self.rng.happens(300));
         for voter in 0..self.scenario.voters {
             self.inject_server_fault(FaultKind::KeyLost, voter, 0);
-            let VoterResponse::Observed(shown) =
-                self.ask_at_once(voter, self.hosts[0].usual_electorate(), &name, Operation::observe(None))
-            else {
+            let VoterResponse::Observed(shown) = self.apply_immediately(
+                voter,
+                self.hosts[0].usual_electorate(),
+                &name,
+                Operation::observe(None),
+            ) else {
                 continue;
             };
             let released = shown
@@ -191,7 +194,7 @@ impl Simulation {
         how(&mut self.servers[server], &mut self.rng);
     }
 
-    fn inject_server_fault(&mut self, fault: FaultKind, index: usize, while_ns: u64) {
+    fn inject_server_fault(&mut self, fault: FaultKind, index: usize, duration_ns: u64) {
         let now_ns = self.now_ns;
         let keeps_mark = self.keeps_mark(index);
         let rng = &mut self.rng;
@@ -211,9 +214,9 @@ impl Simulation {
                 server.restart(rng, now_ns);
             }
             FaultKind::VoterDown => {
-                server.down_until_ns = server.down_until_ns.max(now_ns + while_ns);
+                server.down_until_ns = server.down_until_ns.max(now_ns + duration_ns);
                 if rng.happens(500)
-                    && FaultKind::VoterRestartEmpty.is_borne_by(self.scenario.trust)
+                    && FaultKind::VoterRestartEmpty.is_tolerated_by(self.scenario.trust)
                     && !keeps_mark
                 {
                     server.memory.flush();
@@ -230,30 +233,30 @@ impl Simulation {
                 server.is_unused = false;
             }
             FaultKind::ForeignKey => {
-                server.met_foreigner = true;
-                let ttl = rng.happens(800).then_some(Duration::from_nanos(while_ns));
+                server.has_seen_foreign_key = true;
+                let ttl = rng.happens(800).then_some(Duration::from_nanos(duration_ns));
                 let name = rng.index(self.elections.len());
-                server.memory.take_foreign(&self.elections[name].name, &server.at(now_ns), ttl);
+                server.memory.set_foreign_key(&self.elections[name].name, &server.at(now_ns), ttl);
             }
             FaultKind::VoterWallStep => {
-                self.lied = true;
-                server.step_wall(rng.either_way(60_000_000));
+                self.had_wrong_wall_clock = true;
+                server.step_wall(rng.plus_or_minus(60_000_000));
             }
             FaultKind::VoterWallFreeze => {
-                self.lied = true;
+                self.had_wrong_wall_clock = true;
                 server.wall.stop(now_ns);
-                self.event_queue.add(now_ns + while_ns, SimulationEvent::Unfreezes { server: index });
+                self.event_queue.add(now_ns + duration_ns, SimulationEvent::Unfreezes { server: index });
             }
             FaultKind::FailOver => {
                 server.fail_over(rng);
                 if rng.happens(500) {
-                    self.event_queue.add(now_ns + while_ns, SimulationEvent::FailsBack { server: index });
+                    self.event_queue.add(now_ns + duration_ns, SimulationEvent::FailsBack { server: index });
                 }
             }
             FaultKind::Demotion if server.replica_until_ns <= now_ns => {
                 server.replicate();
-                server.replica_until_ns = now_ns + while_ns;
-                self.event_queue.add(now_ns + while_ns, SimulationEvent::Promoted { server: index });
+                server.replica_until_ns = now_ns + duration_ns;
+                self.event_queue.add(now_ns + duration_ns, SimulationEvent::Promoted { server: index });
             }
             _ => {}
         }
@@ -261,6 +264,6 @@ impl Simulation {
 }
 
 /// Between once and twice the base: candidates may differ by a factor of two at a time.
-pub(super) fn drawn_ttl(rng: &mut Rng, base_ttl_ns: u64) -> Duration {
+pub(super) fn random_ttl(rng: &mut Rng, base_ttl_ns: u64) -> Duration {
     Duration::from_nanos(rng.between(base_ttl_ns, 2 * base_ttl_ns) / MS * MS)
 }

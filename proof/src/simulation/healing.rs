@@ -20,7 +20,7 @@ impl Simulation {
         }
         let must_restart = self.repair_lists();
         if self.ends_with_tries {
-            self.tell_clones_apart();
+            self.assign_distinct_clock_ids();
         }
         let only_one = self.rng.happens(500) || self.ends_with_tries;
         for name in 0..self.elections.len() {
@@ -39,13 +39,13 @@ impl Simulation {
         for index in 0..self.servers.len() {
             self.keeps_mark(index);
             let server = &mut self.servers[index];
-            server.wall.go_on(self.now_ns);
+            server.wall.resume(self.now_ns);
             if server.replica_until_ns > self.now_ns {
                 server.replica_until_ns = 0;
                 server.promote(&mut self.rng);
             }
-            if server.met_foreigner {
-                server.memory.drop_foreign(FaultKind::KeyLost.is_borne_by(self.scenario.trust));
+            if server.has_seen_foreign_key {
+                server.memory.drop_foreign(FaultKind::KeyLost.is_tolerated_by(self.scenario.trust));
             }
             server.granted = Default::default();
             let stays_dead = index < dead || server.down_until_ns == u64::MAX;
@@ -59,20 +59,24 @@ impl Simulation {
         let mut members = 0;
         for index in 0..self.scenario.voters {
             let is_alive = self.servers[index].down_until_ns == 0;
-            let shown = self.ask_at_once(index, 0, "status", Operation::observe(None));
-            self.servers[index].is_odd =
+            let shown = self.apply_immediately(index, 0, "status", Operation::observe(None));
+            self.servers[index].has_mismatched_list =
                 matches!(shown, VoterResponse::Mismatch { electorate_differs: true, .. });
             members += usize::from(
                 is_alive && matches!(shown, VoterResponse::Observed(shown) if shown.memory.has_floor),
             );
         }
-        if self.met_strangers || members <= self.scenario.voters / 2 {
-            for server in self.servers.iter_mut().filter(|server| self.met_strangers || server.is_odd) {
+        if self.has_seen_foreign_voter_list || members <= self.scenario.voters / 2 {
+            for server in self
+                .servers
+                .iter_mut()
+                .filter(|server| self.has_seen_foreign_voter_list || server.has_mismatched_list)
+            {
                 server.flush();
-                server.is_odd = false;
+                server.has_mismatched_list = false;
             }
             let has_dead = self.servers.iter().any(|server| server.down_until_ns == u64::MAX);
-            return has_dead && (self.met_strangers || self.stray_voter.is_some());
+            return has_dead && (self.has_seen_foreign_voter_list || self.stray_voter.is_some());
         }
         false
     }
@@ -84,7 +88,7 @@ impl Simulation {
         // The released program keeps no pins, so a busy name can hold it up for ever: it is upgraded.
         revived.sends_no_clocks &= self.busy_name.is_none();
         let changes_kind = revived.tries.take().is_some() || self.ends_with_tries;
-        if stays_dead || must_restart || changes_kind || revived.is_stranger() {
+        if stays_dead || must_restart || changes_kind || revived.has_foreign_voter_list() {
             revived.die();
             revived.electorate = 0;
         }

@@ -4,16 +4,16 @@
 
 use std::time::Duration;
 
-use super::faults::drawn_ttl;
+use super::faults::random_ttl;
 use super::{Fault, MS, RATE_BOUND_PPM, Simulation, SimulationEvent};
-use crate::host::Try;
+use crate::host::LockTimeout;
 use crate::invariants::Invariant;
 use crate::names::MAX_ELECTIONS;
 use crate::rng::Rng;
 use crate::server::VoterServer;
 
 /// Clock rates that differ by far more than ρ: 30 %.
-const WILD_RATE_PPM: i64 = 300_000;
+const EXCESSIVE_DRIFT_PPM: i64 = 300_000;
 /// How far clocks are set back when all voters lose their data: an hour.
 const SET_BACK_US: i64 = 3_600_000_000;
 
@@ -118,7 +118,9 @@ impl Fault {
                 names: 1 + if rng.happens(400) { rng.index(MAX_ELECTIONS) } else { 0 },
                 ..usual
             },
-            Self::Beyond(Limit::RatesBeyondBound) => Topology { rate_bound_ppm: WILD_RATE_PPM, ..usual },
+            Self::Beyond(Limit::RatesBeyondBound) => {
+                Topology { rate_bound_ppm: EXCESSIVE_DRIFT_PPM, ..usual }
+            }
             Self::Beyond(Limit::TwoSets) => Topology { hosts: 4, servers: 2 * voters, ..usual },
             Self::Beyond(Limit::MovedVoter | Limit::SplitFailover) => {
                 Topology { servers: voters + 1, ..usual }
@@ -135,7 +137,7 @@ impl Topology {
             Fault::Beyond(Limit::TtlsTooFarApart) => {
                 Duration::from_nanos(if host == 0 { 3 * base_ttl_ns } else { base_ttl_ns })
             }
-            _ => drawn_ttl(rng, base_ttl_ns),
+            _ => random_ttl(rng, base_ttl_ns),
         }
     }
 
@@ -172,19 +174,19 @@ impl Simulation {
         let leader = (0..self.hosts.len()).find(|&host| self.hosts[host].believes(self.now_ns).is_some());
         match (limit, leader) {
             (Limit::ClockStops, Some(leader)) => {
-                let while_ns = self.rng.between(2 * self.base_ttl_ns, 6 * self.base_ttl_ns);
-                self.stop_clocks(leader, while_ns, true);
+                let duration_ns = self.rng.between(2 * self.base_ttl_ns, 6 * self.base_ttl_ns);
+                self.stop_clocks(leader, duration_ns, true);
             }
             (Limit::RatesBeyondBound, Some(leader)) => self.isolate(leader, 0..self.scenario.voters),
-            (Limit::ForgottenWithClocksBack, Some(_)) if step == 3 => self.forget_everything(),
+            (Limit::ForgottenWithClocksBack, Some(_)) if step == 3 => self.lose_all_data(),
             (Limit::MovedVoter, Some(0)) => self.move_voter(),
             (Limit::RolledBack, Some(leader)) if step == 3 => self.roll_back(leader),
             (Limit::RolledBack, Some(leader)) if step == 2 => self.hand_over(leader),
-            (Limit::TtlsTooFarApart, Some(0)) => self.forget_a_long_ttl(),
+            (Limit::TtlsTooFarApart, Some(0)) => self.lose_data_under_long_ttl(),
             (Limit::CloneAndStep, Some(leader)) => self.step_under_clones(leader),
             (Limit::ReplacedByUnused, Some(0)) => self.replace_by_unused(),
             (Limit::SplitFailover, Some(leader)) if step == 0 => self.split_failover(leader),
-            (Limit::FormerVotersForget, _) => self.forget_the_mark(),
+            (Limit::FormerVotersForget, _) => self.wipe_former_voter(),
             _ => {}
         }
         let next_ns = self.now_ns + self.rng.between(4 * self.base_ttl_ns, 8 * self.base_ttl_ns);
@@ -196,7 +198,7 @@ impl Simulation {
         voters.for_each(|voter| self.cuts[host][voter] = [until_ns; 2]);
     }
 
-    fn forget_everything(&mut self) {
+    fn lose_all_data(&mut self) {
         for server in &mut self.servers {
             server.memory.flush();
             server.wall.off_us -= SET_BACK_US;
@@ -261,7 +263,7 @@ impl Simulation {
             server.started_us -= MINUTE_US.unsigned_abs();
         }
         for host in 1..self.hosts.len() {
-            self.hosts[host].tries = Some(Try::Briefly);
+            self.hosts[host].tries = Some(LockTimeout::Briefly);
             self.start(host);
         }
     }
@@ -283,7 +285,7 @@ impl Simulation {
     }
 
     /// A leader with a long ttl is cut off, all voters lose their data, and candidates start that have never seen it.
-    fn forget_a_long_ttl(&mut self) {
+    fn lose_data_under_long_ttl(&mut self) {
         self.isolate(0, 0..self.scenario.voters);
         self.servers.iter_mut().for_each(VoterServer::flush);
         for host in 1..self.hosts.len() {

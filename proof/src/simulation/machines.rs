@@ -5,7 +5,7 @@ use quorate_proto::{ClockId, Randomness};
 use super::{Simulation, SimulationEvent};
 use crate::clock::Clock;
 use crate::fault_rates::FaultKind;
-use crate::host::Try;
+use crate::host::LockTimeout;
 
 /// How far the wall clock of one machine may be ahead for a whole simulation: an hour.
 const FAR_AHEAD_US: i64 = 3_600_000_000;
@@ -27,8 +27,8 @@ impl Simulation {
             }
             varied.has_private_clock = rng.happens(private);
             varied.sends_no_clocks = rng.happens(released);
-            varied.is_visitor = rng.happens(150);
-            varied.tries = rng.happens(locks).then(|| Try::ALL[rng.index(Try::ALL.len())]);
+            varied.is_short_lived = rng.happens(150);
+            varied.tries = rng.happens(locks).then(|| LockTimeout::ALL[rng.index(LockTimeout::ALL.len())]);
         }
         if self.rng.happens(150) {
             self.clone_machines();
@@ -47,7 +47,7 @@ impl Simulation {
     }
 
     /// Gives the clocks of clones ids of their own, as a reboot would.
-    pub(super) fn tell_clones_apart(&mut self) {
+    pub(super) fn assign_distinct_clock_ids(&mut self) {
         let mut machines = self.hosts.iter().map(|host| (host.clock, host.machine));
         let is_cloned = |(clock, machine)| {
             self.hosts.iter().any(|other| other.clock == clock && other.machine != machine)
@@ -67,16 +67,16 @@ impl Simulation {
     }
 
     /// Stops a machine's processes and its raw clock; with `boot_too` also the boot clock, so that they do not notice.
-    pub(super) fn stop_clocks(&mut self, host: usize, while_ns: u64, boot_too: bool) {
+    pub(super) fn stop_clocks(&mut self, host: usize, duration_ns: u64, boot_too: bool) {
         if self.now_ns <= self.hosts[host].asleep_until_ns {
             return;
         }
         for host in self.neighbours(host) {
             let stopped = &mut self.hosts[host];
-            (stopped.reads_while_paused, stopped.asleep_until_ns) = (false, self.now_ns + while_ns);
-            stopped.pause(self.now_ns, while_ns);
+            (stopped.reads_while_paused, stopped.asleep_until_ns) = (false, self.now_ns + duration_ns);
+            stopped.pause(self.now_ns, duration_ns);
             stopped.stop_clocks(self.now_ns, boot_too);
-            self.event_queue.add(self.now_ns + while_ns, SimulationEvent::ClocksStart { host });
+            self.event_queue.add(self.now_ns + duration_ns, SimulationEvent::ClocksStart { host });
         }
     }
 
@@ -87,7 +87,7 @@ impl Simulation {
         }
         let (boot_ppm, raw_ppm) = self.hosts[host].usual_ppm;
         let clock = ClockId(self.rng.bits());
-        let shown_ns = self.rng.magnitude(100_000_000_000, 1 << 50);
+        let shown_ns = self.rng.log_uniform(100_000_000_000, 1 << 50);
         for host in self.neighbours(host) {
             self.crash(host, 0);
             let booted = &mut self.hosts[host];

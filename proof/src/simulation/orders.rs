@@ -8,23 +8,23 @@ use crate::coverage::Reached;
 use crate::rng::Rng;
 
 /// How many of 1000 turns are lost.
-const LOST_TURNS: u64 = 100;
+const LOST_TURNS_PER_MILLE: u64 = 100;
 
 impl Simulation {
-    pub(super) fn drawn_orders(setting: &Scenario) -> Option<Rng> {
+    pub(super) fn queue_order_rng(setting: &Scenario) -> Option<Rng> {
         setting
-            .has_orders
+            .has_random_queueing
             .then(|| Rng::of_seed(setting.seed.wrapping_mul(0xd6e8_feb8_6659_fd93) ^ setting.voters as u64))
     }
 
     /// Queues one candidate, and soon another one. Once the faults have ended, all get their turn.
-    pub(super) fn on_orders(&mut self) {
+    pub(super) fn inject_queue_events(&mut self) {
         let Some(rng) = &mut self.orders else { return };
         if self.healed_ns.is_some() {
             return (0..self.hosts.len()).for_each(|host| self.give_turn(host, true));
         }
         let host = rng.index(self.hosts.len());
-        let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 100, self.base_ttl_ns);
+        let next_ns = self.now_ns + rng.log_uniform(self.base_ttl_ns / 100, self.base_ttl_ns);
         self.event_queue.add(next_ns.min(self.faults_end_ns + 1), SimulationEvent::Orders);
         self.queue(host);
     }
@@ -41,9 +41,9 @@ impl Simulation {
         if self.now_ns < self.hosts[host].paused_until_ns || self.hosts[host].client.is_none() {
             return;
         }
-        let turn_ns = self.now_ns + rng.magnitude(self.fault_rates.usual_ns / 10 + 1, self.base_ttl_ns);
+        let turn_ns = self.now_ns + rng.log_uniform(self.fault_rates.usual_ns / 10 + 1, self.base_ttl_ns);
         let turn = SimulationEvent::Turn { host, has_waited: rng.happens(500) };
-        if !rng.happens(LOST_TURNS) {
+        if !rng.happens(LOST_TURNS_PER_MILLE) {
             self.event_queue.add(turn_ns, turn);
         }
         self.coverage.note(Reached::Queued);

@@ -14,7 +14,7 @@ const EARLIER: &str = "earlier lock";
 
 impl Simulation {
     /// A request that arrives at this server at once, from a caller with this list of voters.
-    pub(super) fn ask_at_once(
+    pub(super) fn apply_immediately(
         &mut self,
         server: usize,
         electorate: usize,
@@ -49,7 +49,7 @@ impl Simulation {
                 continue;
             }
             let VoterResponse::Observed(shown) =
-                self.ask_at_once(server, electorate, &own, Operation::observe(None))
+                self.apply_immediately(server, electorate, &own, Operation::observe(None))
             else {
                 continue;
             };
@@ -60,8 +60,12 @@ impl Simulation {
             let version = shown.memory.removals;
             let seen = RecordVersion { instance, version, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
-            known.record_response(&grant, &self.ask_at_once(server, electorate, EARLIER, grant), now.at);
-            self.ask_at_once(server, electorate, EARLIER, Operation::Release { ballot });
+            known.record_response(
+                &grant,
+                &self.apply_immediately(server, electorate, EARLIER, grant),
+                now.at,
+            );
+            self.apply_immediately(server, electorate, EARLIER, Operation::Release { ballot });
             self.hosts[host].known[voter] = Some(known);
         }
     }
@@ -72,7 +76,7 @@ impl Simulation {
         let Some(name) = self.busy_name else { return };
         let electorate = self.hosts[0].usual_electorate();
         let VoterResponse::Observed(shown) =
-            self.ask_at_once(server, electorate, name, Operation::observe(None))
+            self.apply_immediately(server, electorate, name, Operation::observe(None))
         else {
             return;
         };
@@ -80,12 +84,12 @@ impl Simulation {
         let ttl = Duration::from_nanos(self.base_ttl_ns);
         let seen = shown.seen;
         let term = GrantTerm::Proposed(shown.term + 1);
-        self.ask_at_once(
+        self.apply_immediately(
             server,
             electorate,
             name,
             Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term },
         );
-        self.ask_at_once(server, electorate, name, Operation::Release { ballot });
+        self.apply_immediately(server, electorate, name, Operation::Release { ballot });
     }
 }

@@ -43,7 +43,7 @@ impl Simulation {
                 self.count_lists(host, stage);
             }
             if let Action::Verified { request, term: Some(term) } = action {
-                self.ask_for_promise(host, &mut client, request, term);
+                self.request_promise(host, &mut client, request, term);
             }
             if !self.share_poll(host, &client, &action) {
                 self.act(host, &action, shown_holder);
@@ -56,7 +56,7 @@ impl Simulation {
         if is_wake && (rounds, self.hosts[host].attempt.rounds) == (0, 1) {
             self.coverage.note(Reached::PausedAhead);
         }
-        self.give_up_if_in_vain(host, &client);
+        self.give_up_if_must_wait(host, &client);
         let wake = client.poll_timeout();
         let told = &mut self.hosts[host];
         told.client = Some(client);

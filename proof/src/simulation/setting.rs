@@ -78,7 +78,7 @@ pub struct Scenario {
     /// Whether a balance decides which candidates campaign, although much of what it knows is wrong.
     pub is_balanced: bool,
     /// Candidates are queued and given turns at random.
-    pub has_orders: bool,
+    pub has_random_queueing: bool,
     /// Addresses lead to the servers of other voters at times.
     pub has_crossings: bool,
     /// The first voter has witnesses, and fails over while its old primary goes on.
@@ -86,7 +86,7 @@ pub struct Scenario {
     /// The voters are changed meanwhile.
     pub change: Option<ChangeKind>,
     /// Whether it ends with the first promise that is broken.
-    pub ends_when_broken: bool,
+    pub stops_at_first_violation: bool,
     /// How much the trace shows.
     pub trace: Trace,
 }
@@ -103,11 +103,11 @@ impl Scenario {
             trust: TrustServers::None,
             fault: Fault::Mixed,
             is_balanced: false,
-            has_orders: false,
+            has_random_queueing: false,
             has_crossings: false,
             witnesses: None,
             change: None,
-            ends_when_broken: true,
+            stops_at_first_violation: true,
             trace: Trace::Nothing,
         }
     }

@@ -8,35 +8,35 @@ use quorate_proto::{Cooldown, Event, nanos, observer_wait};
 use super::{MS, Simulation, SimulationEvent, Trace};
 use crate::client::Client;
 use crate::coverage::Reached;
-use crate::host::Try;
+use crate::host::LockTimeout;
 use crate::invariants::{Invariant, seconds};
 
 /// The usual short `wait`. It is longer than a lock needs to take a silent voter for unreadable.
 const SHORT_WAIT_NS: u64 = 300 * MS;
 /// How many of 1000 tries are killed instead of giving up or releasing.
-const KILLED: u64 = 150;
+const KILLED_TRIES_PER_MILLE: u64 = 150;
 /// How many tries after the waiting is over: the first of the host, the one that sees the end, and one more for a try
 /// that gives a floor, or meets a ballot that an earlier one left behind.
 const TRIES_BESIDES_WAITING: u64 = 3;
 
 impl Simulation {
     /// Decides how long the lock that has just started will try.
-    pub(super) fn begin_try(&mut self, host: usize, kind: Try) {
+    pub(super) fn begin_try(&mut self, host: usize, kind: LockTimeout) {
         let round_trip_ns = 2 * self.fault_rates.usual_ns;
         let life = self.hosts[host].life;
         let half_ttl_ns = nanos(self.hosts[host].ttl) / 2;
         let wait_ns = match kind {
-            Try::RoundTrips => self.rng.between(round_trip_ns, 8 * round_trip_ns),
-            Try::Once | Try::Briefly => SHORT_WAIT_NS,
-            Try::HalfTtl => half_ttl_ns,
+            LockTimeout::RoundTrips => self.rng.between(round_trip_ns, 8 * round_trip_ns),
+            LockTimeout::Once | LockTimeout::Briefly => SHORT_WAIT_NS,
+            LockTimeout::HalfTtl => half_ttl_ns,
         };
         self.event_queue.add(self.now_ns + wait_ns, SimulationEvent::GivesUp { host, life });
     }
 
     /// A single try is over as soon as the candidate knows that it would have to wait.
-    pub(super) fn give_up_if_in_vain(&mut self, host: usize, client: &Client) {
+    pub(super) fn give_up_if_must_wait(&mut self, host: usize, client: &Client) {
         let trying = &self.hosts[host];
-        if trying.tries == Some(Try::Once)
+        if trying.tries == Some(LockTimeout::Once)
             && !trying.is_leaving
             && client.must_wait(trying.moment(self.now_ns))
         {
@@ -57,7 +57,7 @@ impl Simulation {
             return self.crash(host, 0);
         }
         self.hosts[host].is_leaving = true;
-        self.send_event(host, Event::Resign { cooldown: Cooldown::ForGood });
+        self.send_event(host, Event::Resign { cooldown: Cooldown::Indefinite });
         // Enough to leave its marks.
         let ends_ns = self.now_ns + 6 * self.fault_rates.usual_ns;
         self.event_queue.add(ends_ns, SimulationEvent::Ends { host, life });
@@ -65,29 +65,29 @@ impl Simulation {
 
     /// A job is done: its process releases the lease and ends, and another one follows later.
     pub(super) fn leave(&mut self, host: usize, life: u32, happening: &SimulationEvent) {
-        if !self.comes_and_goes(host) || !self.is_awake(host, life, happening) {
+        if !self.exits_after_job(host) || !self.is_awake(host, life, happening) {
             return;
         }
         if self.hosts[host].work_running && !self.is_killed() {
             self.hosts[host].is_leaving = true;
-            self.send_event(host, Event::Resign { cooldown: Cooldown::ForGood });
+            self.send_event(host, Event::Resign { cooldown: Cooldown::Indefinite });
         } else {
             self.crash(host, 0);
         }
     }
 
     /// Whether the host's process ends when it has done its job.
-    pub(super) fn comes_and_goes(&self, host: usize) -> bool {
-        self.hosts[host].tries.is_some() || self.hosts[host].is_visitor && self.healed_ns.is_none()
+    pub(super) fn exits_after_job(&self, host: usize) -> bool {
+        self.hosts[host].tries.is_some() || self.hosts[host].is_short_lived && self.healed_ns.is_none()
     }
 
     fn is_killed(&mut self) -> bool {
-        self.healed_ns.is_none() && self.rng.happens(KILLED)
+        self.healed_ns.is_none() && self.rng.happens(KILLED_TRIES_PER_MILLE)
     }
 
     /// From now on the host makes tries that the promise of progress is about, with clocks that are its own.
     pub(super) fn begin_last_tries(&mut self, host: usize) {
-        let kinds = [Try::Once, Try::Briefly, Try::HalfTtl];
+        let kinds = [LockTimeout::Once, LockTimeout::Briefly, LockTimeout::HalfTtl];
         let trying = &mut self.hosts[host];
         trying.tries = Some(kinds[self.rng.index(kinds.len())]);
         (trying.has_private_clock, trying.sends_no_clocks) = (false, false);
@@ -121,7 +121,7 @@ impl Simulation {
     /// may need an unreadable reset, which takes 2·O(T). Marks make these waits run at the same time, from the first try.
     /// Tries start at most a ttl apart.
     fn progress_bound_ns(&self, ttl: Duration) -> u64 {
-        let waits = if self.answering().count() == self.scenario.voters { 1 } else { 2 };
+        let waits = if self.responding_servers().count() == self.scenario.voters { 1 } else { 2 };
         waits * nanos(observer_wait(2 * ttl)) + TRIES_BESIDES_WAITING * nanos(ttl)
     }
 }

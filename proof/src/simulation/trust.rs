@@ -8,7 +8,7 @@ use crate::fault_rates::{FaultKind, FaultRates};
 impl FaultKind {
     /// Whether this mode keeps its promises under the fault.
     #[must_use]
-    pub fn is_borne_by(self, trust: TrustServers) -> bool {
+    pub fn is_tolerated_by(self, trust: TrustServers) -> bool {
         match self {
             Self::VoterRestartOldData | Self::FailOver => trust == TrustServers::None,
             // Strangers end with a flush of all voters.
@@ -27,8 +27,8 @@ impl FaultKind {
 
 impl FaultRates {
     /// Without the faults that this mode does not bear.
-    pub(super) fn borne_by(mut self, trust: TrustServers) -> Self {
-        self.faults.retain(|fault| fault.is_borne_by(trust));
+    pub(super) fn tolerated_by(mut self, trust: TrustServers) -> Self {
+        self.faults.retain(|fault| fault.is_tolerated_by(trust));
         self
     }
 }
@@ -43,7 +43,7 @@ impl Simulation {
         }
         let next_ns = self.now_ns + self.rng.between(6 * self.base_ttl_ns, 8 * self.base_ttl_ns);
         self.event_queue.add(next_ns, SimulationEvent::Scripted { step: step + 1 });
-        let Some(leader) = self.believer() else { return };
+        let Some(leader) = self.self_declared_leader() else { return };
         if step.is_multiple_of(2) {
             return self.hand_over(leader);
         }
@@ -62,7 +62,7 @@ impl Simulation {
     #[must_use]
     pub fn waits_for_first_leader(mut self) -> bool {
         let mut started_ns = None;
-        while self.believer().is_none() {
+        while self.self_declared_leader().is_none() {
             self.step();
             if self.hosts.iter().any(|host| host.client.is_some()) {
                 started_ns.get_or_insert(self.now_ns);
@@ -72,7 +72,7 @@ impl Simulation {
         self.hosts.iter().any(|host| waited_ns >= nanos(host.ttl) / 2)
     }
 
-    fn believer(&self) -> Option<usize> {
+    fn self_declared_leader(&self) -> Option<usize> {
         (0..self.hosts.len()).find(|&host| self.hosts[host].believes(self.now_ns).is_some())
     }
 }

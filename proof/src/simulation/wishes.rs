@@ -11,20 +11,20 @@ use crate::coverage::Reached;
 use crate::rng::Rng;
 
 /// How many of 1000 simulations have wishes.
-const SIMULATIONS_WITH_WISHES: u64 = 400;
+const DEFERRAL_SIMULATIONS_PER_MILLE: u64 = 400;
 /// The longest delay before a candidate asks for a free election once all faults have ended, as a part of the ttl: no
 /// longer than the product's for priorities.
-const MAX_AT_THE_END: u64 = 2;
+const FINAL_DEFERRAL_TTL_DIVISOR: u64 = 2;
 
 impl Simulation {
-    pub(super) fn drawn_wishes(setting: &Scenario) -> Option<Rng> {
+    pub(super) fn deferral_rng(setting: &Scenario) -> Option<Rng> {
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0x9fb2_1c65_1e98_df25) ^ setting.voters as u64);
         let is_mixed = setting.fault == Fault::Mixed && setting.protocol == Protocol::Quorate;
-        (is_mixed && rng.happens(SIMULATIONS_WITH_WISHES)).then_some(rng)
+        (is_mixed && rng.happens(DEFERRAL_SIMULATIONS_PER_MILLE)).then_some(rng)
     }
 
     /// Gives a wish to one candidate, and soon to another one.
-    pub(super) fn on_wishes(&mut self) {
+    pub(super) fn inject_deferrals(&mut self) {
         let Some(mut rng) = self.wishes.take() else { return };
         if self.healed_ns.is_none() {
             let host = rng.index(self.hosts.len());
@@ -33,23 +33,23 @@ impl Simulation {
                 1 => Duration::from_nanos(rng.below(2 * self.base_ttl_ns)),
                 _ => Duration::MAX,
             };
-            self.wish(host, by);
+            self.set_deferral(host, by);
             if rng.happens(500) {
-                self.wish_hand_over(host);
+                self.request_handover(host);
             }
-            let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 10, 4 * self.base_ttl_ns);
+            let next_ns = self.now_ns + rng.log_uniform(self.base_ttl_ns / 10, 4 * self.base_ttl_ns);
             self.event_queue.add(next_ns.min(self.faults_end_ns + 1), SimulationEvent::Wishes);
         } else if !self.ends_with_tries {
             // A pause ends by itself. Priorities and switchovers go on, and must not keep everybody from leading.
             for host in 0..self.hosts.len() {
-                let by = rng.below(self.base_ttl_ns / MAX_AT_THE_END);
-                self.wish(host, Duration::from_nanos(by));
+                let by = rng.below(self.base_ttl_ns / FINAL_DEFERRAL_TTL_DIVISOR);
+                self.set_deferral(host, Duration::from_nanos(by));
             }
         }
         self.wishes = Some(rng);
     }
 
-    fn wish(&mut self, host: usize, by: Duration) {
+    fn set_deferral(&mut self, host: usize, by: Duration) {
         if self.now_ns < self.hosts[host].paused_until_ns {
             return;
         }
@@ -62,7 +62,7 @@ impl Simulation {
         self.send_event(host, Event::Defer { by });
     }
 
-    fn wish_hand_over(&mut self, host: usize) {
+    fn request_handover(&mut self, host: usize) {
         if self.now_ns < self.hosts[host].paused_until_ns {
             return;
         }

@@ -36,14 +36,14 @@ pub enum WitnessRules {
 
 /// What the witnesses have said of a request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Naming {
+pub(super) struct WitnessConfirmation {
     /// That of the connection. Even epochs are of one server, odd ones of the other.
     epoch: usize,
     /// When a majority had confirmed it, if ever.
     pub(super) confirmed_ns: Option<u64>,
 }
 
-pub(super) struct Pair {
+pub(super) struct FailoverPair {
     rules: WitnessRules,
     rng: Rng,
     /// The old primary. The simulation's first server is the newest.
@@ -71,11 +71,11 @@ impl WitnessRules {
     }
 }
 
-impl Pair {
-    pub(super) fn drawn(setting: &Scenario, first: &VoterServer, hosts: usize) -> Option<Self> {
+impl FailoverPair {
+    pub(super) fn random(setting: &Scenario, first: &VoterServer, hosts: usize) -> Option<Self> {
         let rules = setting.witnesses?;
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0xa076_1d64_78bd_642f) ^ setting.voters as u64);
-        let old = VoterServer::drawn(&mut rng, first.memory.clone(), first.name.clone());
+        let old = VoterServer::random(&mut rng, first.memory.clone(), first.name.clone());
         let processes = (0..hosts).map(|_| Process::new(0, setting.planted, [0; WITNESSES])).collect();
         Some(Self { rules, rng, old, learnt_ns: vec![[0; WITNESSES]], stored: [0; 2], processes })
     }
@@ -129,11 +129,11 @@ impl Simulation {
         let rng = &mut pair.rng;
         let ttl_ns = self.base_ttl_ns;
         let now_ns = self.now_ns;
-        self.event_queue.add(now_ns + rng.magnitude(ttl_ns / 10, 10 * ttl_ns), SimulationEvent::PairFault);
+        self.event_queue.add(now_ns + rng.log_uniform(ttl_ns / 10, 10 * ttl_ns), SimulationEvent::PairFault);
         if rng.happens(500) {
             let host = rng.index(self.hosts.len());
             let witness = rng.index(WITNESSES);
-            pair.processes[host].cuts[witness] = now_ns + rng.magnitude(ttl_ns, 10 * ttl_ns);
+            pair.processes[host].cuts[witness] = now_ns + rng.log_uniform(ttl_ns, 10 * ttl_ns);
             return;
         }
         let newest = &mut self.servers[0];
@@ -146,8 +146,8 @@ impl Simulation {
         // A voter that is down or dead stays so.
         std::mem::swap(&mut pair.old, newest);
         std::mem::swap(&mut pair.old.down_until_ns, &mut newest.down_until_ns);
-        newest.met_foreigner |= pair.old.met_foreigner;
-        let lag_ns = rng.magnitude(ttl_ns / 100, 20 * ttl_ns);
+        newest.has_seen_foreign_key |= pair.old.has_seen_foreign_key;
+        let lag_ns = rng.log_uniform(ttl_ns / 100, 20 * ttl_ns);
         pair.learnt_ns.push([(); WITNESSES].map(|()| (now_ns + rng.below(lag_ns)).min(self.faults_end_ns)));
         let epoch = pair.learnt_ns.len() - 1;
         self.note(Trace::Changes, || format!("FAULT v0 fails over, epoch {epoch}"));
@@ -165,23 +165,24 @@ impl Simulation {
     }
 
     /// Asks the witnesses for a request. Returns when it leaves; `None` if no connection can be opened.
-    pub(super) fn query_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
-        let (Some(pair), 0) = (&mut self.pair, asked.voter) else { return Some(self.now_ns) };
+    pub(super) fn query_witnesses(&mut self, in_transit: &mut RequestInTransit) -> Option<u64> {
+        let (Some(pair), 0) = (&mut self.pair, in_transit.voter) else { return Some(self.now_ns) };
         let rules = pair.rules;
-        let process = &mut pair.processes[asked.host];
-        if process.life != asked.life {
-            *process = Process::new(asked.life, self.scenario.planted, process.cuts);
+        let process = &mut pair.processes[in_transit.host];
+        if process.life != in_transit.life {
+            *process = Process::new(in_transit.life, self.scenario.planted, process.cuts);
         }
         let known = process.connection;
-        let (epoch, opened_ns) = known.or_else(|| self.verdict(asked.host, self.now_ns))?;
+        let (epoch, opened_ns) = known.or_else(|| self.verdict(in_transit.host, self.now_ns))?;
         let sent_ns = opened_ns.max(self.now_ns);
-        let is_trusted = matches!(asked.request.operation, Operation::Release { .. })
+        let is_trusted = matches!(in_transit.request.operation, Operation::Release { .. })
             || rules == WitnessRules::AskedOnlyToConnect && self.healed_ns.is_none();
-        let verdict = if is_trusted { Some((epoch, sent_ns)) } else { self.verdict(asked.host, sent_ns) };
-        self.pair.as_mut()?.processes[asked.host].connection =
+        let verdict =
+            if is_trusted { Some((epoch, sent_ns)) } else { self.verdict(in_transit.host, sent_ns) };
+        self.pair.as_mut()?.processes[in_transit.host].connection =
             verdict.is_none_or(|(named, _)| named == epoch).then_some((epoch, opened_ns));
         let confirmed_ns = verdict.filter(|&(named, _)| named == epoch).map(|(_, at_ns)| at_ns);
-        asked.naming = Some(Naming { epoch, confirmed_ns });
+        in_transit.naming = Some(WitnessConfirmation { epoch, confirmed_ns });
         Some(sent_ns)
     }
 
@@ -219,13 +220,14 @@ impl Simulation {
     }
 
     /// Hands a request to the server of its connection.
-    pub(super) fn on_request_arrives(&mut self, asked: &RequestInTransit) {
-        let (Some(pair), Some(Naming { epoch, .. })) = (&mut self.pair, asked.naming) else {
-            return self.on_asked(asked);
+    pub(super) fn on_request_arrives(&mut self, in_transit: &RequestInTransit) {
+        let (Some(pair), Some(WitnessConfirmation { epoch, .. })) = (&mut self.pair, in_transit.naming)
+        else {
+            return self.on_request(in_transit);
         };
         // Each failover is to a new address, and only the last two have a server.
         if pair.rules.is_by_hand() && epoch + 2 < pair.learnt_ns.len() {
-            return self.time_out(asked);
+            return self.time_out(in_transit);
         }
         let is_old = !pair.is_newest(epoch);
         if is_old {
@@ -243,7 +245,7 @@ impl Simulation {
             pair.stored[epoch % 2] = epoch;
         }
         server.is_unused &= epoch == 0 || pair.rules == WitnessRules::UnusedAfterFailover;
-        self.on_asked(asked);
+        self.on_request(in_transit);
         if let Some(pair) = self.pair.as_mut().filter(|_| is_old) {
             std::mem::swap(&mut pair.old, &mut self.servers[0]);
         }
@@ -254,7 +256,7 @@ impl Simulation {
 fn outdate(server: &mut VoterServer) {
     for store in [&mut server.memory, &mut server.stale] {
         if let VoterStore::Quorate(voter) = store {
-            voter.outdate_memory();
+            voter.invalidate_memory();
         }
     }
 }

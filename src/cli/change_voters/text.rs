@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use quorate_admin::change_voters::{AssumedTtl, ChangeEvent, ChangeOutcome, ChangeSummary};
-use quorate_admin::wording::{names, some_of};
+use quorate_admin::wording::{abbreviate_names, join_names};
 use quorate_config::duration;
 use quorate_proto::{ListStage, MAX_TTL};
 use quorate_runtime::seconds;
 
 pub(super) fn heading(ChangeSummary { from, to, gone, .. }: &ChangeSummary, key_prefix: &str) -> String {
-    let gone = if gone.is_empty() { String::new() } else { format!(", without {}", names(gone)) };
+    let gone = if gone.is_empty() { String::new() } else { format!(", without {}", join_names(gone)) };
     format!(
         "from {} to {}{gone}, for all elections and locks of the prefix {key_prefix}",
         from.join(","),
@@ -22,15 +22,15 @@ pub(super) fn event(event: ChangeEvent<'_>, names_election: bool) -> String {
     match event {
         ChangeEvent::HoldersUnchecked(voters) => format!(
             "not checked at {} (needs +hscan): whether the holders{other} have both lists. Those without will step down",
-            names(voters)
+            join_names(voters)
         ),
         ChangeEvent::LegacyRecordsUnchecked(voters) => format!(
             "not checked at {} (needs +scan): records of format 1{other}. That matters only after an upgrade from version 0.1.0-pre1 (docs/operate/upgrading.md)",
-            names(voters)
+            join_names(voters)
         ),
         ChangeEvent::OutdatedCandidates(identities) => format!(
             "seen lately without both lists, and unable to lead once the change begins: {}",
-            some_of(&identities.iter().map(String::as_str).collect::<Vec<_>>())
+            abbreviate_names(&identities.iter().map(String::as_str).collect::<Vec<_>>())
         ),
         ChangeEvent::WouldWait(wait) => format!("would wait for {wait}"),
         ChangeEvent::Planned { stage, wait } => plan(stage, wait),
@@ -64,7 +64,7 @@ fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String
          elections and locks of the key prefix as --max-ttl (in the chart: voterChange.maxTtl). The longest seen here is {}",
         seconds(*wait),
         duration::format(MAX_TTL),
-        names(voters),
+        join_names(voters),
         duration::format(*longest_seen)
     )
 }
@@ -72,8 +72,8 @@ fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String
 fn ready(joined: &[String], held: usize) -> String {
     let voters = match joined.len() {
         0 => "all voters are ready".to_owned(),
-        1 => format!("{} has joined", names(joined)),
-        _ => format!("{} have joined", names(joined)),
+        1 => format!("{} has joined", join_names(joined)),
+        _ => format!("{} have joined", join_names(joined)),
     };
     match held {
         0 => format!("{voters}; no holder was found"),
@@ -88,7 +88,7 @@ pub(super) fn conclusion(summary: &ChangeSummary, outcome: ChangeOutcome) -> Str
     let how = match outcome {
         ChangeOutcome::DryRun => return format!("dry run: nothing was written. After the change:{steps}"),
         ChangeOutcome::Done => "done",
-        ChangeOutcome::DoneBefore => "done before",
+        ChangeOutcome::AlreadyDone => "done before",
     };
     let verb = if summary.to.len() == 1 { "decides" } else { "decide" };
     format!("{how}: {} {verb}. Next:{steps}", summary.to.join(","))
@@ -100,7 +100,7 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
         steps.push(format!(
             "take away Quorate's access to {} for good: old voters that lose their data can elect a second leader among \
              candidates with only the old list",
-            names(retired)
+            join_names(retired)
         ));
     }
     if !staying.is_empty() {
@@ -108,7 +108,7 @@ fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &Cha
         steps.push(format!(
             "make sure that no old configuration can reach {}: after a loss of data \
              there{together}, a candidate with only the old list could lead next to the real leader",
-            names(staying)
+            join_names(staying)
         ));
     }
     steps.push("remove formerVoters from every configuration".to_owned());

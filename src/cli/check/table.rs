@@ -3,49 +3,49 @@
 use std::fmt::Write as _;
 
 use quorate_admin::check::{CheckReport, Finding, RecordedHolder, Severity, VoterFacts};
-use quorate_admin::status::{Condition, needed};
+use quorate_admin::status::{VoterCondition, format_quorum};
 use quorate_admin::wording::holder_name;
 use quorate_runtime::printable;
 
-use crate::cli::status::table::verdict;
+use crate::cli::status::table::leader_summary;
 use crate::cli::status::{change, groups};
-use crate::cli::style::{Mark, Paint};
+use crate::cli::style::{ColourMode, TextStyle};
 
 const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "ROLE", "ROUND TRIP", "CONNECT", "CLOCK", "EVICTION", "SUBSCRIBERS", "SERVER"];
 /// The indentation of a finding's continuation lines.
 const INDENT: &str = "         ";
 
-pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
+pub(super) fn table(check: &CheckReport, paint: ColourMode) -> String {
     let mut text = String::new();
-    let mut fact = |name: &str, value: &str, mark: Mark| {
+    let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
     };
     let CheckReport { voters, voters_answering: answering, report, .. } = check;
     if let Some(election) = &check.election {
-        fact("election", election, Mark::Bold);
+        write_field("election", election, TextStyle::Bold);
     }
-    let mark = if report.has_quorum() { Mark::None } else { Mark::Bad };
-    fact("voters", &format!("{answering} of {voters} answer, quorum {}", needed(report)), mark);
-    change::line(report, &mut fact);
+    let mark = if report.has_quorum() { TextStyle::None } else { TextStyle::Bad };
+    write_field("voters", &format!("{answering} of {voters} answer, quorum {}", format_quorum(report)), mark);
+    change::line(report, &mut write_field);
     let term =
         check.leader.as_ref().map_or_else(String::new, |leader| format!(", term {}", leader.leader.term));
     if check.election.is_some() {
-        fact("leader", &(verdict(&check.report) + &term), Mark::None);
+        write_field("leader", &(leader_summary(&check.report) + &term), TextStyle::None);
     }
     if !check.seen.is_empty() {
-        fact("seen", &check.seen.iter().map(seen).collect::<Vec<_>>().join("; "), Mark::None);
+        write_field("seen", &check.seen.iter().map(seen).collect::<Vec<_>>().join("; "), TextStyle::None);
     }
-    crate::cli::status::trust::line(report.trust_servers, *voters, &mut fact);
+    crate::cli::status::trust::line(report.trust_servers, *voters, &mut write_field);
     text.push('\n');
-    let rows = check.voter.iter().map(|voter| (mark_of(voter, &check.findings), row(voter)));
+    let rows = check.voter.iter().map(|voter| (voter_mark(voter, &check.findings), row(voter)));
     text.push_str(&paint.table(HEADINGS, rows));
     text.push_str(&groups::table(&check.groups, paint));
     text.push('\n');
-    let merged = alike(&check.findings);
+    let merged = merge_equal_findings(&check.findings);
     for (finding, voters) in &merged {
-        text.push_str(&one(finding, voters, paint));
+        text.push_str(&format_finding(finding, voters, paint));
     }
     text.push_str(&conclusion(&merged, paint));
     text
@@ -57,8 +57,7 @@ fn seen(seen: &RecordedHolder) -> String {
     format!("{name} at {}", seen.voters.join(", "))
 }
 
-/// Merges equal findings about several voters.
-fn alike(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
+fn merge_equal_findings(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
     let mut merged: Vec<(&Finding, Vec<&str>)> = Vec::new();
     for finding in findings {
         let what = |finding: &Finding| (finding.voter.is_some(), Finding { voter: None, ..finding.clone() });
@@ -71,23 +70,23 @@ fn alike(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
     merged
 }
 
-fn one(finding: &Finding, voters: &[&str], paint: Paint) -> String {
+fn format_finding(finding: &Finding, voters: &[&str], paint: ColourMode) -> String {
     let Finding { severity, voter: _, topic: _, what, why, remedy } = finding;
     let names = if voters.is_empty() { String::new() } else { format!("{}: ", voters.join(", ")) };
-    let word = format!("{:<8}", severity.word());
+    let word = format!("{:<8}", severity.as_str());
     // Escape the finding, which may contain text from servers and records.
-    let what = printable_whole(what);
+    let what = printable_untruncated(what);
     format!("{} {names}{what}\n{INDENT}why: {why}\n{INDENT}do:  {remedy}\n", paint.on(&word, mark(*severity)))
 }
 
 /// Like [`printable`], without truncating long text.
-fn printable_whole(text: &str) -> String {
+fn printable_untruncated(text: &str) -> String {
     let characters: Vec<char> = text.chars().collect();
     characters.chunks(128).map(|part| printable(&part.iter().collect::<String>())).collect()
 }
 
 /// The numbers of failures and warnings.
-fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
+fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: ColourMode) -> String {
     let count = |severity| merged.iter().filter(|(finding, _)| finding.severity == severity).count();
     let failures = count(Severity::Failure);
     let warnings = count(Severity::Warning);
@@ -97,24 +96,24 @@ fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
         more => format!("{more} {word}s"),
     };
     let mark = match (failures, warnings) {
-        (0, 0) => Mark::Good,
-        (0, _) => Mark::Warn,
-        _ => Mark::Bad,
+        (0, 0) => TextStyle::Good,
+        (0, _) => TextStyle::Warn,
+        _ => TextStyle::Bad,
     };
-    let said = format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"));
+    let summary = format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"));
     let gap = if merged.is_empty() { "" } else { "\n" };
-    format!("{gap}{}\n", paint.on(&said, mark))
+    format!("{gap}{}\n", paint.on(&summary, mark))
 }
 
-fn mark(severity: Severity) -> Mark {
+fn mark(severity: Severity) -> TextStyle {
     match severity {
-        Severity::Note => Mark::None,
-        Severity::Warning => Mark::Warn,
-        Severity::Failure => Mark::Bad,
+        Severity::Note => TextStyle::None,
+        Severity::Warning => TextStyle::Warn,
+        Severity::Failure => TextStyle::Bad,
     }
 }
 
-fn mark_of(voter: &VoterFacts, findings: &[Finding]) -> Mark {
+fn voter_mark(voter: &VoterFacts, findings: &[Finding]) -> TextStyle {
     let worst = findings
         .iter()
         .filter(|finding| finding.voter.as_ref() == Some(&voter.name))
@@ -122,8 +121,8 @@ fn mark_of(voter: &VoterFacts, findings: &[Finding]) -> Mark {
         .max();
     match (worst, voter.state) {
         (Some(severity @ (Severity::Warning | Severity::Failure)), _) => mark(severity),
-        (_, Condition::Member) => Mark::Good,
-        _ => Mark::None,
+        (_, VoterCondition::Member) => TextStyle::Good,
+        _ => TextStyle::None,
     }
 }
 
@@ -131,8 +130,8 @@ fn row(voter: &VoterFacts) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let ms = |ms: Option<f64>| or_dash(ms.map(|ms| format!("{ms:.2} ms")));
     [
-        change::marked(&voter.name, voter.part),
-        voter.state.word().to_owned(),
+        change::name_with_change_note(&voter.name, voter.part),
+        voter.state.as_str().to_owned(),
         or_dash(
             voter
                 .role

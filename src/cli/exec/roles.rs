@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::runner::Roles;
+use quorate_supervisor::gate::runner::RoleHooks;
 
-use crate::cli::flags::positive;
+use crate::cli::flags::parse_positive_duration;
 
 #[derive(Debug, Args)]
 #[command(
@@ -20,15 +20,15 @@ pub(super) struct RoleFlags {
     #[arg(long, env = "QUORATE_DEMOTE", requires = "promote", value_name = "LINE")]
     demote: Option<String>,
     /// The timeout of --promote, after which the promotion counts as failed
-    #[arg(long, requires = "promote", allow_hyphen_values = true, value_name = "DURATION", default_value = "1m", value_parser = positive)]
+    #[arg(long, requires = "promote", allow_hyphen_values = true, value_name = "DURATION", default_value = "1m", value_parser = parse_positive_duration)]
     #[arg(env = "QUORATE_PROMOTE_TIMEOUT")]
     promote_timeout: Duration,
 }
 
 impl RoleFlags {
-    pub(super) fn roles(&self) -> Option<Roles> {
+    pub(super) fn roles(&self) -> Option<RoleHooks> {
         let promote = self.promote.clone()?;
         let demote = self.demote.clone()?;
-        Some(Roles { promote, demote, promote_timeout: self.promote_timeout })
+        Some(RoleHooks { promote, demote, promote_timeout: self.promote_timeout })
     }
 }

@@ -13,7 +13,7 @@ use super::InjectArguments;
 use crate::cli::output::quoted;
 
 /// The placeholder for a value that may have a secret. A shell refuses the line until the value is filled in.
-const WITHHELD: &str = "<as before>";
+const REDACTED: &str = "<as before>";
 
 /// A flag without its dashes, and its value unless it is a switch.
 type Flag = (String, Option<String>);
@@ -34,13 +34,13 @@ pub(super) fn command_line(reports: &[Report]) -> Option<String> {
     let commands = runs.into_iter().map(|(advice, workloads)| {
         let mut flags = given.clone();
         if is_split {
-            narrow(&mut flags, &workloads);
+            restrict_to_workloads(&mut flags, &workloads);
         }
         for advised in advice.iter().copied().map(flag) {
             flags.retain(|(name, _)| *name != advised.0);
             flags.push(advised);
         }
-        let words: Vec<String> = flags.iter().map(shown).chain(file.take()).collect();
+        let words: Vec<String> = flags.iter().map(format_flag).chain(file.take()).collect();
         format!("quorate inject {}", words.join(" "))
     });
     Some(commands.collect::<Vec<_>>().join(" | "))
@@ -79,7 +79,7 @@ fn given_arguments() -> Option<(Vec<Flag>, Option<String>)> {
 }
 
 /// Limits a run to these workloads. `inject` refuses a `--container` that none of them has.
-fn narrow(flags: &mut Vec<Flag>, workloads: &[&Report]) {
+fn restrict_to_workloads(flags: &mut Vec<Flag>, workloads: &[&Report]) {
     flags.retain(|(name, value)| match (name.as_str(), value) {
         ("container", Some(container)) => {
             workloads.iter().any(|report| report.containers.contains(container))
@@ -89,10 +89,10 @@ fn narrow(flags: &mut Vec<Flag>, workloads: &[&Report]) {
     flags.extend(workloads.iter().map(|report| ("only".into(), Some(report.workload.clone()))));
 }
 
-fn shown((name, value): &Flag) -> String {
+fn format_flag((name, value): &Flag) -> String {
     match value {
         None => format!("--{name}"),
-        Some(value) if may_have_secret(name, value) => format!("--{name} {WITHHELD}"),
+        Some(value) if may_have_secret(name, value) => format!("--{name} {REDACTED}"),
         Some(value) if value.starts_with('-') => format!("--{name}={}", quoted(value)),
         Some(value) => format!("--{name} {}", quoted(value)),
     }

@@ -4,13 +4,13 @@ use std::os::fd::AsRawFd;
 
 use clap::Parser;
 use quorate_config::keys::{self, CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS};
-use quorate_config::{ElectionName, Environment, Flags, load_with};
+use quorate_config::{Environment, Flags, NameRequirement, load_with};
 use quorate_inject::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::InjectArguments;
-use crate::cli::{Arguments, Command, reason};
+use crate::cli::{Arguments, Command, clap_error_message};
 
 impl InjectArguments {
     pub(super) fn refuse_conflicts(&self, settings: &Settings) -> Result<(), String> {
@@ -63,7 +63,7 @@ impl InjectArguments {
     }
 
     fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
-        let of_candidates = [
+        let candidate_only_flags = [
             ("--election", self.election.is_some()),
             ("--shared-election", self.shared_election),
             ("--command", self.command.is_some()),
@@ -72,7 +72,7 @@ impl InjectArguments {
             ("--health-http", self.health_http.is_some()),
             ("--health-cmd", self.health_cmd.is_some()),
         ];
-        if let Some((flag, _)) = of_candidates.iter().find(|(_, is_given)| *is_given) {
+        if let Some((flag, _)) = candidate_only_flags.iter().find(|(_, is_given)| *is_given) {
             return Err(format!(
                 "{flag} does not go with an agent: the application names its leases, and keeps them while it is \
                  healthy. Leave the flag out"
@@ -104,7 +104,9 @@ impl InjectArguments {
             Ok(Command::Agent(agent)) => Ok(agent.config.0),
             Ok(Command::Run(run)) => Ok(run.config.0),
             Ok(_) => Ok(Flags::default()),
-            Err(error) => Err(format!("`quorate {name}` would refuse its options: {}", reason(error))),
+            Err(error) => {
+                Err(format!("`quorate {name}` would refuse its options: {}", clap_error_message(error)))
+            }
         }
     }
 }
@@ -131,7 +133,7 @@ pub(super) fn variables(flags: &Flags) -> Vec<(String, String)> {
 
 /// Validates the configuration by loading it as a pod would. Skips files and the release's settings, which
 /// exist only in the pod.
-pub(super) fn try_configuration(mut flags: Flags, settings: &Settings) -> Result<(), String> {
+pub(super) fn validate_configuration(mut flags: Flags, settings: &Settings) -> Result<(), String> {
     // Use an empty file, because this host's configuration file does not apply to the pods.
     let empty = memfd_create("empty", MemfdFlags::CLOEXEC).ok();
     flags.file = empty.as_ref().map(|empty| format!("/proc/self/fd/{}", empty.as_raw_fd()).into());
@@ -142,7 +144,9 @@ pub(super) fn try_configuration(mut flags: Flags, settings: &Settings) -> Result
     };
     let readiness = (settings.readiness == Readiness::Leader).then_some(("QUORATE_READINESS", "leader"));
     let environment = Environment::new(readiness, Some("pod"));
-    load_with(&flags, &environment, ElectionName::Optional).map(drop).map_err(|refused| refused.to_string())
+    load_with(&flags, &environment, NameRequirement::Optional)
+        .map(drop)
+        .map_err(|refused| refused.to_string())
 }
 
 fn has_password_in_query(url: &str) -> bool {

@@ -11,7 +11,7 @@ use quorate_inject::{
     ImageConfig, Mode, Readiness, Settings, SettingsSource, Traffic, Voters, option_groups,
 };
 
-use super::values::Words;
+use super::values::ShellWords;
 use super::{InjectArguments, ModeFlag, ReadinessFlag, TrafficFlag};
 
 /// The options that name a health check. They exclude each other.
@@ -63,7 +63,7 @@ impl SettingsSource for Source<'_> {
         Ok(Cow::Owned(Settings { images: self.images.clone(), ..settings }))
     }
 
-    fn reuses(&self) -> bool {
+    fn reuses_values(&self) -> bool {
         self.arguments.reuse_values
     }
 }
@@ -93,7 +93,7 @@ impl InjectArguments {
         }
         let is_same_container = earlier.containers.is_empty() || self.container == earlier.containers;
         if self.command.is_none() && is_same_container && !earlier.command.is_empty() {
-            self.command = Some(Words(earlier.command.clone()));
+            self.command = Some(ShellWords(earlier.command.clone()));
         }
     }
 
@@ -127,7 +127,7 @@ impl InjectArguments {
     }
 
     fn reuse_options(&mut self, earlier: &Settings) {
-        let given: Vec<String> = self.options.iter().flat_map(|Words(words)| words.clone()).collect();
+        let given: Vec<String> = self.options.iter().flat_map(|ShellWords(words)| words.clone()).collect();
         let is_given = |flag: &str| option_groups(&given).any(|(given, _)| given == flag);
         let has_check = self.health_http.is_some()
             || self.health_cmd.is_some()
@@ -139,7 +139,7 @@ impl InjectArguments {
                 || self.no_health && flag.starts_with("--health-")
         };
         let kept = option_groups(&earlier.options).filter(|(flag, _)| !is_replaced(flag));
-        let kept = Words(kept.flat_map(|(_, words)| words.to_vec()).collect());
+        let kept = ShellWords(kept.flat_map(|(_, words)| words.to_vec()).collect());
         self.options.insert(0, kept);
         self.no_health |= !earlier.converts_probes && !has_check;
     }

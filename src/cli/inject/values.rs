@@ -1,7 +1,7 @@
 //! Parses the values of the flags of `quorate inject`.
 
 #[derive(Clone, Debug)]
-pub(super) struct Words(pub(super) Vec<String>);
+pub(super) struct ShellWords(pub(super) Vec<String>);
 
 pub(super) fn name(text: &str) -> Result<String, String> {
     let is_inner = |one: char| one.is_ascii_lowercase() || one.is_ascii_digit();
@@ -30,7 +30,7 @@ pub(super) fn secret(text: &str) -> Result<(String, String), String> {
 }
 
 /// Parses words with shell quoting, or JSON lists as `docker inspect` prints them.
-pub(super) fn words(line: &str) -> Result<Words, String> {
+pub(super) fn words(line: &str) -> Result<ShellWords, String> {
     let words = if line.trim_start().starts_with('[') || line.starts_with("null [") {
         let lists = serde_json::Deserializer::from_str(line).into_iter::<Option<Vec<String>>>();
         let lists: Result<Vec<_>, _> = lists.collect();
@@ -43,14 +43,14 @@ pub(super) fn words(line: &str) -> Result<Words, String> {
     } else {
         shell_words::split(line).map_err(|_| "a quote is not closed")?
     };
-    if words.is_empty() { Err("it is empty".into()) } else { Ok(Words(words)) }
+    if words.is_empty() { Err("it is empty".into()) } else { Ok(ShellWords(words)) }
 }
 
 /// Adds the default name to a single unnamed voter, because Quorate images before 0.4.0 require a name.
-pub(super) fn named(voters: &[String]) -> Vec<String> {
+pub(super) fn with_default_voter_name(voters: &[String]) -> Vec<String> {
     match voters {
         [url] if url.split('=').next().is_some_and(|start| start.contains("://")) => {
-            vec![format!("{}={url}", quorate_config::LONE_VOTER)]
+            vec![format!("{}={url}", quorate_config::SINGLE_VOTER_NAME)]
         }
         _ => voters.to_vec(),
     }

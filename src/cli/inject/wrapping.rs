@@ -77,7 +77,7 @@ impl WrappingFlags {
     }
 
     pub(super) fn wrapping(&self) -> Wrapping {
-        self.of_tag().min(self.of_flag())
+        self.version_from_tag().min(self.version_from_flag())
     }
 
     /// The warning about missing protections, if the manifests of version 0.1.0 are written.
@@ -86,13 +86,13 @@ impl WrappingFlags {
             "warning: because of {}, these are the manifests of Quorate 0.1.0. A broken release can replace all good \
              pods, a crash does not restart the container, and probes and hooks do not keep their meaning. Each \
              flag in --options needs an image that knows it, or no pod starts (docs/operate/upgrading.md)",
-            self.cause_of_0_1()?
+            self.reason_for_version_0_1()?
         ))
     }
 
     /// Rejects options that the selected earlier Quorate version lacks, and that would therefore fail in every pod.
-    pub(super) fn refuse_newer(&self, settings: &Settings) -> Result<(), String> {
-        if let Some(cause) = self.cause_of_0_1()
+    pub(super) fn refuse_newer_options(&self, settings: &Settings) -> Result<(), String> {
+        if let Some(cause) = self.reason_for_version_0_1()
             && settings.traffic == Traffic::Leader
         {
             return Err(format!(
@@ -106,15 +106,16 @@ impl WrappingFlags {
             return Ok(());
         };
         let needed = parse(Some(since));
-        let [tag, wrapping] = [self.of_tag(), self.of_flag()].map(|one| version(one).unwrap_or_default());
-        if self.of_tag() < needed {
+        let [tag, wrapping] =
+            [self.version_from_tag(), self.version_from_flag()].map(|one| version(one).unwrap_or_default());
+        if self.version_from_tag() < needed {
             return Err(format!(
                 "{flag} needs Quorate {since}.0, and the image has the tag {tag}.0: give a newer --image"
             ));
         }
         // Do not refuse `--wrapping 0.1` here: it also serves to keep the old manifests with a new image, so it
         // gets only a warning.
-        if (Wrapping::Version02..needed).contains(&self.of_flag()) {
+        if (Wrapping::Version02..needed).contains(&self.version_from_flag()) {
             return Err(format!(
                 "{flag} needs Quorate {since}.0, and does not go with --wrapping {wrapping}: remove one of the two"
             ));
@@ -124,7 +125,7 @@ impl WrappingFlags {
 
     /// The given `--wrapping`, with the first version that can run its manifests.
     fn newer_wrapping(&self) -> Option<(String, &'static str)> {
-        let since = match self.of_flag() {
+        let since = match self.version_from_flag() {
             Wrapping::Version02 => SINCE_0_2,
             Wrapping::Version03 | Wrapping::Version04 => SINCE_0_3,
             Wrapping::Version01 | Wrapping::Current => return None,
@@ -132,19 +133,19 @@ impl WrappingFlags {
         Some((format!("--wrapping {}", self.wrapping.as_deref()?), since))
     }
 
-    fn cause_of_0_1(&self) -> Option<&'static str> {
-        if self.of_tag() == Wrapping::Version01 {
+    fn reason_for_version_0_1(&self) -> Option<&'static str> {
+        if self.version_from_tag() == Wrapping::Version01 {
             Some("the image's tag 0.1.0")
         } else {
-            (self.of_flag() == Wrapping::Version01).then_some("--wrapping 0.1")
+            (self.version_from_flag() == Wrapping::Version01).then_some("--wrapping 0.1")
         }
     }
 
-    fn of_flag(&self) -> Wrapping {
+    fn version_from_flag(&self) -> Wrapping {
         parse(self.wrapping.as_deref())
     }
 
-    fn of_tag(&self) -> Wrapping {
+    fn version_from_tag(&self) -> Wrapping {
         let tagged = self.image().split('@').next().unwrap_or_default();
         parse(tagged.rsplit_once(':').and_then(|(_, tag)| tag.strip_suffix(".0")))
     }

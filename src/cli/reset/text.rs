@@ -5,30 +5,29 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use quorate_admin::Response;
-use quorate_admin::reset::{Reset, StoredList, Surveyed};
-use quorate_admin::wording::{holder_name, names};
+use quorate_admin::reset::{Reset, StoredList, SurveyResponse};
+use quorate_admin::wording::{holder_name, join_names};
 use quorate_config::Config;
 use quorate_proto::Term;
 use quorate_redis::{Listeners, Survey, SurveyedKey, VoterErrorKind, VoterLists};
 use quorate_runtime::HolderInfo;
 
-pub(super) fn nothing_there(key_prefix: &str) -> String {
+pub(super) fn nothing_to_remove(key_prefix: &str) -> String {
     format!(
         "no voter that answers stores anything for the key prefix {key_prefix}: there is nothing to remove\n"
     )
 }
 
-/// How many names are listed in full.
-const NAMES_LISTED: usize = 5;
+const MAX_LISTED_NAMES: usize = 5;
 
 /// Lists the first few names, and the number of omitted names.
-fn some_of(held: &BTreeSet<String>) -> String {
-    let mut listed: Vec<String> = held.iter().take(NAMES_LISTED).cloned().collect();
+fn abbreviate_names(held: &BTreeSet<String>) -> String {
+    let mut listed: Vec<String> = held.iter().take(MAX_LISTED_NAMES).cloned().collect();
     match held.len() - listed.len() {
         0 => {}
         more => listed.push(format!("{more} more")),
     }
-    names(&listed)
+    join_names(&listed)
 }
 
 /// Describes the planned reset: what is stored, what will be done, and what is not known.
@@ -40,41 +39,41 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
     let lists = VoterLists::from_settings(&config.voters);
     let configured = lists.sorted(lists.list().present());
     let former = lists.sorted(lists.list().former());
-    let mut fact = |name: &str, value: &str| {
+    let mut write_field = |name: &str, value: &str| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<14}{value}");
     };
     if let Some(election) = config.named_election() {
-        fact("election", election);
+        write_field("election", election);
     }
-    fact("configured", &format!("voters {}", configured.join(", ")));
+    write_field("configured", &format!("voters {}", configured.join(", ")));
     if !former.is_empty() {
-        fact("configured", &format!("formerVoters {}", former.join(", ")));
+        write_field("configured", &format!("formerVoters {}", former.join(", ")));
     }
-    for (electorate, StoredList { at, .. }) in &plan.remembered {
+    for (electorate, StoredList { at, .. }) in &plan.stored_lists {
         let is_other = *electorate != configured && *electorate != former;
         let other = if is_other { ", other than the configured ones" } else { "" };
-        fact("remembered", &format!("voters {} at {}{other}", electorate.join(", "), names(at)));
+        write_field("remembered", &format!("voters {} at {}{other}", electorate.join(", "), join_names(at)));
     }
     if !plan.held.is_empty() {
-        fact("not released", &some_of(&plan.held));
+        write_field("not released", &abbreviate_names(&plan.held));
     }
     if plan.largest_term > 0 {
-        fact("last term", &last_term(plan.largest_term, surveys));
+        write_field("last term", &last_term(plan.largest_term, surveys));
     }
     for surveyed in surveys {
-        fact(&format!("at {}", surveyed.name), &at_one(surveyed));
+        write_field(&format!("at {}", surveyed.name), &voter_summary(surveyed));
     }
-    let ours = listening
+    let denied = listening
         .iter()
         .filter(|voter| voter.result.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm));
-    let unknown: Vec<&str> = ours.map(|voter| voter.name.as_str()).collect();
+    let unknown: Vec<&str> = denied.map(|voter| voter.name.as_str()).collect();
     let wait = seconds(plan.wait);
     let _ = writeln!(
         text,
         "\nIf nothing changes for {wait}, everything that {} store for the key prefix {} will be removed: that concerns every \
          election with this prefix. The history of leaders will be lost, and the next start takes about {wait} before somebody leads.",
-        names(&plan.removable),
+        join_names(&plan.removable),
         config.key_prefix
     );
     if plan.is_ttl_assumed {
@@ -89,7 +88,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
         );
     }
     let is_incomplete =
-        |surveyed: &&Surveyed| surveyed.result.as_ref().is_ok_and(|survey| !survey.is_complete);
+        |surveyed: &&SurveyResponse| surveyed.result.as_ref().is_ok_and(|survey| !survey.is_complete);
     let incomplete: Vec<&str> =
         surveys.iter().filter(is_incomplete).map(|surveyed| surveyed.name.as_str()).collect();
     if !incomplete.is_empty() {
@@ -97,7 +96,7 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
             text,
             "Other elections cannot be listed at {} (rights for it are missing: +hscan +scan), so any write to these servers counts \
              as a change.",
-            names(&incomplete)
+            join_names(&incomplete)
         );
     }
     if !unknown.is_empty() {
@@ -105,17 +104,17 @@ pub(super) fn plan(config: &Config, reset: &Reset) -> String {
             text,
             "Whether candidates still run cannot be seen at {} (a right for it is missing: +pubsub|numsub): make sure that \
              all have been stopped.",
-            names(&unknown)
+            join_names(&unknown)
         );
     }
-    text + &listening_elsewhere(listening)
+    text + &other_database_warnings(listening)
 }
 
 /// A line for each voter whose subscribers to release notifications may be candidates that use another Redis database.
-fn listening_elsewhere(listening: &[Response<Listeners>]) -> String {
+fn other_database_warnings(listening: &[Response<Listeners>]) -> String {
     let line = |voter: &Response<Listeners>| {
         let databases: Vec<String> =
-            voter.result.as_ref().ok()?.maybe_of.iter().map(u32::to_string).collect();
+            voter.result.as_ref().ok()?.other_databases.iter().map(u32::to_string).collect();
         (!databases.is_empty()).then(|| {
             format!(
                 "Candidates listen at {}, but they may belong to database {}, because all databases of a server share its \
@@ -128,7 +127,7 @@ fn listening_elsewhere(listening: &[Response<Listeners>]) -> String {
     listening.iter().filter_map(line).collect()
 }
 
-fn last_term(largest: Term, surveys: &[Surveyed]) -> String {
+fn last_term(largest: Term, surveys: &[SurveyResponse]) -> String {
     let records = surveys.iter().filter_map(|surveyed| surveyed.result.as_ref().ok());
     let mut records = records.flat_map(Survey::records);
     let record = records.find(|(_, record)| record.term == Some(largest) && !record.who.is_empty());
@@ -138,7 +137,7 @@ fn last_term(largest: Term, surveys: &[Surveyed]) -> String {
     format!("{largest}{}", holder.unwrap_or_default())
 }
 
-fn at_one(surveyed: &Surveyed) -> String {
+fn voter_summary(surveyed: &SurveyResponse) -> String {
     let survey = match &surveyed.result {
         Ok(survey) => survey,
         Err(error) => return error.to_string(),
@@ -162,7 +161,7 @@ pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
     format!(
         "removed from {}: nothing is left there for the key prefix {key_prefix}, and no lease key of Quorate. The next start is \
          an epoch reset; its terms start from the current time and are larger than all before.\n",
-        names(at)
+        join_names(at)
     )
 }
 
@@ -179,9 +178,9 @@ mod tests {
     #[test]
     fn of_many_names_the_first_few_are_listed_and_the_others_counted() {
         let held = |count: usize| (0..count).map(|number| format!("name-{number:06}")).collect();
-        assert_eq!(some_of(&held(2)), "name-000000 and name-000001");
+        assert_eq!(abbreviate_names(&held(2)), "name-000000 and name-000001");
         assert_eq!(
-            some_of(&held(100_000)),
+            abbreviate_names(&held(100_000)),
             "name-000000, name-000001, name-000002, name-000003, name-000004 and 99995 more"
         );
     }

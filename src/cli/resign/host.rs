@@ -4,9 +4,9 @@ use std::io;
 use std::time::Duration;
 
 use quorate_admin::resign::{self, Host, HostReport, HostSurvey, ResignEvent, ResignReport};
-use quorate_admin::wording::some_of;
+use quorate_admin::wording::abbreviate_names;
 
-use super::{ResignArguments, WAITING, text, warn_of_leaderless};
+use super::{ResignArguments, WAITING_MESSAGE, text, warn_of_leaderless};
 use crate::cli::output::{self, OutputFormat};
 use crate::cli::{Exit, block_on};
 
@@ -22,22 +22,25 @@ pub(super) fn resign_all(host: &Host, arguments: &ResignArguments) -> anyhow::Re
         OutputFormat::Text => print_report(&report, stand_back)?,
     }
     warn_of_leaderless(&report.agents, arguments);
-    print_left(&report.left, "it was started meanwhile, or --for is over. Ask again, with a longer --for");
+    print_remaining_leaders(
+        &report.left,
+        "it was started meanwhile, or --for is over. Ask again, with a longer --for",
+    );
     Ok(if report.left.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
-/// Prints the elections that this host still leads, ignoring the agent at the address `asked`.
-pub(super) fn name_other_leaders(host: &Host, asked: &str) -> anyhow::Result<()> {
+/// Prints the elections that this host still leads, ignoring the agent at the address `resigned_agent`.
+pub(super) fn print_other_leaders(host: &Host, resigned_agent: &str) -> anyhow::Result<()> {
     // The handover has succeeded, also if the other agents cannot be listed.
-    if let Ok(left) = block_on(resign::survey(host, &[asked]))? {
-        print_left(&left, "`quorate resign --all` hands over everything");
+    if let Ok(left) = block_on(resign::survey(host, &[resigned_agent]))? {
+        print_remaining_leaders(&left, "`quorate resign --all` hands over everything");
     }
     Ok(())
 }
 
 fn print_event(agent: &str, event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
     match event {
-        ResignEvent::Waiting => output::print_error(&format!("{agent}: {WAITING}")),
+        ResignEvent::Waiting => output::print_error(&format!("{agent}: {WAITING_MESSAGE}")),
         ResignEvent::Stopping(explanation) => output::print_error(&format!("{agent}: {explanation}")),
         ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
         ResignEvent::Resigned { explanation, .. } => output::print(&format!("{agent}: {explanation}\n"))?,
@@ -45,7 +48,7 @@ fn print_event(agent: &str, event: ResignEvent<'_>, format: OutputFormat) -> io:
     Ok(())
 }
 
-fn print_report(HostReport { agents, left }: &HostReport, stand_back: Duration) -> io::Result<()> {
+fn print_report(HostReport { agents, left }: &HostReport, cooldown: Duration) -> io::Result<()> {
     for report in agents {
         let subject = match report {
             ResignReport::One(report) => format!("election {}", report.election),
@@ -59,18 +62,18 @@ fn print_report(HostReport { agents, left }: &HostReport, stand_back: Duration) 
         (true, true) => output::print(
             "no quorate process runs on this host; one in a container with its own network is not seen from here\n",
         ),
-        (true, false) if !stand_back.is_zero() => output::print("no candidate of this host leads any more\n"),
+        (true, false) if !cooldown.is_zero() => output::print("no candidate of this host leads any more\n"),
         _ => Ok(()),
     }
 }
 
-fn print_left(HostSurvey { still_leading, failures }: &HostSurvey, remedy: &str) {
+fn print_remaining_leaders(HostSurvey { still_leading, failures }: &HostSurvey, remedy: &str) {
     for failure in failures {
         output::print_error(&failure.error);
     }
     let mut names: Vec<_> = still_leading.iter().flat_map(|one| &one.elections).map(String::as_str).collect();
     names.sort_unstable();
     if !names.is_empty() {
-        output::print_error(&format!("this host still leads {}; {remedy}", some_of(&names)));
+        output::print_error(&format!("this host still leads {}; {remedy}", abbreviate_names(&names)));
     }
 }

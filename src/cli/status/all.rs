@@ -9,23 +9,22 @@ use quorate_runtime::{Pause, WorkState, printable};
 use super::{candidates, change, table, trust};
 use crate::cli::Exit;
 use crate::cli::output::{self, TableFormat};
-use crate::cli::style::{Mark, Paint};
+use crate::cli::style::{ColourMode, TextStyle};
 
 const HEADINGS: [&str; 6] = ["ELECTION", "LEADER", "SINCE", "WORK", "CANDIDATES", "PAUSED"];
-/// How many locks the table lists.
-const LISTED_LOCKS: usize = 20;
+const MAX_LISTED_LOCKS: usize = 20;
 
 pub(super) async fn print(config: &Config, format: TableFormat) -> anyhow::Result<Exit> {
     let listing = Listing::read(config).await;
     output::print(&match format {
-        TableFormat::Table => as_table(&listing, &config.key_prefix, Paint::for_stdout()),
+        TableFormat::Table => as_table(&listing, &config.key_prefix, ColourMode::for_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&listing)? + "\n",
     })?;
     Ok(if listing.has_quorum { Exit::Success } else { Exit::NoQuorum })
 }
 
-fn as_table(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
-    let mut parts = vec![facts(listing, key_prefix, paint)];
+fn as_table(listing: &Listing, key_prefix: &str, paint: ColourMode) -> String {
+    let mut parts = vec![summary_fields(listing, key_prefix, paint)];
     if !listing.elections.is_empty() {
         parts.push(paint.table(HEADINGS, listing.elections.iter().map(|one| (mark(one), row(one)))));
     }
@@ -39,37 +38,41 @@ fn as_table(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
     parts.join("\n")
 }
 
-fn facts(listing: &Listing, key_prefix: &str, paint: Paint) -> String {
+fn summary_fields(listing: &Listing, key_prefix: &str, paint: ColourMode) -> String {
     let mut text = String::new();
-    let mut fact = |name: &str, value: &str, mark: Mark| {
+    let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
     };
     let all = listing.elections.len();
     let without = listing.elections.iter().filter(|one| one.leader.is_none()).count();
     if !listing.has_quorum {
-        fact("elections", &format!("unknown: too few voters can be read; {all} were found"), Mark::Bad);
+        write_field(
+            "elections",
+            &format!("unknown: too few voters can be read; {all} were found"),
+            TextStyle::Bad,
+        );
     } else if all == 0 {
-        fact("elections", &format!("none with the key prefix {key_prefix}"), Mark::None);
+        write_field("elections", &format!("none with the key prefix {key_prefix}"), TextStyle::None);
     } else {
-        let mark = if without == 0 { Mark::Good } else { Mark::Bad };
-        fact("elections", &format!("{all}, {without} without a leader"), mark);
+        let mark = if without == 0 { TextStyle::Good } else { TextStyle::Bad };
+        write_field("elections", &format!("{all}, {without} without a leader"), mark);
     }
     if let Some(pause) = &listing.pause {
-        fact("paused", &format!("all, {}", pause.details()), Mark::Warn);
+        write_field("paused", &format!("all, {}", pause.details()), TextStyle::Warn);
     }
     let single = listing.elections.iter().map(|one| (printable(&one.election), &one.candidates));
     for (name, candidates) in
         single.chain(listing.sets.iter().map(|set| ("a set".to_owned(), &set.candidates)))
     {
         if let Some(warning) = candidates::undeclared_sharing(candidates) {
-            fact("shared", &format!("in {name}, {warning}"), Mark::Warn);
+            write_field("shared", &format!("in {name}, {warning}"), TextStyle::Warn);
         }
     }
     let voters = &listing.voters;
-    fact("voters", &table::voters(voters), table::voters_mark(voters));
-    change::line(voters, &mut fact);
-    trust::line(voters.trust_servers, voters.voters, &mut fact);
+    write_field("voters", &table::voters(voters), table::voters_mark(voters));
+    change::line(voters, &mut write_field);
+    trust::line(voters.trust_servers, voters.voters, &mut write_field);
     text
 }
 
@@ -85,12 +88,12 @@ fn row(election: &ElectionSummary) -> [String; 6] {
     ]
 }
 
-fn mark(election: &ElectionSummary) -> Mark {
+fn mark(election: &ElectionSummary) -> TextStyle {
     match (&election.leader, election.work) {
-        _ if election.pause.is_some() => Mark::Warn,
-        (Some(_), None | Some(WorkState::Ready)) => Mark::None,
-        (Some(_), Some(_)) => Mark::Warn,
-        (None, _) => Mark::Bad,
+        _ if election.pause.is_some() => TextStyle::Warn,
+        (Some(_), None | Some(WorkState::Ready)) => TextStyle::None,
+        (Some(_), Some(_)) => TextStyle::Warn,
+        (None, _) => TextStyle::Bad,
     }
 }
 
@@ -111,10 +114,12 @@ fn since(election: &ElectionSummary) -> String {
     election.since.clone().unwrap_or_else(|| "-".to_owned())
 }
 
-fn locks(listing: &Listing, paint: Paint) -> String {
-    let row = |lock: &ElectionSummary| (Mark::None, [printable(&lock.election), holder(lock), since(lock)]);
-    let table = paint.table(["LOCK", "HOLDER", "SINCE"], listing.locks.iter().take(LISTED_LOCKS).map(row));
-    match (listing.locks.len().saturating_sub(LISTED_LOCKS), listing.more_locks) {
+fn locks(listing: &Listing, paint: ColourMode) -> String {
+    let row =
+        |lock: &ElectionSummary| (TextStyle::None, [printable(&lock.election), holder(lock), since(lock)]);
+    let table =
+        paint.table(["LOCK", "HOLDER", "SINCE"], listing.locks.iter().take(MAX_LISTED_LOCKS).map(row));
+    match (listing.locks.len().saturating_sub(MAX_LISTED_LOCKS), listing.more_locks) {
         (0, 0) => table,
         (more, 0) => format!("{table}and {more} more; -o json names all\n"),
         (more, unread) => {

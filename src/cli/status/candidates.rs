@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use quorate_admin::status::CandidateReport;
-use quorate_admin::wording::some_of;
+use quorate_admin::wording::abbreviate_names;
 use quorate_steering::{RevisionStanding, RevisionStatus};
 
-use crate::cli::style::Mark;
+use crate::cli::style::TextStyle;
 
 /// The candidates in one line.
 pub(super) fn names(candidates: &[CandidateReport]) -> String {
@@ -30,7 +30,7 @@ pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<Strin
     Some(format!(
         "{} compete for the same lease. Give each an election of its own, or declare that they share one \
              (docs/reference/inject.md#share-an-election)",
-        some_of(&owners)
+        abbreviate_names(&owners)
     ))
 }
 
@@ -38,7 +38,7 @@ pub(super) fn undeclared_sharing(candidates: &[CandidateReport]) -> Option<Strin
 pub(super) fn revision_lines(
     candidates: &[CandidateReport],
     absent: &[RevisionStatus],
-    fact: &mut impl FnMut(&str, &str, Mark),
+    write_field: &mut impl FnMut(&str, &str, TextStyle),
 ) {
     let mut shown = BTreeSet::new();
     for candidate in candidates {
@@ -47,14 +47,16 @@ pub(super) fn revision_lines(
             continue;
         };
         let mark = match revision.standing {
-            RevisionStanding::Proven => Mark::None,
-            RevisionStanding::Failed => Mark::Bad,
-            RevisionStanding::Pending | RevisionStanding::Trial | RevisionStanding::Untried => Mark::Warn,
+            RevisionStanding::Proven => TextStyle::None,
+            RevisionStanding::Failed => TextStyle::Bad,
+            RevisionStanding::Pending | RevisionStanding::Trial | RevisionStanding::Untried => {
+                TextStyle::Warn
+            }
         };
-        fact("rollout", &revision.message(), mark);
+        write_field("rollout", &revision.message(), mark);
     }
     // A failed revision without pods is only a warning, because it may have been rolled back.
     for revision in absent {
-        fact("rollout", &format!("{}. No pod of it runs now", revision.message()), Mark::Warn);
+        write_field("rollout", &format!("{}. No pod of it runs now", revision.message()), TextStyle::Warn);
     }
 }

@@ -1,47 +1,48 @@
 //! How `status` and `check` show a change of voters.
 
-use quorate_admin::status::{Part, Report, from_to};
+use quorate_admin::status::{ChangeRole, Report, format_voter_change};
 use quorate_proto::quorum_of;
 use quorate_runtime::{VoterChangeStage, VoterChangeStatus};
 
-use crate::cli::style::Mark;
+use crate::cli::style::TextStyle;
 
 /// A voter's name for a table, marked if the voter is new or retiring. The STANDING column shows a retired
 /// voter.
-pub(in crate::cli) fn marked(name: &str, part: Part) -> String {
+pub(in crate::cli) fn name_with_change_note(name: &str, part: ChangeRole) -> String {
     match part {
-        Part::New => format!("{name} (new)"),
-        Part::Retiring => format!("{name} (retiring)"),
-        Part::Stays | Part::Retired => name.to_owned(),
+        ChangeRole::New => format!("{name} (new)"),
+        ChangeRole::Retiring => format!("{name} (retiring)"),
+        ChangeRole::Stays | ChangeRole::Retired => name.to_owned(),
     }
 }
 
-/// Passes a line about the change of voters to `fact`, if a change is configured.
-pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
+/// Passes a line about the change of voters to `write_field`, if a change is configured.
+pub(in crate::cli) fn line(report: &Report, write_field: &mut impl FnMut(&str, &str, TextStyle)) {
     let Some(change) = &report.voter_change else { return };
     let answering = report.voter.iter().filter(|voter| voter.reachable && change.to.contains(&voter.name));
     let (stage, mark) = match change.stage {
         VoterChangeStage::Prepared if answering.count() < quorum_of(change.to.len()) => (
             "prepared; no majority of the new list answers, so candidates with both lists cannot lead",
-            Mark::Warn,
+            TextStyle::Warn,
         ),
         VoterChangeStage::Prepared => (
             "prepared; candidates with only the former list can still lead until `quorate change-voters`",
-            Mark::None,
+            TextStyle::None,
         ),
         VoterChangeStage::Joint => {
-            ("under way; both lists decide until `quorate change-voters` ends", Mark::Warn)
+            ("under way; both lists decide until `quorate change-voters` ends", TextStyle::Warn)
         }
         VoterChangeStage::Finished => {
-            ("finished; `quorate check` says when to remove formerVoters", Mark::None)
+            ("finished; `quorate check` says when to remove formerVoters", TextStyle::None)
         }
     };
-    fact("change", &format!("{}: {stage}", from_to(change)), mark);
+    write_field("change", &format!("{}: {stage}", format_voter_change(change)), mark);
 }
 
 /// Summarizes the change of voters for a line of `--watch`.
 pub(super) fn summary(report: &Report) -> String {
-    let summary =
-        |change: &VoterChangeStatus| format!("; change {}: {}", from_to(change), change.stage.word());
+    let summary = |change: &VoterChangeStatus| {
+        format!("; change {}: {}", format_voter_change(change), change.stage.word())
+    };
     report.voter_change.as_ref().map(summary).unwrap_or_default()
 }

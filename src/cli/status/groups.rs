@@ -2,12 +2,12 @@
 
 use quorate_admin::status::{GroupReport, MemberReport};
 
-use crate::cli::style::{Mark, Paint};
+use crate::cli::style::{ColourMode, TextStyle};
 
 const HEADINGS: [&str; 5] = ["VOTER", "PRIMARY", "ASKED", "EPOCH", "ANSWER"];
 
 /// Formats a blank line and a table of all Sentinels and cluster nodes. Empty if no voter has any.
-pub(in crate::cli) fn table(groups: &[GroupReport], paint: Paint) -> String {
+pub(in crate::cli) fn table(groups: &[GroupReport], paint: ColourMode) -> String {
     if groups.is_empty() {
         return String::new();
     }
@@ -22,20 +22,20 @@ pub(super) fn summary(group: &GroupReport) -> String {
     format!("; primary of {}: {primary}, named by {agreeing} of {}", group.voter, group.members.len())
 }
 
-fn row(group: &GroupReport, member: &MemberReport) -> (Mark, [String; 5]) {
-    let (mark, answer) = match (&member.primary, member.agrees) {
-        (Some(_), true) if group.has_witnesses => (Mark::None, "agrees".to_owned()),
-        (Some(_), true) => (Mark::None, "agrees; no witness".to_owned()),
-        (Some(primary), false) => (Mark::Warn, format!("names {primary}")),
-        (None, _) => (Mark::Bad, member.error.clone().unwrap_or_default()),
+fn row(group: &GroupReport, member: &MemberReport) -> (TextStyle, [String; 5]) {
+    let (mark, response) = match (&member.primary, member.agrees) {
+        (Some(_), true) if group.has_witnesses => (TextStyle::None, "agrees".to_owned()),
+        (Some(_), true) => (TextStyle::None, "agrees; no witness".to_owned()),
+        (Some(primary), false) => (TextStyle::Warn, format!("names {primary}")),
+        (None, _) => (TextStyle::Bad, member.error.clone().unwrap_or_default()),
     };
-    let asked = if group.kind == "sentinel" { "Sentinel" } else { "node" };
+    let member_kind = if group.kind == "sentinel" { "Sentinel" } else { "node" };
     let cells = [
         group.voter.clone(),
         group.primary.clone().unwrap_or_else(|| "unknown".to_owned()),
-        format!("{asked} {}", member.address),
+        format!("{member_kind} {}", member.address),
         member.epoch.map_or_else(|| "-".to_owned(), |epoch| epoch.to_string()),
-        answer,
+        response,
     ];
     (mark, cells)
 }

@@ -3,59 +3,65 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use quorate_admin::status::{Condition, LeaderReport, MemoryReport, Report, State, VoterReport, needed};
+use quorate_admin::status::{
+    LeaderReport, MemoryReport, Report, State, VoterCondition, VoterReport, format_quorum,
+};
 use quorate_proto::TrustServers;
 
 use super::{candidates, change};
-use crate::cli::style::{Mark, Paint};
+use crate::cli::style::{ColourMode, TextStyle};
 
 const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "HOLDS LEADER", "LEASE LEFT", "RECORD", "MEMORY", "ROUND TRIP", "CLOCK", "SERVER"];
 
 /// Formats the full report. `wall_us` is this host's Unix time, from which ages are computed.
-pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
+pub(super) fn table(report: &Report, wall_us: u64, paint: ColourMode) -> String {
     let mut text = String::new();
-    let mut fact = |name: &str, value: &str, mark: Mark| {
+    let mut write_field = |name: &str, value: &str, mark: TextStyle| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<11}{}", paint.on(value, mark));
     };
-    fact("election", &report.election, Mark::Bold);
-    fact("leader", &verdict(report), leader_mark(report));
+    write_field("election", &report.election, TextStyle::Bold);
+    write_field("leader", &leader_summary(report), leader_mark(report));
     if let Some(state) = report.work {
-        fact("work", state.word(), report.unready_work().map_or(Mark::Good, |_| Mark::Bad));
+        write_field("work", state.word(), report.unready_work().map_or(TextStyle::Good, |_| TextStyle::Bad));
     }
     if let Some(failure) = &report.last_failure {
         let code = failure.exit_code.map_or_else(String::new, |code| format!(" with exit code {code}"));
         let at = time_and_age(failure.to.as_deref(), wall_us);
-        fact("failed", &format!("on {}{code}, at {at}", failure.identity), Mark::Warn);
+        write_field("failed", &format!("on {}{code}, at {at}", failure.identity), TextStyle::Warn);
     }
     if let Some(pause) = &report.pause {
-        fact("paused", &pause.details(), Mark::Warn);
+        write_field("paused", &pause.details(), TextStyle::Warn);
         if report.candidates.iter().any(|candidate| candidate.revision.is_some()) {
-            fact("rollout", crate::cli::pause::NO_TRIAL, Mark::Warn);
+            write_field("rollout", crate::cli::pause::NO_TRIAL_WARNING, TextStyle::Warn);
         }
     }
     if let Some(leader) = &report.leader {
-        fact("term", &leader.leader.term.to_string(), Mark::None);
-        fact("since", &time_and_age(leader.since.as_deref(), wall_us), Mark::None);
+        write_field("term", &leader.leader.term.to_string(), TextStyle::None);
+        write_field("since", &time_and_age(leader.since.as_deref(), wall_us), TextStyle::None);
         let ttl = report.ttl_ms.map_or_else(String::new, |ttl| format!(" of {}", seconds(ttl)));
         let validity = seconds(report.validity_remaining_ms);
-        fact("validity", &format!("{validity} left{ttl}, as the voters see it"), Mark::None);
+        write_field("validity", &format!("{validity} left{ttl}, as the voters see it"), TextStyle::None);
     }
     if !report.candidates.is_empty() {
-        fact("candidates", &candidates::names(&report.candidates), Mark::None);
+        write_field("candidates", &candidates::names(&report.candidates), TextStyle::None);
     }
     if let Some(warning) = candidates::undeclared_sharing(&report.candidates) {
-        fact("shared", &warning, Mark::Warn);
+        write_field("shared", &warning, TextStyle::Warn);
     }
-    candidates::revision_lines(&report.candidates, &report.absent_revisions, &mut fact);
-    fact("voters", &voters(report), voters_mark(report));
+    candidates::revision_lines(&report.candidates, &report.absent_revisions, &mut write_field);
+    write_field("voters", &voters(report), voters_mark(report));
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
-        fact("margin", &format!("{held} hold the leader's lease, {spare} more than needed"), Mark::None);
+        write_field(
+            "margin",
+            &format!("{held} hold the leader's lease, {spare} more than needed"),
+            TextStyle::None,
+        );
     }
-    change::line(report, &mut fact);
-    super::trust::line(report.trust_servers, report.voters, &mut fact);
+    change::line(report, &mut write_field);
+    super::trust::line(report.trust_servers, report.voters, &mut write_field);
     text.push('\n');
     text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
     if !report.notes_for_people.is_empty() {
@@ -71,16 +77,19 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
 pub(super) fn line(report: &Report, wall_us: u64) -> String {
     let at = timestamp(wall_us);
     let term = report.term.map_or_else(String::new, |term| format!(", term {term}"));
-    let odd =
-        report.voter.iter().filter(|voter| !matches!(voter.state, Condition::Member | Condition::Retired));
-    let odd: Vec<_> = odd.map(|voter| format!(", {} {}", voter.name, voter.state.word())).collect();
+    let non_members = report
+        .voter
+        .iter()
+        .filter(|voter| !matches!(voter.state, VoterCondition::Member | VoterCondition::Retired));
+    let non_members: Vec<_> =
+        non_members.map(|voter| format!(", {} {}", voter.name, voter.state.as_str())).collect();
     let pause = report.pause.as_ref().map_or_else(String::new, |pause| format!(", {}", pause.sentence()));
     let work = report.unready_work().map_or_else(String::new, |state| format!(", work {state}"));
     format!(
         "{at}{}{term}{work}{pause}; {}{}{}\n",
-        verdict(report),
+        leader_summary(report),
         voters(report),
-        odd.concat(),
+        non_members.concat(),
         change::summary(report)
     )
 }
@@ -92,11 +101,11 @@ pub(super) fn timestamp(wall_us: u64) -> String {
 }
 
 /// The leader, or why none is named.
-pub(in crate::cli) fn verdict(report: &Report) -> String {
+pub(in crate::cli) fn leader_summary(report: &Report) -> String {
     let last = || report.last_holder.as_ref().map_or_else(|| "somebody".to_owned(), LeaderReport::name);
     let last_term = report.last_holder.as_ref().map_or(0, |last| last.leader.term);
     let Report { voters_held: held, voters, .. } = report;
-    let quorum = needed(report);
+    let quorum = format_quorum(report);
     match report.state {
         State::Leading => report.leader.as_ref().map_or_else(String::new, LeaderReport::name),
         State::Unclear => format!(
@@ -129,21 +138,21 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
     }
 }
 
-pub(super) fn leader_mark(report: &Report) -> Mark {
+pub(super) fn leader_mark(report: &Report) -> TextStyle {
     match report.state {
-        State::Leading => Mark::Good,
-        _ if report.are_voters_new => Mark::None,
-        _ => Mark::Bad,
+        State::Leading => TextStyle::Good,
+        _ if report.are_voters_new => TextStyle::None,
+        _ => TextStyle::Bad,
     }
 }
 
-pub(super) fn voters_mark(report: &Report) -> Mark {
+pub(super) fn voters_mark(report: &Report) -> TextStyle {
     if report.margin.may_fail.is_none() && !report.are_voters_new {
-        Mark::Bad
+        TextStyle::Bad
     } else if report.shared_node.is_some() {
-        Mark::Warn
+        TextStyle::Warn
     } else {
-        Mark::None
+        TextStyle::None
     }
 }
 
@@ -162,7 +171,7 @@ fn time_and_age(time: Option<&str>, wall_us: u64) -> String {
 pub(super) fn voters(report: &Report) -> String {
     let members = report.members.len();
     let voters = report.voters;
-    let quorum = needed(report);
+    let quorum = format_quorum(report);
     if report.are_voters_new {
         let wait = if report.trust_servers == TrustServers::All {
             "at the first request"
@@ -190,8 +199,8 @@ pub(super) fn voters(report: &Report) -> String {
 fn row(voter: &VoterReport) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     [
-        change::marked(&voter.name, voter.part),
-        voter.state.word().to_owned(),
+        change::name_with_change_note(&voter.name, voter.part),
+        voter.state.as_str().to_owned(),
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
         match voter.foreign_key {
             Some(_) => "foreign".to_owned(),
@@ -220,12 +229,15 @@ fn memory(memory: &MemoryReport) -> String {
     }
 }
 
-fn mark(voter: &VoterReport) -> Mark {
+fn mark(voter: &VoterReport) -> TextStyle {
     match voter.state {
-        Condition::Member if voter.holds_leader => Mark::Good,
-        Condition::Member | Condition::Retired => Mark::None,
-        Condition::Joining | Condition::Amnesia => Mark::Bold,
-        Condition::Mismatch | Condition::Replica | Condition::Duplicate | Condition::Silent => Mark::Bad,
+        VoterCondition::Member if voter.holds_leader => TextStyle::Good,
+        VoterCondition::Member | VoterCondition::Retired => TextStyle::None,
+        VoterCondition::Joining | VoterCondition::Amnesia => TextStyle::Bold,
+        VoterCondition::Mismatch
+        | VoterCondition::Replica
+        | VoterCondition::Duplicate
+        | VoterCondition::Silent => TextStyle::Bad,
     }
 }
 

@@ -6,12 +6,12 @@ use quorate_admin::status::fixtures::{WALL_US, expired, held, led_by, observed, 
 use quorate_proto::{Memory, Observation, VoterResponse};
 
 use super::table::{line, table};
-use crate::cli::style::Paint;
+use crate::cli::style::ColourMode;
 
 #[test]
 fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 4_000), held(3, 1, 8_000)]);
-    let text = table(&report, WALL_US, Paint::Plain);
+    let text = table(&report, WALL_US, ColourMode::Plain);
     assert!(text.contains("orders-1 (eu, 10.1.2.3:9797)\n"), "{text}");
     assert!(text.contains("2026-01-02T03:03:00Z (1m5s ago)"), "{text}");
     assert!(text.contains("3 hold the leader's lease, 1 more than needed"), "{text}");
@@ -21,7 +21,7 @@ fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
 #[test]
 fn the_table_says_whose_lease_has_expired() {
     let ended = observed(&[expired(1, 2), expired(2, 2), released(3, 1)]);
-    let text = table(&ended, WALL_US, Paint::Plain);
+    let text = table(&ended, WALL_US, ColourMode::Plain);
     assert!(
         text.contains("none: the lease of orders-1 (eu, 10.1.2.3:9797), term 102, has expired"),
         "{text}"
@@ -31,9 +31,9 @@ fn the_table_says_whose_lease_has_expired() {
 #[test]
 fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
     let report = led_by(r#"{"identity":"\u001b[31mred"}"#);
-    assert!(!table(&report, WALL_US, Paint::Plain).contains('\x1b'));
-    assert!(table(&report, WALL_US, Paint::Plain).contains(r"\u{1b}[31mred"));
-    assert!(table(&report, WALL_US, Paint::Colours).contains("\x1b[32m"));
+    assert!(!table(&report, WALL_US, ColourMode::Plain).contains('\x1b'));
+    assert!(table(&report, WALL_US, ColourMode::Plain).contains(r"\u{1b}[31mred"));
+    assert!(table(&report, WALL_US, ColourMode::Colours).contains("\x1b[32m"));
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn voters_read_as_new_only_if_all_are_empty_or_wait_with_a_floor() {
         ([member, empty, empty], false),
         ([VoterResponse::Silent, empty, empty], false),
     ] {
-        let text = table(&report(&responses), WALL_US, Paint::Colours);
+        let text = table(&report(&responses), WALL_US, ColourMode::Colours);
         let is_alarming =
             text.contains("too few") && text.contains("\x1b[31m") && text.contains("b: stores nothing");
         assert_eq!((text.contains("This is normal"), is_alarming), (are_new, !are_new), "{text}");

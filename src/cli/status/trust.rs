@@ -1,18 +1,24 @@
 //! How `status` and `check` show the settings that reduce safety.
 
-use quorate_config::{RISK_OF_ONE_VOTER, risk_of_trust};
+use quorate_config::{SINGLE_VOTER_WARNING, risk_of_trust};
 use quorate_proto::TrustServers;
 
-use crate::cli::style::Mark;
+use crate::cli::style::TextStyle;
 
-/// Passes a line to `fact` for each risk of the `trustServers` mode and the number of voters, in the words of the log.
-pub(in crate::cli) fn line(trust: TrustServers, voters: usize, fact: &mut impl FnMut(&str, &str, Mark)) {
+/// Passes a line to `write_field` for each risk of the `trustServers` mode and the number of voters, in the words of the log.
+pub(in crate::cli) fn line(
+    trust: TrustServers,
+    voters: usize,
+    write_field: &mut impl FnMut(&str, &str, TextStyle),
+) {
     match risk_of_trust(trust) {
-        Some(risk) => fact("safety", &format!("reduced (trustServers: {trust}): {risk}"), Mark::Warn),
+        Some(risk) => {
+            write_field("safety", &format!("reduced (trustServers: {trust}): {risk}"), TextStyle::Warn);
+        }
         None if voters == 1 => {}
-        None => fact("safety", &format!("safest mode (trustServers: {trust})"), Mark::None),
+        None => write_field("safety", &format!("safest mode (trustServers: {trust})"), TextStyle::None),
     }
     if voters == 1 {
-        fact("safety", &format!("reduced: {RISK_OF_ONE_VOTER}"), Mark::Warn);
+        write_field("safety", &format!("reduced: {SINGLE_VOTER_WARNING}"), TextStyle::Warn);
     }
 }

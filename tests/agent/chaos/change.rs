@@ -2,38 +2,44 @@
 
 use std::process::{Command, Stdio};
 
-use quorate_testkit::candidate::{Launch, eventually, field};
-use quorate_testkit::lockers::{Holds, Locker};
-use quorate_testkit::process::{Process, quorate, said};
+use quorate_testkit::candidate::{Launch, eventually, memory_field};
+use quorate_testkit::lockers::{LockHistory, Locker};
+use quorate_testkit::process::{Process, quorate, stdout_of};
 
-use crate::chaos::faults::{Count, Rng};
-use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
+use crate::chaos::faults::{FaultCounts, Rng};
+use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 
-const FEWER: usize = 3;
+const REDUCED_VOTERS: usize = 3;
 
-pub struct Change {
+pub struct VoterChange {
     /// `None` if it was killed.
     command: Option<Process>,
     lockers: [Locker; 2],
 }
 
-impl Change {
+impl VoterChange {
     /// Returns when the first voter is marked. Half of the commands are killed then, so that both lists decide for the
     /// whole storm.
-    pub fn begin(world: &mut World, holds: &Holds, rng: &mut Rng, count: &mut Count) -> Self {
-        (world.former, world.present) = (world.present, VOTERS + FEWER - world.present);
-        world.has_changed_voters = true;
-        for new in &world.voters[world.former..] {
+    pub fn begin(
+        fixture: &mut ChaosFixture,
+        holds: &LockHistory,
+        rng: &mut Rng,
+        count: &mut FaultCounts,
+    ) -> Self {
+        (fixture.former, fixture.present) = (fixture.present, VOTERS + REDUCED_VOTERS - fixture.present);
+        fixture.has_changed_voters = true;
+        for new in &fixture.voters[fixture.former..] {
             new.server.command(&["FLUSHALL"]).unwrap();
         }
-        restart_candidates(world);
-        let locker =
-            |identity| Locker::start(world.with_former(Launch::agent(identity, world.urls(), TTL)), holds);
+        restart_candidates(fixture);
+        let locker = |identity| {
+            Locker::start(fixture.with_former(Launch::agent(identity, fixture.urls(), TTL)), holds)
+        };
         let lockers = ["locker-0", "locker-1"].map(locker);
-        holds.go_on();
-        let value = || field(&world.voters[0].server, ":voters");
+        holds.wait_for_more_locks();
+        let value = || memory_field(&fixture.voters[0].server, ":voters");
         let before = value();
-        let command = Process(command(world).stdout(Stdio::null()).spawn().unwrap());
+        let command = Process(command(fixture).stdout(Stdio::null()).spawn().unwrap());
         eventually("the change begins", || value() != before);
         let command = (rng.below(2) == 0).then_some(command);
         let kind =
@@ -43,29 +49,29 @@ impl Change {
     }
 
     /// After the storm. Leaves the candidates with only the new list.
-    pub fn finish(self, world: &mut World, holds: &Holds) {
+    pub fn finish(self, fixture: &mut ChaosFixture, holds: &LockHistory) {
         match self.command {
             Some(mut command) => assert!(command.wait().unwrap().success()),
-            None => drop(said(&mut command(world))),
+            None => drop(stdout_of(&mut command(fixture))),
         }
-        holds.go_on();
+        holds.wait_for_more_locks();
         drop(self.lockers);
         holds.check();
-        world.former = 0;
-        restart_candidates(world);
+        fixture.former = 0;
+        restart_candidates(fixture);
     }
 }
 
-fn restart_candidates(world: &mut World) {
+fn restart_candidates(fixture: &mut ChaosFixture) {
     for candidate in 0..CANDIDATES {
-        world.end(candidate, true);
-        world.start(candidate);
+        fixture.stop_candidate(candidate, true);
+        fixture.start(candidate);
     }
 }
 
-fn command(world: &World) -> Command {
+fn command(fixture: &ChaosFixture) -> Command {
     let ttl = format!("--ttl={}ms", TTL.as_millis());
-    let mut command = quorate(&["change-voters", "--yes", "--timeout=2m", &ttl], world.urls());
-    command.args(world.former_voters().map(|voter| format!("--former-voter={voter}")));
+    let mut command = quorate(&["change-voters", "--yes", "--timeout=2m", &ttl], fixture.urls());
+    command.args(fixture.former_voters().map(|voter| format!("--former-voter={voter}")));
     command
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{boot, eventually, since};
+use quorate_testkit::candidate::{boot_time, eventually, since};
 
-use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
+use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 
 /// A fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,7 +56,7 @@ impl Fault {
     }
 
     /// What one fault at a time is enough for.
-    fn victim(self) -> usize {
+    fn conflict_key(self) -> usize {
         match self {
             Self::VoterKilled { voter, .. }
             | Self::VoterStopped { voter }
@@ -75,66 +75,68 @@ impl Fault {
         }
     }
 
-    pub fn begin(self, world: &mut World, count: &mut Count) {
-        println!("{:>9.3} s  {self:?}", boot().as_secs_f64());
+    pub fn begin(self, fixture: &mut ChaosFixture, count: &mut FaultCounts) {
+        println!("{:>9.3} s  {self:?}", boot_time().as_secs_f64());
         *count.entry(self.kind()).or_default() += 1;
         match self {
             Self::VoterKilled { voter, memory_is_lost } => {
-                let server = &mut world.voters[voter].server;
+                let server = &mut fixture.voters[voter].server;
                 if !memory_is_lost {
                     // A replica that has just attached makes it save already.
                     eventually("it saves", || server.command(&["SAVE"]).is_ok());
                 }
                 server.kill();
             }
-            Self::VoterStopped { voter } => world.voters[voter].server.suspend().unwrap(),
-            Self::VoterFlushed { voter } => drop(world.voters[voter].server.command(&["FLUSHALL"]).unwrap()),
+            Self::VoterStopped { voter } => fixture.voters[voter].server.suspend().unwrap(),
+            Self::VoterFlushed { voter } => {
+                drop(fixture.voters[voter].server.command(&["FLUSHALL"]).unwrap());
+            }
             Self::LeaseDeleted { voter } => {
-                drop(world.voters[voter].server.command(&["DEL", "quorate:{orders}:lease"]).unwrap());
+                drop(fixture.voters[voter].server.command(&["DEL", "quorate:{orders}:lease"]).unwrap());
             }
             Self::VoterClockStepped { voter, seconds } => {
-                world.voters[voter].wall_clock.step(seconds * 1_000_000);
+                fixture.voters[voter].wall_clock.step(seconds * 1_000_000);
             }
-            Self::VoterFailedOver { voter } => world.voters[voter].fail_over(),
-            Self::VoterSlowed { voter, ms } => world.voters[voter].address.delay(Duration::from_millis(ms)),
-            Self::ConnectionsReset { voter } => world.voters[voter].address.reset(),
-            Self::ResetTried { candidate } => world.begin_reset(candidate),
-            Self::CandidateKilled { candidate } => world.end(candidate, false),
-            Self::CandidateEnded { candidate } => world.end(candidate, true),
-            Self::CandidateStopped { candidate } => world.signal(candidate, Signal::SIGSTOP),
+            Self::VoterFailedOver { voter } => fixture.voters[voter].fail_over(),
+            Self::VoterSlowed { voter, ms } => fixture.voters[voter].address.delay(Duration::from_millis(ms)),
+            Self::ConnectionsReset { voter } => fixture.voters[voter].address.reset(),
+            Self::ResetTried { candidate } => fixture.begin_reset(candidate),
+            Self::CandidateKilled { candidate } => fixture.stop_candidate(candidate, false),
+            Self::CandidateEnded { candidate } => fixture.stop_candidate(candidate, true),
+            Self::CandidateStopped { candidate } => fixture.signal(candidate, Signal::SIGSTOP),
             Self::CandidateClockStepped { candidate, seconds } => {
-                world.candidates[candidate].wall_clock.step(seconds * 1_000_000);
+                fixture.candidates[candidate].wall_clock.step(seconds * 1_000_000);
             }
-            Self::WayCut { candidate, voter, there, back } => world.cut(candidate, voter, there, back),
+            Self::WayCut { candidate, voter, there, back } => fixture.cut(candidate, voter, there, back),
             Self::CandidateIsolated { candidate } => {
-                (0..VOTERS).for_each(|voter| world.cut(candidate, voter, true, true));
+                (0..VOTERS).for_each(|voter| fixture.cut(candidate, voter, true, true));
             }
         }
     }
 
-    pub fn end(self, world: &mut World) {
+    pub fn end(self, fixture: &mut ChaosFixture) {
         match self {
             Self::VoterKilled { voter, memory_is_lost } => {
-                world.restart(voter, if memory_is_lost { RestartData::Empty } else { RestartData::Saved });
+                fixture.restart(voter, if memory_is_lost { RestartData::Empty } else { RestartData::Saved });
             }
-            Self::VoterStopped { voter } => world.voters[voter].server.resume().unwrap(),
+            Self::VoterStopped { voter } => fixture.voters[voter].server.resume().unwrap(),
             Self::VoterFlushed { .. } | Self::LeaseDeleted { .. } | Self::ConnectionsReset { .. } => {}
-            Self::VoterFailedOver { voter } => world.voters[voter].fail_back(),
-            Self::VoterSlowed { voter, .. } => world.voters[voter].address.delay(Duration::ZERO),
-            Self::ResetTried { .. } => drop(world.end_reset()),
+            Self::VoterFailedOver { voter } => fixture.voters[voter].fail_back(),
+            Self::VoterSlowed { voter, .. } => fixture.voters[voter].address.delay(Duration::ZERO),
+            Self::ResetTried { .. } => drop(fixture.end_reset()),
             Self::VoterClockStepped { voter, seconds } => {
-                world.voters[voter].wall_clock.step(-seconds * 1_000_000);
+                fixture.voters[voter].wall_clock.step(-seconds * 1_000_000);
             }
             Self::CandidateKilled { candidate } | Self::CandidateEnded { candidate } => {
-                world.start(candidate);
+                fixture.start(candidate);
             }
-            Self::CandidateStopped { candidate } => world.signal(candidate, Signal::SIGCONT),
+            Self::CandidateStopped { candidate } => fixture.signal(candidate, Signal::SIGCONT),
             Self::CandidateClockStepped { candidate, seconds } => {
-                world.candidates[candidate].wall_clock.step(-seconds * 1_000_000);
+                fixture.candidates[candidate].wall_clock.step(-seconds * 1_000_000);
             }
-            Self::WayCut { candidate, voter, there, back } => world.repair(candidate, voter, there, back),
+            Self::WayCut { candidate, voter, there, back } => fixture.repair(candidate, voter, there, back),
             Self::CandidateIsolated { candidate } => {
-                (0..VOTERS).for_each(|voter| world.repair(candidate, voter, true, true));
+                (0..VOTERS).for_each(|voter| fixture.repair(candidate, voter, true, true));
             }
         }
     }
@@ -160,13 +162,13 @@ impl Rng {
     fn fault(&mut self, losing_data: [usize; 2]) -> Fault {
         let candidate = self.below(CANDIDATES);
         let voter = self.below(VOTERS);
-        let forgetting = losing_data[self.below(2)];
+        let data_loss_voter = losing_data[self.below(2)];
         let seconds = [-3600, -30, -1, 1, 30, 3600][self.below(6)];
         let (there, back) = [(true, false), (false, true), (true, true)][self.below(3)];
         match self.below(19) {
-            0 => Fault::VoterKilled { voter: forgetting, memory_is_lost: true },
-            1 => Fault::VoterKilled { voter: forgetting, memory_is_lost: false },
-            2 => Fault::VoterFlushed { voter: forgetting },
+            0 => Fault::VoterKilled { voter: data_loss_voter, memory_is_lost: true },
+            1 => Fault::VoterKilled { voter: data_loss_voter, memory_is_lost: false },
+            2 => Fault::VoterFlushed { voter: data_loss_voter },
             3 | 4 => Fault::VoterStopped { voter },
             5 => Fault::LeaseDeleted { voter },
             6 => Fault::VoterClockStepped { voter, seconds },
@@ -175,7 +177,7 @@ impl Rng {
             9 | 10 => Fault::CandidateStopped { candidate },
             11 => Fault::CandidateClockStepped { candidate, seconds },
             12 => Fault::CandidateIsolated { candidate },
-            13 | 14 => Fault::VoterFailedOver { voter: forgetting },
+            13 | 14 => Fault::VoterFailedOver { voter: data_loss_voter },
             15 => Fault::VoterSlowed { voter, ms: [1, 20, 80, 300][self.below(4)] },
             16 => Fault::ConnectionsReset { voter },
             17 => Fault::ResetTried { candidate },
@@ -190,37 +192,39 @@ impl Rng {
 }
 
 /// How many of each kind there were.
-pub type Count = BTreeMap<&'static str, usize>;
+pub type FaultCounts = BTreeMap<&'static str, usize>;
 
 /// Injects faults for a while, several at a time, and ends them all.
 ///
 /// The order follows a planned time and not the clock. So a slow machine makes a storm longer, and leaves out no fault.
-pub fn storm(world: &mut World, rng: &mut Rng, lasts: Duration, count: &mut Count) {
+pub fn storm(fixture: &mut ChaosFixture, rng: &mut Rng, duration: Duration, count: &mut FaultCounts) {
     let first = rng.below(VOTERS);
-    let losing_data = [first, if world.fewest_voters() == VOTERS { (first + 1) % VOTERS } else { first }];
-    let mut going_on: Vec<(Duration, Fault)> = Vec::new();
+    let losing_data = [first, if fixture.fewest_voters() == VOTERS { (first + 1) % VOTERS } else { first }];
+    let mut active_faults: Vec<(Duration, Fault)> = Vec::new();
     let mut planned = Duration::ZERO;
     let mut next_fault = Duration::ZERO;
-    while planned < lasts {
-        let begun = boot();
-        going_on.extract_if(.., |(ends, _)| *ends <= planned).for_each(|(_, fault)| fault.end(world));
+    while planned < duration {
+        let begun = boot_time();
+        active_faults.extract_if(.., |(ends, _)| *ends <= planned).for_each(|(_, fault)| fault.end(fixture));
         if planned == next_fault {
             let fault = rng.fault(losing_data);
             let ends = planned + rng.duration(TTL / 20, 2 * TTL);
             next_fault += rng.duration(TTL / 20, TTL / 2);
             // The command of a change is not a candidate that a reset would see.
-            let is_allowed = world.former == 0 || !matches!(fault, Fault::ResetTried { .. });
-            if is_allowed && going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
-                fault.begin(world, count);
-                going_on.push((ends, fault));
+            let is_allowed = fixture.former == 0 || !matches!(fault, Fault::ResetTried { .. });
+            if is_allowed
+                && active_faults.iter().all(|(_, other)| other.conflict_key() != fault.conflict_key())
+            {
+                fault.begin(fixture, count);
+                active_faults.push((ends, fault));
             }
         }
-        let next = going_on.iter().map(|(ends, _)| *ends).fold(next_fault.min(lasts), Duration::min);
+        let next = active_faults.iter().map(|(ends, _)| *ends).fold(next_fault.min(duration), Duration::min);
         std::thread::sleep(next.saturating_sub(planned + since(begun)));
         planned = next;
     }
-    for (_, fault) in going_on {
-        fault.end(world);
+    for (_, fault) in active_faults {
+        fault.end(fixture);
     }
 }
 

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use quorate_proto::observer_wait;
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::{TEST_TIMEOUT, poll_interval};
 
 use crate::chaos::stalls::Stalls;
-use crate::chaos::world::{CANDIDATES, TTL, World};
+use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL};
 
 pub const VIOLATION: &str = "no leader while a majority is healthy";
 
 /// For new connections, and for attempts that collide and wait for the timeout of a silent voter.
-const ELECTION: Duration = TTL.saturating_mul(2);
+const ELECTION_ALLOWANCE: Duration = TTL.saturating_mul(2);
 
 /// A leader, and how long the test has waited for it.
 pub struct Elected {
@@ -21,28 +21,30 @@ pub struct Elected {
 }
 
 /// After any faults. A voter that lost its data may cost two waits, and the ballot of a dead leader one more.
-pub fn leader(world: &World, stalls: &Stalls) -> Elected {
-    wait(world, stalls, None, 3 * observer_wait(TTL))
+pub fn leader(fixture: &ChaosFixture, stalls: &Stalls) -> Elected {
+    wait(fixture, stalls, None, 3 * observer_wait(TTL))
 }
 
 /// While the former leader is still down. Only its lease has to expire.
-pub fn successor(world: &World, stalls: &Stalls, former: usize) -> Elected {
-    wait(world, stalls, Some(former), observer_wait(TTL))
+pub fn successor(fixture: &ChaosFixture, stalls: &Stalls, former: usize) -> Elected {
+    wait(fixture, stalls, Some(former), observer_wait(TTL))
 }
 
-fn wait(world: &World, stalls: &Stalls, except: Option<usize>, expiry: Duration) -> Elected {
-    let begun = boot();
+fn wait(fixture: &ChaosFixture, stalls: &Stalls, except: Option<usize>, expiry: Duration) -> Elected {
+    let begun = boot_time();
     loop {
-        let asked = boot();
-        let leader = (0..CANDIDATES).find(|candidate| Some(*candidate) != except && world.leads(*candidate));
+        let requested_at = boot_time();
+        let leader =
+            (0..CANDIDATES).find(|candidate| Some(*candidate) != except && fixture.leads(*candidate));
         let took = since(begun);
         if let Some(candidate) = leader {
             return Elected { candidate, took };
         }
-        let undisturbed = stalls.undisturbed(&(begun..asked));
+        let time_without_stalls = stalls.time_without_stalls(&(begun..requested_at));
         assert!(
-            undisturbed < expiry + ELECTION && asked < begun + expiry + 2 * TEST_TIMEOUT,
-            "{VIOLATION}: for {took:?}, and for {undisturbed:?} without stalls of the machine"
+            time_without_stalls < expiry + ELECTION_ALLOWANCE
+                && requested_at < begun + expiry + 2 * TEST_TIMEOUT,
+            "{VIOLATION}: for {took:?}, and for {time_without_stalls:?} without stalls of the machine"
         );
         std::thread::sleep(poll_interval(took));
     }

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use nix::sched::{CloneFlags, setns};
-use quorate_testkit::process::{Process, said, unshare_options};
+use quorate_testkit::process::{Process, stdout_of, unshare_options};
 
-const NOBODY: &str = "02:00:00:00:00:01";
+const UNUSED_MAC: &str = "02:00:00:00:00:01";
 /// Set for a test that runs in its own namespace. It names a file to create when the test has passed.
-const INSIDE: &str = "CHAOS_INSIDE";
+const PASS_FILE_VARIABLE: &str = "CHAOS_INSIDE";
 
 /// One host.
 pub struct Host {
@@ -32,7 +32,7 @@ impl Host {
             .spawn()
             .unwrap();
         let host = Self { holder: Process(holder), number };
-        host.wait_until_apart();
+        host.wait_for_own_namespace();
         for (bridge, link, net) in [("data", "eth0", 77), ("watch", "eth1", 78)] {
             let ours = format!("{bridge}{number}");
             let pid = host.holder.id().to_string();
@@ -46,7 +46,7 @@ impl Host {
     }
 
     /// Until then it is still in our namespace.
-    fn wait_until_apart(&self) {
+    fn wait_for_own_namespace(&self) {
         let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/net")).unwrap();
         let ours = namespace("self");
         let theirs = self.holder.id().to_string();
@@ -64,13 +64,13 @@ impl Host {
     }
 
     /// What makes a program run here: a program and its arguments.
-    pub fn entrance(&self) -> (&'static str, [String; 2]) {
+    pub fn nsenter_command(&self) -> (&'static str, [String; 2]) {
         ("nsenter", [format!("--net=/proc/{}/ns/net", self.holder.id()), "--".to_owned()])
     }
 
     /// A program that runs another one here.
     pub fn program(&self, directory: &Path, program: &Path) -> PathBuf {
-        let (enter, [namespace, end]) = self.entrance();
+        let (enter, [namespace, end]) = self.nsenter_command();
         let path = directory.join(format!("on-host-{}", self.number));
         let script = format!("#!/bin/sh\nexec {enter} {namespace} {end} '{}' \"$@\"\n", program.display());
         quorate_testkit::wall_clock::write_program(&path, &script);
@@ -79,18 +79,18 @@ impl Host {
 
     /// Nothing that it sends to the other one arrives.
     pub fn cut(&self, other: &Self) {
-        self.misdirect("replace", other);
+        self.edit_neighbour_entry("replace", other);
     }
 
     /// It arrives again.
     pub fn repair(&self, other: &Self) {
-        self.misdirect("del", other);
+        self.edit_neighbour_entry("del", other);
     }
 
     /// Sets or removes the wrong neighbour address of the other one.
-    fn misdirect(&self, verb: &str, other: &Self) {
+    fn edit_neighbour_entry(&self, verb: &str, other: &Self) {
         let address = other.address();
-        let wrong = ["lladdr", NOBODY, "dev", "eth0", "nud", "permanent"];
+        let wrong = ["lladdr", UNUSED_MAC, "dev", "eth0", "nud", "permanent"];
         self.run(&[&["ip", "neigh", verb, &address], &wrong[..]].concat());
     }
 
@@ -105,14 +105,14 @@ impl Host {
     }
 
     fn run(&self, words: &[&str]) {
-        let (enter, [namespace, end]) = self.entrance();
+        let (enter, [namespace, end]) = self.nsenter_command();
         run(&[&[enter, &namespace, &end], words].concat());
     }
 }
 
 /// Starts the calling test again in a new network namespace, and runs `body` there. Returns whether it has passed.
 pub fn in_namespace(test: &str, environment: &[(&str, &str)], body: impl FnOnce()) -> bool {
-    if let Some(passed) = std::env::var_os(INSIDE) {
+    if let Some(passed) = std::env::var_os(PASS_FILE_VARIABLE) {
         build_bridges();
         body();
         File::create(passed).unwrap();
@@ -126,7 +126,7 @@ pub fn in_namespace(test: &str, environment: &[(&str, &str)], body: impl FnOnce(
         .arg(std::env::current_exe().unwrap())
         .args(["--nocapture", "--include-ignored", "--exact", test])
         .envs(environment.iter().copied())
-        .env(INSIDE, &passed)
+        .env(PASS_FILE_VARIABLE, &passed)
         .stdout(input.try_clone().unwrap())
         .stderr(input)
         .spawn();
@@ -150,5 +150,5 @@ fn build_bridges() {
 }
 
 fn run(words: &[&str]) {
-    said(Command::new(words[0]).args(&words[1..]));
+    stdout_of(Command::new(words[0]).args(&words[1..]));
 }

@@ -8,65 +8,65 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{boot, eventually, send, send_request, since};
-use quorate_testkit::onlookers::{Asked, Onlookers, Yes, never_two_leaders};
+use quorate_testkit::candidate::{boot_time, eventually, send, send_request, since};
+use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample, LeaderSampler, assert_single_leader};
 
-use crate::chaos::readiness::{self, Loss};
-use crate::chaos::resource::{Act, Resource};
+use crate::chaos::readiness::{self, ReadinessLoss};
+use crate::chaos::resource::{FencedWrite, Resource};
 use crate::chaos::world::TTL;
 
 /// A watch is begun anew after so long: its first event is computed between request and response.
-const WATCH: Duration = Duration::from_millis(500);
+const WATCH_DURATION: Duration = Duration::from_millis(500);
 /// How long a watch waits for a line before it looks whether it is over.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Between two acts of one worker, and between two tries to watch.
 const PAUSE: Duration = Duration::from_millis(10);
 /// Of so many acts one is late …
-const LATE_ONE_OF: usize = 16;
+const LATE_WRITE_EVERY: usize = 16;
 /// … by so much.
-const LATE: Duration = TTL.saturating_mul(2);
+const LATE_WRITE_DELAY: Duration = TTL.saturating_mul(2);
 
 /// Polls all candidates from all sides.
 pub struct Observer {
-    onlookers: Onlookers,
-    watchers: Vec<JoinHandle<Vec<Yes>>>,
-    probes: Vec<JoinHandle<Vec<Loss>>>,
+    sampler: LeaderSampler,
+    watchers: Vec<JoinHandle<Vec<LeaderSample>>>,
+    probes: Vec<JoinHandle<Vec<ReadinessLoss>>>,
     workers: Vec<JoinHandle<()>>,
     /// How many events have shown a leader.
     events: Arc<AtomicUsize>,
-    is_over: Arc<AtomicBool>,
+    should_stop: Arc<AtomicBool>,
 }
 
 impl Observer {
     /// Of the candidates that are, or will be, at these addresses.
     pub fn at(candidates: &[(String, SocketAddr)], resource: &Arc<Resource>) -> Self {
-        let is_over = Arc::new(AtomicBool::new(false));
+        let should_stop = Arc::new(AtomicBool::new(false));
         let events = Arc::new(AtomicUsize::new(0));
         let watcher = |(identity, address): &(String, SocketAddr)| {
             let identity = identity.clone();
             let address = *address;
-            let is_over = Arc::clone(&is_over);
+            let should_stop = Arc::clone(&should_stop);
             let events = Arc::clone(&events);
-            std::thread::spawn(move || watch(&identity, address, &events, &is_over))
+            std::thread::spawn(move || watch(&identity, address, &events, &should_stop))
         };
         let worker = |(identity, address): &(String, SocketAddr)| {
             let identity = identity.clone();
             let address = *address;
-            let is_over = Arc::clone(&is_over);
+            let should_stop = Arc::clone(&should_stop);
             let resource = Arc::clone(resource);
-            std::thread::spawn(move || work(&identity, address, &resource, &is_over))
+            std::thread::spawn(move || work(&identity, address, &resource, &should_stop))
         };
         let probe = |(candidate, &(_, address)): (usize, &(String, SocketAddr))| {
-            let is_over = Arc::clone(&is_over);
-            std::thread::spawn(move || readiness::probe(candidate, address, &is_over))
+            let should_stop = Arc::clone(&should_stop);
+            std::thread::spawn(move || readiness::probe(candidate, address, &should_stop))
         };
         Self {
             probes: candidates.iter().enumerate().map(probe).collect(),
             watchers: candidates.iter().map(watcher).collect(),
             workers: candidates.iter().map(worker).collect(),
-            onlookers: Onlookers::at(candidates.to_vec()),
+            sampler: LeaderSampler::at(candidates.to_vec()),
             events,
-            is_over,
+            should_stop,
         }
     }
 
@@ -78,32 +78,37 @@ impl Observer {
 
     /// Returns each claim to lead and each loss of readiness. Panics if two led at once, terms fell or came twice, or
     /// the resource had to refuse the leader.
-    pub fn finish(self) -> (Vec<Yes>, Vec<Loss>) {
-        self.is_over.store(true, Ordering::SeqCst);
+    pub fn finish(self) -> (Vec<LeaderSample>, Vec<ReadinessLoss>) {
+        self.should_stop.store(true, Ordering::SeqCst);
         self.workers.into_iter().for_each(|worker| worker.join().unwrap());
         let reported: Vec<_> =
             self.watchers.into_iter().flat_map(|watcher| watcher.join().unwrap()).collect();
-        let seen = [self.onlookers.finish(), reported].concat();
-        never_two_leaders(&seen);
+        let seen = [self.sampler.finish(), reported].concat();
+        assert_single_leader(&seen);
         (seen, self.probes.into_iter().flat_map(|probe| probe.join().unwrap()).collect())
     }
 }
 
-fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &AtomicBool) -> Vec<Yes> {
+fn watch(
+    identity: &str,
+    address: SocketAddr,
+    events: &AtomicUsize,
+    should_stop: &AtomicBool,
+) -> Vec<LeaderSample> {
     let mut reported = Vec::new();
-    while !is_over.load(Ordering::SeqCst) {
-        let begun = boot();
+    while !should_stop.load(Ordering::SeqCst) {
+        let begun = boot_time();
         if let Ok(stream) = send(address, "/watch") {
             stream.set_read_timeout(Some(POLL_INTERVAL)).unwrap();
             let mut lines = BufReader::new(stream);
             let mut line = Vec::new();
-            while !is_over.load(Ordering::SeqCst) && since(begun) < WATCH {
+            while !should_stop.load(Ordering::SeqCst) && since(begun) < WATCH_DURATION {
                 match lines.read_until(b'\n', &mut line) {
                     // What has been read of a line stays.
                     Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
                     Ok(1..) => {
-                        if let Some(yes) = leads(&line, identity, begun) {
-                            reported.push(yes);
+                        if let Some(sample) = leads(&line, identity, begun) {
+                            reported.push(sample);
                             events.fetch_add(1, Ordering::SeqCst);
                         }
                     }
@@ -118,33 +123,41 @@ fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &At
 }
 
 /// An event that tells that this candidate leads. It was told after the watch had begun.
-fn leads(line: &[u8], identity: &str, begun: Duration) -> Option<Yes> {
+fn leads(line: &[u8], identity: &str, begun: Duration) -> Option<LeaderSample> {
     let data: serde_json::Value = serde_json::from_slice(line.strip_prefix(b"data: ")?).ok()?;
     let validity = Duration::from_millis(data["validityRemainingMs"].as_u64()?);
     let term = data["term"].as_u64().filter(|_| !validity.is_zero())?;
     let identity = identity.to_owned();
-    Some(Yes { identity, asked: Asked::Watch, term: Some(term), sent: begun, received: boot(), validity })
+    Some(LeaderSample {
+        identity,
+        endpoint: LeaderEndpoint::Watch,
+        term: Some(term),
+        sent: begun,
+        received: boot_time(),
+        validity,
+    })
 }
 
 /// Acts as long as it is told that it may; some of it arrives late.
-fn work(identity: &str, address: SocketAddr, resource: &Resource, is_over: &AtomicBool) {
-    let mut late: Vec<Act> = Vec::new();
+fn work(identity: &str, address: SocketAddr, resource: &Resource, should_stop: &AtomicBool) {
+    let mut late: Vec<FencedWrite> = Vec::new();
     for nth in 0_usize.. {
-        if is_over.load(Ordering::SeqCst) {
+        if should_stop.load(Ordering::SeqCst) {
             break;
         }
-        let asked = boot();
+        let requested_at = boot_time();
         if let Ok((200, response)) = send_request(address, "/leaderz")
-            && let Some(term) = Asked::Leaderz.term(&response)
+            && let Some(term) = LeaderEndpoint::Leaderz.term(&response)
         {
-            let act = Act { identity: identity.to_owned(), term, asked };
-            if nth % LATE_ONE_OF == 0 {
+            let act = FencedWrite { identity: identity.to_owned(), term, requested_at };
+            if nth % LATE_WRITE_EVERY == 0 {
                 late.push(act);
             } else {
                 resource.take(&act);
             }
         }
-        late.extract_if(.., |act| since(act.asked) > LATE).for_each(|act| resource.take(&act));
+        late.extract_if(.., |act| since(act.requested_at) > LATE_WRITE_DELAY)
+            .for_each(|act| resource.take(&act));
         std::thread::sleep(PAUSE);
     }
     for act in &late {

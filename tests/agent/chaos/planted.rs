@@ -5,7 +5,7 @@ use super::{Run, liveness, network, readiness, validity};
 /// One round is enough, unless a stall of the machine hides the bug.
 const MAX_ROUNDS: usize = 10;
 
-fn is_noticed(test: &str, bug: &str, violation: &str) {
+fn assert_detected(test: &str, bug: &str, violation: &str) {
     let has_passed = network::in_namespace(&format!("chaos::planted::{test}"), &[(bug, "1")], || {
         let outcome = std::panic::catch_unwind(|| {
             let mut run = Run::new(super::seed());
@@ -23,17 +23,21 @@ fn is_noticed(test: &str, bug: &str, violation: &str) {
 #[test]
 #[ignore = "needs network namespaces"]
 fn a_validity_that_is_too_long_is_noticed() {
-    is_noticed("a_validity_that_is_too_long_is_noticed", "PLANTED_VALIDITY_TOO_LONG", validity::VIOLATION);
+    assert_detected(
+        "a_validity_that_is_too_long_is_noticed",
+        "PLANTED_VALIDITY_TOO_LONG",
+        validity::VIOLATION,
+    );
 }
 
 #[test]
 #[ignore = "needs network namespaces"]
 fn readiness_that_flaps_is_noticed() {
-    is_noticed("readiness_that_flaps_is_noticed", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
+    assert_detected("readiness_that_flaps_is_noticed", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
 }
 
 #[test]
 #[ignore = "needs network namespaces"]
 fn standbys_that_give_up_are_noticed() {
-    is_noticed("standbys_that_give_up_are_noticed", "PLANTED_STANDBY_GIVES_UP", liveness::VIOLATION);
+    assert_detected("standbys_that_give_up_are_noticed", "PLANTED_STANDBY_GIVES_UP", liveness::VIOLATION);
 }

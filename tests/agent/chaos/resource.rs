@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use quorate_testkit::candidate::boot;
+use quorate_testkit::candidate::boot_time;
 
 /// Something that a candidate does because it was said to lead.
 #[derive(Clone, Debug)]
-pub struct Act {
+pub struct FencedWrite {
     pub identity: String,
     pub term: u64,
     /// When the request was sent whose answer allowed it.
-    pub asked: Duration,
+    pub requested_at: Duration,
 }
 
 #[derive(Debug)]
@@ -23,7 +23,7 @@ struct Claim {
 }
 
 #[derive(Debug, Default)]
-struct Taken {
+struct ResourceState {
     /// By term: who claimed it, and when.
     claims: BTreeMap<u64, Claim>,
     acts: usize,
@@ -32,23 +32,23 @@ struct Taken {
 
 /// Shared by all who act.
 #[derive(Debug, Default)]
-pub struct Resource(Mutex<Taken>);
+pub struct Resource(Mutex<ResourceState>);
 
 impl Resource {
     /// An act arrives.
     ///
     /// It is refused where a larger term was claimed. That is right, if it came late: the one that was asked when the larger
     /// term had been claimed already must not have said that it leads.
-    pub fn take(&self, act: &Act) {
+    pub fn take(&self, act: &FencedWrite) {
         let mut taken = self.0.lock().unwrap();
         let larger = taken.claims.range(act.term + 1..).map(|(term, claim)| (*term, claim.since));
         if let Some((term, since)) = larger.min_by_key(|(_, since)| *since) {
-            assert!(act.asked <= since, "{act:?} was allowed after term {term} had been claimed");
+            assert!(act.requested_at <= since, "{act:?} was allowed after term {term} had been claimed");
             taken.refused += 1;
             return;
         }
         taken.acts += 1;
-        let first = || Claim { identity: act.identity.clone(), since: boot() };
+        let first = || Claim { identity: act.identity.clone(), since: boot_time() };
         let claim = taken.claims.entry(act.term).or_insert_with(first);
         assert_eq!(claim.identity, act.identity, "two leaders of term {}", act.term);
     }
@@ -62,8 +62,12 @@ impl Resource {
 
 #[test]
 fn who_leads_is_not_refused_and_what_comes_late_is() {
-    let act = |identity: &str, term, asked| Act { identity: identity.to_owned(), term, asked };
-    let after = |before: &[Act], last: &Act| {
+    let act = |identity: &str, term, requested_at| FencedWrite {
+        identity: identity.to_owned(),
+        term,
+        requested_at,
+    };
+    let after = |before: &[FencedWrite], last: &FencedWrite| {
         let resource = Resource::default();
         for act in before {
             resource.take(act);
@@ -71,8 +75,8 @@ fn who_leads_is_not_refused_and_what_comes_late_is() {
         std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| resource.take(last))).ok()?;
         Some(resource.counts())
     };
-    let early = boot();
-    let later = boot() + Duration::from_hours(1);
+    let early = boot_time();
+    let later = boot_time() + Duration::from_hours(1);
     let [first, second] = [act("a", 1, early), act("b", 2, early)];
     assert_eq!(after(&[first.clone(), second.clone()], &first), Some((2, 1)), "a late act");
     assert_eq!(after(&[second], &act("a", 1, later)), None, "one that led alongside a newer leader");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{boot, eventually};
+use quorate_testkit::candidate::{boot_time, eventually};
 
 use crate::chaos::world::TTL;
 
@@ -33,18 +33,18 @@ impl Stalls {
     }
 
     /// How much of a past period was free of stalls, and of the timeouts and elections that they may have caused.
-    pub fn undisturbed(&self, period: &Range<Duration>) -> Duration {
+    pub fn time_without_stalls(&self, period: &Range<Duration>) -> Duration {
         let mut stalls = Vec::new();
         for processor in &self.0 {
             eventually("the stall is over", || processor.lock().unwrap().last_tick >= period.end);
             stalls.extend_from_slice(&processor.lock().unwrap().stalls);
         }
-        undisturbed(period, stalls)
+        time_without_stalls(period, stalls)
     }
 }
 
 fn measure_on(cpu: usize) -> Arc<Mutex<Processor>> {
-    let processor = Arc::new(Mutex::new(Processor { last_tick: boot(), stalls: Vec::new() }));
+    let processor = Arc::new(Mutex::new(Processor { last_tick: boot_time(), stalls: Vec::new() }));
     let shared = Arc::downgrade(&processor);
     std::thread::spawn(move || {
         let mut only = CpuSet::new();
@@ -54,7 +54,7 @@ fn measure_on(cpu: usize) -> Arc<Mutex<Processor>> {
             std::thread::sleep(TICK);
             let mut processor = processor.lock().unwrap();
             let due = processor.last_tick + TICK;
-            let now = boot();
+            let now = boot_time();
             if now > due + MIN_STALL {
                 processor.stalls.push(due..now);
             }
@@ -64,7 +64,7 @@ fn measure_on(cpu: usize) -> Arc<Mutex<Processor>> {
     processor
 }
 
-fn undisturbed(period: &Range<Duration>, mut stalls: Vec<Range<Duration>>) -> Duration {
+fn time_without_stalls(period: &Range<Duration>, mut stalls: Vec<Range<Duration>>) -> Duration {
     stalls.sort_by_key(|stall| stall.start);
     let mut total = Duration::ZERO;
     let mut from = period.start;
@@ -80,7 +80,7 @@ fn undisturbed(period: &Range<Duration>, mut stalls: Vec<Range<Duration>>) -> Du
 fn a_stall_and_the_recovery_from_it_count_once() {
     let ms = Duration::from_millis;
     let period = ms(10_000)..ms(20_000);
-    assert_eq!(undisturbed(&period, vec![ms(0)..ms(100), ms(21_000)..ms(22_000)]), ms(10_000));
-    assert_eq!(undisturbed(&period, vec![ms(11_000)..ms(11_100); 2]), ms(9_100));
-    assert_eq!(undisturbed(&period, vec![ms(19_000)..ms(25_000), ms(5_000)..ms(8_000)]), ms(7_000));
+    assert_eq!(time_without_stalls(&period, vec![ms(0)..ms(100), ms(21_000)..ms(22_000)]), ms(10_000));
+    assert_eq!(time_without_stalls(&period, vec![ms(11_000)..ms(11_100); 2]), ms(9_100));
+    assert_eq!(time_without_stalls(&period, vec![ms(19_000)..ms(25_000), ms(5_000)..ms(8_000)]), ms(7_000));
 }

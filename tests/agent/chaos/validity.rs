@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_testkit::onlookers::{Asked, Yes};
+use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample};
 use serde_json::Value;
 
 pub const VIOLATION: &str = "a leader inside another's validity";
 
 /// The terms that one process released early: in a handover, or because it no longer trusted its clocks or voters.
-pub fn given_up(log: &str) -> BTreeSet<u64> {
+pub fn released_early(log: &str) -> BTreeSet<u64> {
     let is_early = |line: &Value| {
         line["message"] == "releasing" || (line["message"] == "lost" && line["reason"] != "lapsed")
     };
@@ -20,19 +20,20 @@ pub fn given_up(log: &str) -> BTreeSet<u64> {
 /// Returns how many leaderships were compared with a successor.
 ///
 /// A validity counts from the request and a successor from the response, so no delay can cause a false alarm.
-pub fn check(seen: &[Yes], given_up: &BTreeSet<u64>) -> usize {
-    let end = |yes: &Yes| yes.sent + yes.validity;
-    let mut longest: BTreeMap<u64, &Yes> = BTreeMap::new();
-    for yes in seen {
-        let Some(term) = yes.term.filter(|term| !given_up.contains(term)) else { continue };
-        if longest.get(&term).is_none_or(|known| end(known) < end(yes)) {
-            longest.insert(term, yes);
+pub fn check(seen: &[LeaderSample], released_early: &BTreeSet<u64>) -> usize {
+    let end = |sample: &LeaderSample| sample.sent + sample.validity;
+    let mut longest: BTreeMap<u64, &LeaderSample> = BTreeMap::new();
+    for sample in seen {
+        let Some(term) = sample.term.filter(|term| !released_early.contains(term)) else { continue };
+        if longest.get(&term).is_none_or(|known| end(known) < end(sample)) {
+            longest.insert(term, sample);
         }
     }
     let mut compared = 0;
     for promise in longest.into_values() {
-        let later = seen.iter().filter(|yes| yes.term > promise.term && yes.identity != promise.identity);
-        if let Some(first) = later.min_by_key(|yes| yes.received) {
+        let later =
+            seen.iter().filter(|sample| sample.term > promise.term && sample.identity != promise.identity);
+        if let Some(first) = later.min_by_key(|sample| sample.received) {
             assert!(end(promise) <= first.received, "{VIOLATION}: {first:?} after {promise:?}");
             compared += 1;
         }
@@ -42,17 +43,17 @@ pub fn check(seen: &[Yes], given_up: &BTreeSet<u64>) -> usize {
 
 #[test]
 fn a_successor_may_be_early_after_a_handover_but_not_after_a_crash_or_a_lapse() {
-    let yes = |identity: &str, term, second| Yes {
+    let sample = |identity: &str, term, second| LeaderSample {
         identity: identity.to_owned(),
-        asked: Asked::Status,
+        endpoint: LeaderEndpoint::Status,
         term: Some(term),
         sent: Duration::from_secs(second),
         received: Duration::from_secs(second),
         validity: Duration::from_secs(2),
     };
     let is_accepted = |second, log: &str| {
-        let seen = [yes("a", 1, 0), yes("a", 1, 3), yes("b", 2, second)];
-        std::panic::catch_unwind(|| check(&seen, &given_up(log))).is_ok()
+        let seen = [sample("a", 1, 0), sample("a", 1, 3), sample("b", 2, second)];
+        std::panic::catch_unwind(|| check(&seen, &released_early(log))).is_ok()
     };
     assert!(is_accepted(5, ""));
     assert!(is_accepted(4, r#"{"message":"releasing","term":1}"#));

@@ -9,8 +9,8 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, boot, eventually, field};
-use quorate_testkit::failover::follow;
+use quorate_testkit::candidate::{Agent, Launch, VOTER_NAMES, boot_time, eventually, memory_field};
+use quorate_testkit::failover::replicate_and_wait;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::wall_clock::WallClock;
 
@@ -59,14 +59,14 @@ impl Voter {
 
     /// And back.
     pub fn fail_back(&self) {
-        follow(&self.server, &self.replica);
+        replicate_and_wait(&self.server, &self.replica);
         self.server.replicate(None).unwrap();
         self.address.redirect(self.server.port());
         self.replica.replicate(Some(&self.server)).unwrap();
     }
 
     /// It may vote, and nothing is left that would make it forget: a replica that comes back gives its primary a new history.
-    fn remembers(&self) -> bool {
+    fn is_stable_member(&self) -> bool {
         let info = |section, name: &str| {
             let page = self.server.command(&["INFO", section]).unwrap();
             let line = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
@@ -74,8 +74,8 @@ impl Voter {
         };
         let run = format!("{} {}", info("server", "run_id"), info("replication", "master_replid"));
         info("replication", "connected_slaves") == "1"
-            && !field(&self.server, ":floor").is_empty()
-            && field(&self.server, ":run") == run
+            && !memory_field(&self.server, ":floor").is_empty()
+            && memory_field(&self.server, ":run") == run
     }
 }
 
@@ -98,7 +98,7 @@ impl Candidate {
 }
 
 /// Everything.
-pub struct World {
+pub struct ChaosFixture {
     pub candidates: Vec<Candidate>,
     pub voters: Vec<Voter>,
     /// `quorate reset`, while it runs.
@@ -110,25 +110,25 @@ pub struct World {
     /// Whether the voters have changed in this round.
     pub has_changed_voters: bool,
     /// The terms that ended processes had given up.
-    given_up: BTreeSet<u64>,
+    released_early: BTreeSet<u64>,
 }
 
-impl World {
+impl ChaosFixture {
     /// Voters that never heard of the election, and candidates that have just started.
     pub fn new() -> Self {
         let voters = (0..VOTERS).map(Voter::new).collect();
         let candidates = (0..CANDIDATES).map(Candidate::new).collect();
-        let mut world = Self {
+        let mut fixture = Self {
             candidates,
             voters,
             reset: None,
             present: VOTERS,
             former: 0,
             has_changed_voters: false,
-            given_up: BTreeSet::new(),
+            released_early: BTreeSet::new(),
         };
-        (0..CANDIDATES).for_each(|candidate| world.start(candidate));
-        world
+        (0..CANDIDATES).for_each(|candidate| fixture.start(candidate));
+        fixture
     }
 
     /// Where candidates answer, whether or not they run.
@@ -140,12 +140,12 @@ impl World {
     pub fn start(&mut self, candidate: usize) {
         let launch = self.with_former(Launch::new(&self.candidates[candidate].identity, self.urls(), TTL));
         let started = &mut self.candidates[candidate];
-        let (enter, [namespace, end]) = started.host.entrance();
+        let (enter, [namespace, end]) = started.host.nsenter_command();
         let clock = started.wall_clock.program("env".as_ref());
         let launch = launch
             .listen(&format!("{}:{PORT}", started.host.watched_address()))
-            .under(clock.to_str().unwrap(), &[])
-            .under(enter, &[&namespace, &end]);
+            .wrapped_in(clock.to_str().unwrap(), &[])
+            .wrapped_in(enter, &[&namespace, &end]);
         started.agent = Some(launch.start());
     }
 
@@ -156,37 +156,44 @@ impl World {
     }
 
     /// It is gone at once, or hands over first.
-    pub fn end(&mut self, candidate: usize, hands_over: bool) {
+    pub fn stop_candidate(&mut self, candidate: usize, hands_over: bool) {
         let Some(agent) = self.candidates[candidate].agent.take() else { return };
-        let begun = boot();
+        let begun = boot_time();
         // A kill would lose the lines that are not written yet.
         agent.log();
         agent.signal(if hands_over { Signal::SIGTERM } else { Signal::SIGKILL });
-        self.given_up.extend(validity::given_up(&agent.ended().1));
-        self.candidates[candidate].ends.push(begun..boot());
+        self.released_early.extend(validity::released_early(&agent.wait_for_exit().1));
+        self.candidates[candidate].ends.push(begun..boot_time());
     }
 
     pub fn was_ended(&self, candidate: usize, within: &Range<Duration>) -> bool {
         self.candidates[candidate].ends.iter().any(|end| end.start < within.end && within.start < end.end)
     }
 
-    /// See [`validity::given_up`].
-    pub fn terms_given_up(&self) -> BTreeSet<u64> {
-        let mut terms = self.given_up.clone();
-        terms.extend(self.agents().flat_map(|agent| validity::given_up(&agent.log())));
+    /// See [`validity::released_early`].
+    pub fn terms_released_early(&self) -> BTreeSet<u64> {
+        let mut terms = self.released_early.clone();
+        terms.extend(self.agents().flat_map(|agent| validity::released_early(&agent.log())));
         terms
     }
 
     /// What either of them sends to the other is lost, or both.
     pub fn cut(&self, candidate: usize, voter: usize, there: bool, back: bool) {
-        self.each_way(candidate, voter, there, back, Host::cut);
+        self.for_each_direction(candidate, voter, there, back, Host::cut);
     }
 
     pub fn repair(&self, candidate: usize, voter: usize, there: bool, back: bool) {
-        self.each_way(candidate, voter, there, back, Host::repair);
+        self.for_each_direction(candidate, voter, there, back, Host::repair);
     }
 
-    fn each_way(&self, candidate: usize, voter: usize, there: bool, back: bool, act: fn(&Host, &Host)) {
+    fn for_each_direction(
+        &self,
+        candidate: usize,
+        voter: usize,
+        there: bool,
+        back: bool,
+        act: fn(&Host, &Host),
+    ) {
         let candidate = &self.candidates[candidate].host;
         let voter = &self.voters[voter].host;
         if there {
@@ -202,7 +209,7 @@ impl World {
         // Two at a time would see each other's changes, and refuse.
         drop(self.end_reset());
         let host = &self.candidates[candidate].host;
-        let (enter, [namespace, end]) = host.entrance();
+        let (enter, [namespace, end]) = host.nsenter_command();
         let mut command = Command::new(enter);
         command.args([
             &namespace,
@@ -236,7 +243,7 @@ impl World {
     }
 
     fn first_urls(&self, count: usize) -> impl Iterator<Item = (&'static str, String)> {
-        LETTERS.into_iter().zip(self.voters.iter().map(|voter| voter.address.url())).take(count)
+        VOTER_NAMES.into_iter().zip(self.voters.iter().map(|voter| voter.address.url())).take(count)
     }
 
     /// How many voters the shorter list has.
@@ -249,9 +256,9 @@ impl World {
     }
 
     /// Until then a further amnesia might be one of a majority.
-    pub fn wait_until_all_remember(&self) {
+    pub fn wait_for_stable_members(&self) {
         for voter in &self.voters[..self.present] {
-            eventually("every voter is a member again", || voter.remembers());
+            eventually("every voter is a member again", || voter.is_stable_member());
         }
     }
 
@@ -264,7 +271,7 @@ impl World {
     }
 }
 
-impl Drop for World {
+impl Drop for ChaosFixture {
     fn drop(&mut self) {
         if let Some(mut reset) = self.reset.take() {
             // It may have ended already.

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters};
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::process::{Process, stdout_of};
 use tempfile::TempDir;
 
 /// These save processor time in a short run, and leave no file behind.
@@ -57,7 +57,7 @@ impl Clients {
                 javac.args(JVM_OPTIONS.map(|option| format!("-J{option}")));
                 javac.arg("-d").arg(clients.folder.path());
                 javac.args(["examples/leases/java/Lease.java", "examples/leases/java/Main.java"].map(source));
-                said(javac.arg(source("tests/agent/example_client/Hanging.java")));
+                stdout_of(javac.arg(source("tests/agent/example_client/Hanging.java")));
             }
         }
         clients
@@ -98,7 +98,7 @@ impl Clients {
         command
     }
 
-    pub fn acts(&self) -> String {
+    pub fn work_log(&self) -> String {
         fs::read_to_string(self.path("acts")).unwrap()
     }
 
@@ -108,8 +108,8 @@ impl Clients {
 
     /// The number of terms in which a client has worked. Checks that no two of them overlap.
     pub fn terms(&self) -> usize {
-        let acts = self.acts();
-        let whole_lines = acts.rsplit_once('\n').unwrap_or_default().0.lines();
+        let work_log = self.work_log();
+        let whole_lines = work_log.rsplit_once('\n').unwrap_or_default().0.lines();
         let mut terms: Vec<u64> =
             whole_lines.map(|act| act.rsplit(' ').next().unwrap().parse().unwrap()).collect();
         terms.dedup();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 
 use crate::fencing::resource::example;
 
@@ -43,10 +43,10 @@ fn every_piece_of_code_in_the_documentation_is_part_of_an_example_that_is_run() 
 
 #[test]
 fn the_file_refuses_the_older_term_as_the_page_shows() {
-    let shown = Shown::on("libraries/fencing.md", "refused");
+    let shown = DocumentedOutput::on("libraries/fencing.md", "refused");
     let folder = tempfile::tempdir().unwrap();
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("exec 2>&1\n{}", shown.commands())]).env("TMPDIR", folder.path());
     let output = shell.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
-    shown.assert_is(&String::from_utf8(output.stdout).unwrap());
+    shown.assert_matches(&String::from_utf8(output.stdout).unwrap());
 }

@@ -28,7 +28,7 @@ pub trait Resource {
     fn environment(&self) -> Vec<(&'static str, String)>;
 
     /// A write that has been sent and has not arrived.
-    fn send_late(&self, term: u64, value: u64) -> Late;
+    fn send_late(&self, term: u64, value: u64) -> DelayedWrite;
 
     fn command(&self, term: u64, arguments: &[&str]) -> Command {
         let mut command = Command::new(example(self.example()));
@@ -38,29 +38,29 @@ pub trait Resource {
 
     /// Whether it did what it was asked for, and what it said.
     fn send_request(&self, term: u64, arguments: &[&str]) -> (bool, String) {
-        said(self.command(term, arguments).output().unwrap())
+        success_and_output(self.command(term, arguments).output().unwrap())
     }
 
     fn read(&self) -> u64 {
-        let (is_well, said) = self.send_request(0, &["read"]);
+        let (succeeded, said) = self.send_request(0, &["read"]);
         // Nothing is there before the first write.
-        if is_well { said.parse().unwrap_or(0) } else { 0 }
+        if succeeded { said.parse().unwrap_or(0) } else { 0 }
     }
 }
 
-fn said(output: Output) -> (bool, String) {
+fn success_and_output(output: Output) -> (bool, String) {
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     (output.status.success(), said.trim().to_owned())
 }
 
 /// On its way.
-pub struct Late {
+pub struct DelayedWrite {
     sender: Child,
     /// Held by the network, or by its sender's having been stopped.
     network: Option<Forwarder>,
 }
 
-impl Late {
+impl DelayedWrite {
     fn held_by_network(mut command: Command, network: Forwarder) -> Self {
         let sender = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         Self { sender, network: Some(network) }
@@ -78,14 +78,14 @@ impl Late {
     }
 
     /// Arrives now. Answers whether it was taken, and what was said.
-    pub fn arrive(self) -> (bool, String) {
+    pub fn deliver(self) -> (bool, String) {
         match &self.network {
             Some(network) => network.heal(),
             None => {
                 kill(Pid::from_raw(i32::try_from(self.sender.id()).unwrap()), Signal::SIGCONT).unwrap();
             }
         }
-        said(self.sender.wait_with_output().unwrap())
+        success_and_output(self.sender.wait_with_output().unwrap())
     }
 }
 
@@ -175,8 +175,8 @@ impl Resource for Postgres {
         vec![("PGHOST", here), ("PGUSER", "tester".to_owned()), ("PGDATABASE", "postgres".to_owned())]
     }
 
-    fn send_late(&self, term: u64, value: u64) -> Late {
-        Late::held_by_stop(&self.command(term, &["write", &value.to_string()]))
+    fn send_late(&self, term: u64, value: u64) -> DelayedWrite {
+        DelayedWrite::held_by_stop(&self.command(term, &["write", &value.to_string()]))
     }
 }
 
@@ -198,12 +198,12 @@ impl Resource for Redis {
         vec![("REDIS_PORT", self.0.port().to_string())]
     }
 
-    fn send_late(&self, term: u64, value: u64) -> Late {
+    fn send_late(&self, term: u64, value: u64) -> DelayedWrite {
         let network = Forwarder::to(self.0.port());
         network.cut();
         let mut command = self.command(term, &["write", &value.to_string()]);
         command.env("REDIS_PORT", network.port().to_string());
-        Late::held_by_network(command, network)
+        DelayedWrite::held_by_network(command, network)
     }
 }
 
@@ -247,12 +247,12 @@ impl Resource for Service {
         vec![("SERVICE", format!("http://127.0.0.1:{}", self.port))]
     }
 
-    fn send_late(&self, term: u64, value: u64) -> Late {
+    fn send_late(&self, term: u64, value: u64) -> DelayedWrite {
         let network = Forwarder::to(self.port);
         network.cut();
         let mut command = self.command(term, &["write", &value.to_string()]);
         command.env("SERVICE", format!("http://127.0.0.1:{}", network.port()));
-        Late::held_by_network(command, network)
+        DelayedWrite::held_by_network(command, network)
     }
 }
 
@@ -274,7 +274,7 @@ impl Resource for File {
         vec![("FILE", self.0.path().join("value").to_str().unwrap().to_owned())]
     }
 
-    fn send_late(&self, term: u64, value: u64) -> Late {
-        Late::held_by_stop(&self.command(term, &["write", &value.to_string()]))
+    fn send_late(&self, term: u64, value: u64) -> DelayedWrite {
+        DelayedWrite::held_by_stop(&self.command(term, &["write", &value.to_string()]))
     }
 }

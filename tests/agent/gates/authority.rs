@@ -15,32 +15,32 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_rustls::TlsAcceptor;
 
-use crate::gates::stand_in::{StandIn, obedient};
+use crate::gates::stand_in::{MockApiServer, pod_handler};
 
 const TTL: Duration = Duration::from_secs(5);
 const FAILURES: &str = r#"quorate_gate_failures_total{gate="pod_label",kind="unreachable"}"#;
 
 /// Speaks TLS before a server that does not, with a certificate of an authority of its own.
-struct Front {
+struct TlsProxy {
     port: u16,
     acceptor: Arc<Mutex<TlsAcceptor>>,
     open: Arc<Mutex<Vec<JoinHandle<()>>>>,
     runtime: Runtime,
 }
 
-impl Front {
+impl TlsProxy {
     fn before(port: u16, authority: &Path) -> Self {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         listener.set_nonblocking(true).unwrap();
         let own = listener.local_addr().unwrap().port();
-        let acceptor = Arc::new(Mutex::new(certified_by_a_new(authority)));
+        let acceptor = Arc::new(Mutex::new(acceptor_with_new_ca(authority)));
         let open = Arc::default();
-        let front = Self { port: own, acceptor, open, runtime };
-        let acceptor = Arc::clone(&front.acceptor);
-        let open = Arc::clone(&front.open);
-        drop(front.runtime.spawn(async move {
+        let proxy = Self { port: own, acceptor, open, runtime };
+        let acceptor = Arc::clone(&proxy.acceptor);
+        let open = Arc::clone(&proxy.open);
+        drop(proxy.runtime.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
             while let Ok((stream, _)) = listener.accept().await {
                 // Held until the connection is in the list, so that none outlives its authority.
@@ -53,18 +53,18 @@ impl Front {
                 }));
             }
         }));
-        front
+        proxy
     }
 
     /// What is open ends, as with an API server that restarts.
-    fn take_another_authority(&self, authority: &Path) {
-        *self.acceptor.lock().unwrap() = certified_by_a_new(authority);
+    fn rotate_ca(&self, authority: &Path) {
+        *self.acceptor.lock().unwrap() = acceptor_with_new_ca(authority);
         self.open.lock().unwrap().drain(..).for_each(|connection| connection.abort());
     }
 }
 
 /// Writes the authority to a file.
-fn certified_by_a_new(authority: &Path) -> TlsAcceptor {
+fn acceptor_with_new_ca(authority: &Path) -> TlsAcceptor {
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let key = KeyPair::generate().unwrap();
@@ -88,29 +88,29 @@ fn certified_by_a_new(authority: &Path) -> TlsAcceptor {
 
 #[test]
 fn an_authority_that_was_replaced_is_read_again() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = StandIn::new(obedient());
+    let voters = Voters::warmed_up(3, TTL);
+    let api_server = MockApiServer::new(pod_handler());
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name);
-    let front = Front::before(stand_in.port, &file("ca.crt"));
+    let proxy = TlsProxy::before(api_server.port, &file("ca.crt"));
     let config = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "x",
-        "clusters": [{"name": "x", "cluster": {"server": format!("https://127.0.0.1:{}", front.port),
+        "clusters": [{"name": "x", "cluster": {"server": format!("https://127.0.0.1:{}", proxy.port),
             "certificate-authority": file("ca.crt")}}],
         "users": [{"name": "x", "user": {"token": "x"}}],
         "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
     });
     std::fs::write(file("kubeconfig"), config.to_string()).unwrap();
-    let launch =
-        stand_in.launch(Launch::new("a", voters.urls(), TTL), &[("QUORATE_GATES_POD_LABEL_ENABLED", "true")]);
+    let launch = api_server
+        .launch(Launch::new("a", voters.urls(), TTL), &[("QUORATE_GATES_POD_LABEL_ENABLED", "true")]);
     let candidate = launch.environment("KUBECONFIG", file("kubeconfig").to_str().unwrap()).start();
     let shown = || {
-        let labels = stand_in.writes().into_iter().map(|write| write.body["metadata"]["labels"].clone());
+        let labels = api_server.writes().into_iter().map(|write| write.body["metadata"]["labels"].clone());
         labels.filter(|labels| labels["quorate.dev/role"] == "leader").count()
     };
     eventually("the label is there", || shown() == 1);
 
-    front.take_another_authority(&file("next.crt"));
+    proxy.rotate_ca(&file("next.crt"));
     candidate.resign(&["--for=1s"]);
     eventually("it leads again", || candidate.leads());
     eventually("nobody is taken for the API server who is not known", || candidate.metric(FAILURES) >= 2.0);
@@ -119,7 +119,7 @@ fn an_authority_that_was_replaced_is_read_again() {
     std::fs::rename(file("next.crt"), file("ca.crt")).unwrap();
     eventually("the label is there again", || shown() == 2);
     // The end would cancel a request whose response it has not read yet.
-    candidate.logged("the Kubernetes object is up to date again");
-    let (code, log) = candidate.end();
+    candidate.wait_for_log("the Kubernetes object is up to date again");
+    let (code, log) = candidate.terminate();
     assert_eq!((code, count(&log, "the Kubernetes object is up to date again")), (Some(0), 1), "{log}");
 }

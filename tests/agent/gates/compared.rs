@@ -5,24 +5,24 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::gates::stand_in::{Answer, Request, StandIn, no_pods, pod, refusal};
+use crate::gates::stand_in::{MockApiServer, MockResponse, Request, no_pods, pod, refusal};
 
 const TTL: Duration = Duration::from_secs(10);
 /// Newer than any term of a test.
-const NEWER: u64 = 9_007_199_254_740_000;
+const NEWER_TERM: u64 = 9_007_199_254_740_000;
 
 fn failures(gate: &str, kind: &str) -> String {
     format!(r#"quorate_gate_failures_total{{gate="{gate}",kind="{kind}"}}"#)
 }
 
-const GATES: [(&str, &str); 2] =
+const PUBLISHER_ENV: [(&str, &str); 2] =
     [("QUORATE_GATES_ENDPOINT_SLICE_ENABLED", "true"), ("QUORATE_GATES_ENDPOINT_SLICE_SERVICE", "leader")];
 
-const MIRROR: [(&str, &str); 2] =
+const LEASE_MIRROR_ENV: [(&str, &str); 2] =
     [("QUORATE_GATES_LEASE_MIRROR_ENABLED", "true"), ("QUORATE_GATES_LEASE_MIRROR_NAME", "lock")];
 
 /// A Service and its IPv4 slice, if there is one yet, which is the newer term's as soon as somebody else writes.
-fn taken_meanwhile(is_there: bool) -> impl FnMut(&Request) -> Answer + Send {
+fn conflicting_slice_handler(is_there: bool) -> impl FnMut(&Request) -> MockResponse + Send {
     let mut is_taken = false;
     move |request| {
         if request.path.contains("/services/") {
@@ -40,7 +40,7 @@ fn taken_meanwhile(is_there: bool) -> impl FnMut(&Request) -> Answer + Send {
         if !is_there && !is_taken {
             return refusal(404, &Value::Null);
         }
-        let (version, term) = if is_taken { ("2", NEWER) } else { ("1", 7) };
+        let (version, term) = if is_taken { ("2", NEWER_TERM) } else { ("1", 7) };
         let metadata = json!({"name": "leader-ipv4", "resourceVersion": version,
             "labels": {"kubernetes.io/service-name": "leader", "endpointslice.kubernetes.io/managed-by": "quorate.dev"},
             "annotations": {"quorate.dev/election": "orders", "quorate.dev/term": term.to_string()}});
@@ -52,11 +52,11 @@ fn taken_meanwhile(is_there: bool) -> impl FnMut(&Request) -> Answer + Send {
 
 #[test]
 fn a_slice_that_somebody_else_took_in_between_is_read_again_and_left_to_a_newer_term() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = StandIn::new(taken_meanwhile(true));
-    let candidate = stand_in.candidate(&voters, TTL, &GATES);
+    let voters = Voters::warmed_up(3, TTL);
+    let api_server = MockApiServer::new(conflicting_slice_handler(true));
+    let candidate = api_server.candidate(&voters, TTL, &PUBLISHER_ENV);
     eventually("it gives way", || candidate.metric(&failures("endpoint_slice", "outdated")) >= 2.0);
-    let writes = stand_in.writes();
+    let writes = api_server.writes();
     assert_eq!(writes.len(), 1, "{writes:?}");
     let write = &writes[0];
     assert_eq!(write.body["metadata"]["resourceVersion"], "1");
@@ -68,11 +68,11 @@ fn a_slice_that_somebody_else_took_in_between_is_read_again_and_left_to_a_newer_
 
 #[test]
 fn a_slice_that_somebody_else_made_in_between_is_read_and_left_to_a_newer_term() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = StandIn::new(taken_meanwhile(false));
-    let candidate = stand_in.candidate(&voters, TTL, &GATES);
+    let voters = Voters::warmed_up(3, TTL);
+    let api_server = MockApiServer::new(conflicting_slice_handler(false));
+    let candidate = api_server.candidate(&voters, TTL, &PUBLISHER_ENV);
     eventually("it gives way", || candidate.metric(&failures("endpoint_slice", "outdated")) >= 2.0);
-    let writes = stand_in.writes();
+    let writes = api_server.writes();
     assert_eq!(writes.len(), 1, "{writes:?}");
     let write = &writes[0];
     assert!(
@@ -86,9 +86,9 @@ fn a_slice_that_somebody_else_made_in_between_is_read_and_left_to_a_newer_term()
 /// Somebody's lock, made between our look and our making.
 #[test]
 fn a_lock_that_somebody_made_in_between_is_not_a_mirror() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let mut is_there = false;
-    let stand_in = StandIn::new(move |request| {
+    let api_server = MockApiServer::new(move |request| {
         let lock = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
             "metadata": {"name": "lock", "resourceVersion": "1"}, "spec": {"holderIdentity": "somebody"}});
         match (&*request.method, is_there) {
@@ -100,9 +100,9 @@ fn a_lock_that_somebody_made_in_between_is_not_a_mirror() {
             (_, true) => Some((200, lock.to_string())),
         }
     });
-    let candidate = stand_in.candidate(&voters, TTL, &MIRROR);
+    let candidate = api_server.candidate(&voters, TTL, &LEASE_MIRROR_ENV);
     eventually("it gives way", || candidate.metric(&failures("lease_mirror", "foreign")) >= 2.0);
-    let writes = stand_in.writes();
+    let writes = api_server.writes();
     assert_eq!(writes.len(), 1, "{writes:?}");
     assert!(!writes[0].path.contains("force"), "{}", writes[0].path);
     // A conflict with most locks that others make.
@@ -112,25 +112,26 @@ fn a_lock_that_somebody_made_in_between_is_not_a_mirror() {
 /// Made by one of ours that ended before it said for which election, and then taken by somebody as a lock.
 #[test]
 fn what_names_somebody_for_no_election_is_left_alone() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let lock = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
         "metadata": {"name": "lock", "resourceVersion": "2", "labels": {"quorate.dev/mirror": "true"}},
         "spec": {"holderIdentity": "somebody"}});
-    let stand_in = StandIn::new(move |_| Some((200, lock.to_string())));
-    let candidate = stand_in.candidate(&voters, TTL, &MIRROR);
+    let api_server = MockApiServer::new(move |_| Some((200, lock.to_string())));
+    let candidate = api_server.candidate(&voters, TTL, &LEASE_MIRROR_ENV);
     eventually("it gives way", || candidate.metric(&failures("lease_mirror", "foreign")) >= 2.0);
-    assert!(stand_in.writes().is_empty(), "{:?}", stand_in.writes());
+    assert!(api_server.writes().is_empty(), "{:?}", api_server.writes());
 }
 
 #[test]
 fn a_pod_that_a_newer_term_has_dated_is_not_labelled() {
-    let voters = Voters::experienced(3, TTL);
-    let dated = json!({"quorate.dev/role-term": NEWER.to_string(), "quorate.dev/role-election": "orders"});
-    let stand_in = StandIn::new(move |request| {
+    let voters = Voters::warmed_up(3, TTL);
+    let dated =
+        json!({"quorate.dev/role-term": NEWER_TERM.to_string(), "quorate.dev/role-election": "orders"});
+    let api_server = MockApiServer::new(move |request| {
         if request.path.contains("labelSelector") { no_pods() } else { pod("1", &json!({}), &dated) }
     });
-    let candidate = stand_in.candidate(&voters, TTL, &[("QUORATE_GATES_POD_LABEL_ENABLED", "true")]);
+    let candidate = api_server.candidate(&voters, TTL, &[("QUORATE_GATES_POD_LABEL_ENABLED", "true")]);
     eventually("it gives way", || candidate.metric(&failures("pod_label", "outdated")) >= 2.0);
-    assert!(stand_in.writes().is_empty(), "{:?}", stand_in.writes());
+    assert!(api_server.writes().is_empty(), "{:?}", api_server.writes());
     assert!(candidate.leads());
 }

@@ -5,14 +5,14 @@ use std::net::TcpListener;
 use quorate_testkit::TTL;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 
-use crate::gates::stand_in::{StandIn, obedient};
+use crate::gates::stand_in::{MockApiServer, pod_handler};
 
 const POD: [(&str, &str); 2] = [("QUORATE_ELECTION", "orders"), ("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
 
 #[test]
 fn job_publishes_gates_only_if_the_election_and_the_port_are_its_own() {
-    let voters = Voters::experienced(3, TTL);
-    let api_server = StandIn::new(obedient());
+    let voters = Voters::warmed_up(3, TTL);
+    let api_server = MockApiServer::new(pod_handler());
     let job = |seconds| {
         let options = ["--acquire-timeout=1m", "--on-exit=exit"];
         api_server.launch(Launch::exec("a", voters.urls(), TTL, &options, &["sleep", seconds]), &POD)
@@ -22,8 +22,8 @@ fn job_publishes_gates_only_if_the_election_and_the_port_are_its_own() {
     let on_its_port =
         job("1").without("--listen").without("127.0.0.1:0").environment("QUORATE_HTTP_LISTEN", &address);
     for nested in [job("1").election("migrate"), on_its_port] {
-        assert_eq!(nested.start().ended().0, Some(0));
-        assert!(api_server.asked().is_empty());
+        assert_eq!(nested.start().wait_for_exit().0, Some(0));
+        assert!(api_server.requests().is_empty());
     }
     let _own = job("600").start();
     eventually("the pod is labelled", || !api_server.writes().is_empty());

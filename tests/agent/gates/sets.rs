@@ -6,88 +6,88 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::Value;
 
-use super::stand_in::{StandIn, obedient};
+use super::stand_in::{MockApiServer, pod_handler};
 
 const TTL: Duration = Duration::from_secs(4);
 const EVENTS: [(&str, &str); 1] = [("QUORATE_GATES_EVENTS_ENABLED", "true")];
 
 /// It accepts every Event.
-fn api_server() -> StandIn {
-    StandIn::new(|request| Some((201, request.body.to_string())))
+fn api_server() -> MockApiServer {
+    MockApiServer::new(|request| Some((201, request.body.to_string())))
 }
 
-fn events(stand_in: &StandIn, reason: &str) -> Vec<Value> {
-    stand_in.writes().into_iter().map(|write| write.body).filter(|event| event["reason"] == reason).collect()
+fn events(server: &MockApiServer, reason: &str) -> Vec<Value> {
+    server.writes().into_iter().map(|write| write.body).filter(|event| event["reason"] == reason).collect()
 }
 
-fn notes(stand_in: &StandIn, reason: &str) -> Vec<String> {
-    events(stand_in, reason).iter().map(|event| event["note"].as_str().unwrap().to_owned()).collect()
+fn notes(server: &MockApiServer, reason: &str) -> Vec<String> {
+    events(server, reason).iter().map(|event| event["note"].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
 fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = api_server();
+    let voters = Voters::warmed_up(3, TTL);
+    let server = api_server();
     let launch = Launch::new("a", voters.urls(), TTL).election("shard-{0..2}");
-    let candidate = stand_in.launch(launch, &EVENTS).start();
-    eventually("all are elected", || events(&stand_in, "LeaderElected").len() == 3);
-    let elected = notes(&stand_in, "LeaderElected");
+    let candidate = server.launch(launch, &EVENTS).start();
+    eventually("all are elected", || events(&server, "LeaderElected").len() == 3);
+    let elected = notes(&server, "LeaderElected");
     for election in candidate.status()["elections"].as_array().unwrap() {
         let note =
             format!("Leads {} with term {};", election["election"].as_str().unwrap(), election["term"]);
         assert!(elected.iter().any(|found| found.starts_with(&note)), "{note} is missing in {elected:?}");
     }
-    let outages = || ["QuorumLost", "QuorumRestored"].map(|reason| events(&stand_in, reason).len());
+    let outages = || ["QuorumLost", "QuorumRestored"].map(|reason| events(&server, reason).len());
     // Voters that are slow at the start are an outage, too.
     let before = outages();
     voters.stop(0..2);
-    eventually("all are lost", || events(&stand_in, "LeaderLost").len() == 3);
+    eventually("all are lost", || events(&server, "LeaderLost").len() == 3);
     voters.resume(0..2);
-    eventually("all are elected again", || events(&stand_in, "LeaderElected").len() == 6);
+    eventually("all are elected again", || events(&server, "LeaderElected").len() == 6);
     assert_eq!(outages(), before.map(|count| count + 1));
-    assert_eq!(candidate.end().0, Some(0));
-    let released = events(&stand_in, "LeaderReleased");
+    assert_eq!(candidate.terminate().0, Some(0));
+    let released = events(&server, "LeaderReleased");
     let named =
         released.iter().filter_map(|event| event["metadata"]["annotations"]["quorate.dev/election"].as_str());
     assert_eq!(named.collect::<BTreeSet<_>>(), ["shard-0", "shard-1", "shard-2"].into());
-    assert!(notes(&stand_in, "LeaderReleased").iter().all(|note| !note.contains("unknown")));
+    assert!(notes(&server, "LeaderReleased").iter().all(|note| !note.contains("unknown")));
 }
 
 #[test]
 #[ignore = "slow"]
 fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = api_server();
+    let voters = Voters::warmed_up(3, TTL);
+    let server = api_server();
     // With a short ttl, renewals and repeated requests of so many may be more than a busy machine can do.
     let launch = Launch::new("a", voters.urls(), Duration::from_mins(1)).election("shard-{1..200}");
     let launch = launch.environment("QUORATE_TIMING_VOTER_TIMEOUT", "10s");
-    let candidate = stand_in.launch(launch, &EVENTS).start();
+    let candidate = server.launch(launch, &EVENTS).start();
     let suppressed = || {
         let count =
             |note: &String| note.split(" LeaderElected").next()?.rsplit(' ').next()?.parse::<usize>().ok();
-        notes(&stand_in, "EventsSuppressed").iter().filter_map(count).sum::<usize>()
+        notes(&server, "EventsSuppressed").iter().filter_map(count).sum::<usize>()
     };
     eventually("the rest is counted", || suppressed() >= 170);
-    assert_eq!(events(&stand_in, "LeaderElected").len(), 30);
-    assert!(stand_in.writes().len() < 100, "{} requests", stand_in.writes().len());
+    assert_eq!(events(&server, "LeaderElected").len(), 30);
+    assert!(server.writes().len() < 100, "{} requests", server.writes().len());
     assert_eq!(candidate.metric(r#"quorate_gate_failures_total{gate="events",kind="dropped"}"#), 0.0);
 }
 
 #[test]
 fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = api_server();
+    let voters = Voters::warmed_up(3, TTL);
+    let server = api_server();
     let command = ["sh", "-c", r#"[ "$QUORATE_ELECTION" = shard-1 ] && exit 3; exec sleep 600"#];
     let launch = Launch::exec("a", voters.urls(), TTL, &[], &command).election("shard-{0..1}");
-    let _candidate = stand_in.launch(launch, &EVENTS).start();
-    eventually("it is reported", || !notes(&stand_in, "WorkerFailed").is_empty());
-    assert_eq!(notes(&stand_in, "WorkerFailed")[0], "The command under shard-1 failed with code 3");
+    let _candidate = server.launch(launch, &EVENTS).start();
+    eventually("it is reported", || !notes(&server, "WorkerFailed").is_empty());
+    assert_eq!(notes(&server, "WorkerFailed")[0], "The command under shard-1 failed with code 3");
 }
 
 #[test]
 fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
     let voters = Voters::new(3);
-    let stand_in = StandIn::new(obedient());
+    let server = MockApiServer::new(pod_handler());
     for (gate, reason) in [
         ("POD_LABEL", "gates.podLabel.enabled labels the one pod"),
         ("ENDPOINT_SLICE", "gates.endpointSlice.enabled routes a Service to the one pod"),
@@ -96,21 +96,21 @@ fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
     ] {
         let name = format!("QUORATE_GATES_{gate}_ENABLED");
         let gates = [(name.as_str(), "true"), ("QUORATE_GATES_ENDPOINT_SLICE_SERVICE", "orders")];
-        let refusal = stand_in
+        let refusal = server
             .launch(Launch::new("a", voters.urls(), TTL).election("shard-{0..1}"), &gates)
-            .refused(64);
+            .assert_refused(64);
         assert!(refusal.contains(reason), "{refusal}");
     }
 }
 
 #[test]
 fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
-    let voters = Voters::experienced(3, TTL);
-    let stand_in = api_server();
+    let voters = Voters::warmed_up(3, TTL);
+    let server = api_server();
     for election in ["orders", "shard-{0..0}"] {
         let launch = Launch::new("a", voters.urls(), TTL).election(election);
-        let launch = stand_in.launch(launch, &EVENTS).environment("PLANTED_PANIC_AT_EVENT", "yes");
-        let log = launch.under("timeout", &["30"]).refused(1);
+        let launch = server.launch(launch, &EVENTS).environment("PLANTED_PANIC_AT_EVENT", "yes");
+        let log = launch.wrapped_in("timeout", &["30"]).assert_refused(1);
         assert!(log.contains("the thread for Kubernetes has ended"), "{log}");
         assert!(log.contains(r#""message":"released"#), "{log}");
     }

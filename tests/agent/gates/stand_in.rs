@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot};
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -29,51 +29,51 @@ pub const OVERLOADED: &str = "Too many requests, please try again later.";
 pub const RETRY_AFTER_SECONDS: u64 = 3;
 
 /// Code and text; nothing: it never answers.
-pub type Answer = Option<(u16, String)>;
-type Behaviour = Box<dyn FnMut(&Request) -> Answer + Send>;
+pub type MockResponse = Option<(u16, String)>;
+type Handler = Box<dyn FnMut(&Request) -> MockResponse + Send>;
 
 /// Ends with its value.
-pub struct StandIn {
+pub struct MockApiServer {
     pub port: u16,
-    asked: Arc<Mutex<Vec<Request>>>,
-    behaviour: Arc<Mutex<Behaviour>>,
-    is_over: Arc<AtomicBool>,
+    requests: Arc<Mutex<Vec<Request>>>,
+    handler: Arc<Mutex<Handler>>,
+    should_stop: Arc<AtomicBool>,
     folder: TempDir,
 }
 
-impl StandIn {
-    pub fn new(behaviour: impl FnMut(&Request) -> Answer + Send + 'static) -> Self {
+impl MockApiServer {
+    pub fn new(handler: impl FnMut(&Request) -> MockResponse + Send + 'static) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let port = listener.local_addr().unwrap().port();
-        let asked = Arc::new(Mutex::new(Vec::new()));
-        let behaviour: Arc<Mutex<Behaviour>> = Arc::new(Mutex::new(Box::new(behaviour)));
-        let is_over = Arc::new(AtomicBool::new(false));
-        let shared = (Arc::clone(&asked), Arc::clone(&behaviour), Arc::clone(&is_over));
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let handler: Arc<Mutex<Handler>> = Arc::new(Mutex::new(Box::new(handler)));
+        let should_stop = Arc::new(AtomicBool::new(false));
+        let shared = (Arc::clone(&requests), Arc::clone(&handler), Arc::clone(&should_stop));
         std::thread::spawn(move || {
             for stream in listener.incoming().map_while(Result::ok) {
-                let (asked, behaviour, is_over) = shared.clone();
-                if is_over.load(Ordering::Relaxed) {
+                let (requests, handler, should_stop) = shared.clone();
+                if should_stop.load(Ordering::Relaxed) {
                     return;
                 }
-                std::thread::spawn(move || drop(serve(&stream, &asked, &behaviour)));
+                std::thread::spawn(move || drop(serve(&stream, &requests, &handler)));
             }
         });
-        let stand_in = Self { port, asked, behaviour, is_over, folder: tempfile::tempdir().unwrap() };
-        stand_in.write_token("first");
-        stand_in
+        let api_server = Self { port, requests, handler, should_stop, folder: tempfile::tempdir().unwrap() };
+        api_server.write_token("first");
+        api_server
     }
 
     /// From now on.
-    pub fn behave(&self, behaviour: impl FnMut(&Request) -> Answer + Send + 'static) {
-        *self.behaviour.lock().unwrap() = Box::new(behaviour);
+    pub fn set_handler(&self, handler: impl FnMut(&Request) -> MockResponse + Send + 'static) {
+        *self.handler.lock().unwrap() = Box::new(handler);
     }
 
-    pub fn asked(&self) -> Vec<Request> {
-        self.asked.lock().unwrap().clone()
+    pub fn requests(&self) -> Vec<Request> {
+        self.requests.lock().unwrap().clone()
     }
 
     pub fn writes(&self) -> Vec<Request> {
-        self.asked().into_iter().filter(|request| request.method != "GET").collect()
+        self.requests().into_iter().filter(|request| request.method != "GET").collect()
     }
 
     /// As the kubelet replaces it.
@@ -106,9 +106,9 @@ impl StandIn {
     }
 }
 
-impl Drop for StandIn {
+impl Drop for MockApiServer {
     fn drop(&mut self) {
-        self.is_over.store(true, Ordering::Relaxed);
+        self.should_stop.store(true, Ordering::Relaxed);
         // Wakes it up to see that.
         let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
     }
@@ -127,8 +127,8 @@ pub fn kubeconfig(server: &str, token: &Path) -> String {
 
 fn serve(
     stream: &TcpStream,
-    asked: &Mutex<Vec<Request>>,
-    behaviour: &Mutex<Behaviour>,
+    requests: &Mutex<Vec<Request>>,
+    handler: &Mutex<Handler>,
 ) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream);
     loop {
@@ -154,12 +154,12 @@ fn serve(
         let mut body = vec![0; length];
         reader.read_exact(&mut body)?;
         let body = serde_json::from_slice(&body).unwrap_or_default();
-        let request = Request { at: boot(), method, path, token, body };
+        let request = Request { at: boot_time(), method, path, token, body };
         // A request is shown once it has had its effect, and in that order.
-        let mut behaviour = behaviour.lock().unwrap();
-        let response = behaviour(&request);
-        asked.lock().unwrap().push(request);
-        drop(behaviour);
+        let mut handler = handler.lock().unwrap();
+        let response = handler(&request);
+        requests.lock().unwrap().push(request);
+        drop(handler);
         let Some((code, text)) = response else {
             // Until the process that asked has given up.
             return reader.read_to_end(&mut Vec::new()).map(drop);
@@ -181,17 +181,17 @@ fn serve(
 }
 
 /// The pod `a` with its labels and annotations, in this version.
-pub fn pod(version: &str, labels: &Value, annotations: &Value) -> Answer {
+pub fn pod(version: &str, labels: &Value, annotations: &Value) -> MockResponse {
     let metadata = json!({"name": "a", "namespace": "space", "resourceVersion": version,
         "labels": labels, "annotations": annotations});
     Some((200, json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata}).to_string()))
 }
 
-pub fn no_pods() -> Answer {
+pub fn no_pods() -> MockResponse {
     Some((200, json!({"apiVersion": "v1", "kind": "PodList", "metadata": {}, "items": []}).to_string()))
 }
 
-pub fn refusal(code: u16, details: &Value) -> Answer {
+pub fn refusal(code: u16, details: &Value) -> MockResponse {
     // By its reason, and not by its code, is an object known that is not there.
     let reason = if code == 404 { "NotFound" } else { "No" };
     let status = json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": code,
@@ -200,7 +200,7 @@ pub fn refusal(code: u16, details: &Value) -> Answer {
 }
 
 /// A pod that keeps what it is told.
-pub fn obedient() -> impl FnMut(&Request) -> Answer + Send {
+pub fn pod_handler() -> impl FnMut(&Request) -> MockResponse + Send {
     let mut version = 1;
     let mut labels = json!({});
     let mut annotations = json!({});

@@ -7,11 +7,11 @@ use std::time::Duration;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 use quorate_config::{Environment, Flags, load};
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 
 const CASES: u32 = 2_000;
 /// On a busy machine; it takes well under a millisecond, and what grows without bound takes for ever.
-const SOON: Duration = Duration::from_secs(10);
+const MAX_LOAD_TIME: Duration = Duration::from_secs(10);
 /// A refusal is for people.
 const MAX_REFUSAL_BYTES: usize = 64 * 1024;
 
@@ -32,26 +32,26 @@ fn corpus() -> Vec<Vec<u8>> {
 }
 
 /// Loads it as `quorate run --config` does.
-fn is_validated(directory: &Path, text: &[u8]) {
+fn assert_loads_or_is_rejected(directory: &Path, text: &[u8]) {
     let file = directory.join("quorate.yaml");
     fs::write(&file, text).unwrap();
     let flags = Flags { file: Some(file), ..Flags::default() };
     let environment = Environment::new(Vec::<(&str, &str)>::new(), Some("host"));
-    let begun = boot();
+    let begun = boot_time();
     if let Err(refused) = load(&flags, &environment) {
         let reported = refused.to_string();
         assert!(!reported.is_empty() && reported.len() < MAX_REFUSAL_BYTES, "{} bytes", reported.len());
         let is_unprintable = |c: char| c.is_control() && c != '\n';
         assert!(!reported.contains(is_unprintable), "{reported:?}");
     }
-    assert!(since(begun) < SOON, "it took {:?}", since(begun));
+    assert!(since(begun) < MAX_LOAD_TIME, "it took {:?}", since(begun));
 }
 
 #[test]
 fn every_file_of_the_corpus_is_a_configuration_or_refused_soon() {
     let directory = tempfile::tempdir().unwrap();
     for text in corpus() {
-        is_validated(directory.path(), &text);
+        assert_loads_or_is_rejected(directory.path(), &text);
     }
 }
 
@@ -145,7 +145,7 @@ fn every_change_of_a_file_is_a_configuration_or_refused_soon() {
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
     let changes = (prop::sample::select(corpus), prop::collection::vec(edit(), 1..12));
     let outcome = TestRunner::new(config).run(&changes, |(text, edits)| {
-        is_validated(directory.path(), &edited(text, &edits));
+        assert_loads_or_is_rejected(directory.path(), &edited(text, &edits));
         Ok(())
     });
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());

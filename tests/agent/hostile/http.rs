@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_testkit::TEST_TIMEOUT;
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, send_request, since};
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot_time, eventually, send_request, since};
 
-use crate::hostile::is_unharmed;
+use crate::hostile::assert_unharmed;
 
 const TTL: Duration = Duration::from_secs(4);
 /// Longer than a leader leads without a renewal.
-const SIEGE: Duration = Duration::from_secs(6);
-const MANY: usize = 2_000;
+const LOAD_DURATION: Duration = Duration::from_secs(6);
+const CLIENT_COUNT: usize = 2_000;
 
 fn leader(voters: &Voters) -> Agent {
     let leader = Launch::new("one", voters.urls(), TTL).start();
@@ -25,7 +25,7 @@ fn leader(voters: &Voters) -> Agent {
 /// Each client takes a descriptor of ours; many systems begin with 1024.
 fn allow_many_descriptors() {
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).unwrap();
-    let wanted = u64::try_from(MANY).unwrap() + 200;
+    let wanted = u64::try_from(CLIENT_COUNT).unwrap() + 200;
     assert!(hard >= wanted, "{hard} descriptors are too few: run with `ulimit -Hn {wanted}`");
     setrlimit(Resource::RLIMIT_NOFILE, soft.max(wanted), hard).unwrap();
 }
@@ -38,7 +38,7 @@ fn connect(agent: &Agent) -> TcpStream {
 }
 
 /// What comes back, up to 64 KiB; a connection that is closed without an answer counts as one.
-fn answer_to(agent: &Agent, request: &[u8]) -> String {
+fn response_to(agent: &Agent, request: &[u8]) -> String {
     let mut stream = connect(agent);
     // It may be refused before it has been read to its end.
     let _ = stream.write_all(request);
@@ -49,7 +49,7 @@ fn answer_to(agent: &Agent, request: &[u8]) -> String {
 
 #[test]
 fn requests_that_are_too_large_or_none_are_refused() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let get = |rest: &str| format!("GET /leaderz HTTP/1.1\r\nhost: x\r\n{rest}");
@@ -65,10 +65,10 @@ fn requests_that_are_too_large_or_none_are_refused() {
         b"POST /leaderz HTTP/1.1\r\nhost: x\r\ncontent-length: 99999999999999999999\r\n\r\n".to_vec(),
     ];
     for request in &requests {
-        let response = answer_to(&leader, request);
+        let response = response_to(&leader, request);
         let shown = String::from_utf8_lossy(&request[..request.len().min(60)]).into_owned();
         assert!(!response.contains(" 200 "), "{shown:?}: {response}");
-        is_unharmed(&leader, term);
+        assert_unharmed(&leader, term);
     }
 }
 
@@ -76,7 +76,7 @@ fn requests_that_are_too_large_or_none_are_refused() {
 #[ignore = "slow"]
 fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
     allow_many_descriptors();
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let parts = [
@@ -85,7 +85,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
         "GET /leaderz HTTP/1.1\r\nhost: x\r\na",
         "GET /watch HTTP/1.1\r\nhost: x\r\n\r\n",
     ];
-    let mut clients: Vec<_> = (0..MANY)
+    let mut clients: Vec<_> = (0..CLIENT_COUNT)
         .filter_map(|number| {
             let mut client = TcpStream::connect(leader.address).ok()?;
             // It may be closed again already.
@@ -93,8 +93,8 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
             Some(client)
         })
         .collect();
-    let begun = boot();
-    while since(begun) < SIEGE {
+    let begun = boot_time();
+    while since(begun) < LOAD_DURATION {
         for client in &mut clients {
             // One byte now and then, as anyone who wants to be waited for.
             let _ = client.write_all(b"a");
@@ -105,22 +105,22 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
     eventually("it answers again", || {
         send_request(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200)
     });
-    is_unharmed(&leader, term);
+    assert_unharmed(&leader, term);
 }
 
 #[test]
 #[ignore = "slow"]
 fn clients_that_ask_without_reading_cost_the_election_nothing() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let requests = "GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n".repeat(200);
     let clients: Vec<_> = (0..50).map(|_| connect(&leader)).collect();
-    let begun = boot();
+    let begun = boot_time();
     for client in &clients {
         client.set_nonblocking(true).unwrap();
     }
-    while since(begun) < SIEGE {
+    while since(begun) < LOAD_DURATION {
         for mut client in &clients {
             // Until it is full.
             let _ = client.write(requests.as_bytes());
@@ -131,5 +131,5 @@ fn clients_that_ask_without_reading_cost_the_election_nothing() {
     eventually("it answers again", || {
         send_request(leader.address, "/leaderz").is_ok_and(|(code, _)| code == 200)
     });
-    is_unharmed(&leader, term);
+    assert_unharmed(&leader, term);
 }

@@ -10,52 +10,52 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::Voter;
-use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, eventually, since};
-use quorate_testkit::{TEST_TIMEOUT, WHO, scope, settings};
+use quorate_testkit::candidate::{Launch, VOTER_NAMES, Voters, boot_time, eventually, since};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, scope, settings};
 
-use crate::hostile::is_unharmed;
+use crate::hostile::assert_unharmed;
 
 const CASES: u32 = 300;
 /// How long a voter is waited for.
-const LIMIT: Duration = Duration::from_millis(300);
+const VOTER_TIMEOUT: Duration = Duration::from_millis(300);
 const TTL: Duration = Duration::from_secs(4);
 
 /// How a false server treats anyone who connects.
 #[derive(Clone, Copy, Debug)]
-enum Manner {
+enum Misbehaviour {
     /// Answers every request with the same bytes.
-    Says,
+    Replies,
     /// Sends them without end.
     Floods,
     /// Sends them byte by byte, and slowly, from the beginning again.
-    Drips,
+    Trickles,
     /// Reads, and says nothing.
-    Listens,
+    StaysSilent,
 }
 
 /// A port that answers like this; what it says may be changed. Ends with the process.
-fn false_server(manner: Manner, says: Arc<Mutex<Vec<u8>>>) -> u16 {
+fn fake_server(misbehaviour: Misbehaviour, payload: Arc<Mutex<Vec<u8>>>) -> u16 {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let says = Arc::clone(&says);
-            thread::spawn(move || treat(stream, manner, &says));
+            let payload = Arc::clone(&payload);
+            thread::spawn(move || serve(stream, misbehaviour, &payload));
         }
     });
     port
 }
 
-fn treat(mut stream: TcpStream, manner: Manner, says: &Mutex<Vec<u8>>) {
+fn serve(mut stream: TcpStream, misbehaviour: Misbehaviour, payload: &Mutex<Vec<u8>>) {
     let mut request = [0; 16 * 1024];
     while stream.read(&mut request).is_ok_and(|len| len > 0) {
-        let what = says.lock().unwrap().clone();
-        match manner {
-            Manner::Says if stream.write_all(&what).is_ok() => {}
-            Manner::Says => return,
-            Manner::Listens => {}
-            Manner::Floods => while stream.write_all(&what).is_ok() {},
-            Manner::Drips => {
+        let what = payload.lock().unwrap().clone();
+        match misbehaviour {
+            Misbehaviour::Replies if stream.write_all(&what).is_ok() => {}
+            Misbehaviour::Replies => return,
+            Misbehaviour::StaysSilent => {}
+            Misbehaviour::Floods => while stream.write_all(&what).is_ok() {},
+            Misbehaviour::Trickles => {
                 for byte in what.iter().cycle() {
                     if stream.write_all(&[*byte]).is_err() {
                         return;
@@ -114,16 +114,16 @@ fn reply() -> impl Strategy<Value = Vec<u8>> {
 }
 
 /// Asks as a candidate does: all that it does not understand is silence, within the limit.
-async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
+async fn assert_silent_within_timeout(voter: &Voter, what: &[u8]) {
     for operation in
         [Operation::observe(Some(1)), Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }]
     {
         let request = VoterRequest::from(operation);
-        let begun = boot();
-        let reply = voter.send_request(&scope(), &request, WHO, LIMIT).await;
+        let begun = boot_time();
+        let reply = voter.send_request(&scope(), &request, HOLDER_JSON, VOTER_TIMEOUT).await;
         let shown = String::from_utf8_lossy(&what[..what.len().min(200)]);
         assert_eq!(reply.response, VoterResponse::Silent, "{shown:?}");
-        assert!(since(begun) < LIMIT + TEST_TIMEOUT, "it waited for {:?}", since(begun));
+        assert!(since(begun) < VOTER_TIMEOUT + TEST_TIMEOUT, "it waited for {:?}", since(begun));
     }
 }
 
@@ -132,13 +132,13 @@ async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
 fn whatever_a_voter_answers_is_silence_within_the_limit() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
-    let says = Arc::new(Mutex::new(Vec::new()));
-    let port = false_server(Manner::Says, Arc::clone(&says));
+    let payload = Arc::new(Mutex::new(Vec::new()));
+    let port = fake_server(Misbehaviour::Replies, Arc::clone(&payload));
     let outcome = TestRunner::new(config).run(&prop::collection::vec(reply(), 1..4), |replies| {
         let what = replies.concat();
-        what.clone_into(&mut says.lock().unwrap());
+        what.clone_into(&mut payload.lock().unwrap());
         let voter = Voter::new(settings(&format!("redis://127.0.0.1:{port}")));
-        runtime.block_on(is_silent_in_time(&voter, &what));
+        runtime.block_on(assert_silent_within_timeout(&voter, &what));
         Ok(())
     });
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
@@ -148,21 +148,22 @@ fn whatever_a_voter_answers_is_silence_within_the_limit() {
 #[ignore = "slow"]
 fn two_voters_of_five_that_mean_harm_harm_nobody() {
     let flood = [b"$999999999999\r\n".to_vec(), vec![b'x'; 64 * 1024]].concat();
-    let pairs: [[(Manner, &[u8]); 2]; 2] = [
-        [(Manner::Floods, &flood), (Manner::Drips, b"*100000\r\n$100000\r\n")],
-        [(Manner::Floods, b"*2147483647\r\n+OK\r\n"), (Manner::Listens, b"")],
+    let pairs: [[(Misbehaviour, &[u8]); 2]; 2] = [
+        [(Misbehaviour::Floods, &flood), (Misbehaviour::Trickles, b"*100000\r\n$100000\r\n")],
+        [(Misbehaviour::Floods, b"*2147483647\r\n+OK\r\n"), (Misbehaviour::StaysSilent, b"")],
     ];
     for pair in pairs {
-        let well = Voters::experienced(5, TTL);
-        let false_ones = pair.map(|(manner, what)| false_server(manner, Arc::new(Mutex::new(what.to_vec()))));
-        let urls = well.urls().into_iter().take(3).map(|(_, url)| url);
-        let urls = urls.chain(false_ones.map(|port| format!("redis://127.0.0.1:{port}")));
-        let leader = Launch::new("one", LETTERS.into_iter().zip(urls), TTL).start();
+        let healthy = Voters::warmed_up(5, TTL);
+        let fake_ports =
+            pair.map(|(misbehaviour, what)| fake_server(misbehaviour, Arc::new(Mutex::new(what.to_vec()))));
+        let urls = healthy.urls().into_iter().take(3).map(|(_, url)| url);
+        let urls = urls.chain(fake_ports.map(|port| format!("redis://127.0.0.1:{port}")));
+        let leader = Launch::new("one", VOTER_NAMES.into_iter().zip(urls), TTL).start();
         eventually("it leads", || leader.leads());
         let term = leader.term();
-        let begun = boot();
+        let begun = boot_time();
         while since(begun) < TTL * 3 / 2 {
-            is_unharmed(&leader, term);
+            assert_unharmed(&leader, term);
             thread::sleep(Duration::from_millis(50));
         }
         assert!(leader.holds(3), "{}", leader.status());

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// Each browser has some hundred threads.
-static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+static BROWSER_LOCK: Mutex<()> = Mutex::new(());
 
 /// A browser with one page; ended with its value.
 pub struct Browser {
@@ -25,14 +25,14 @@ pub struct Browser {
     last: u64,
     page: Option<String>,
     /// What the browser found wrong with the page: exceptions, refused requests, violations of its policy.
-    pub complaints: Vec<Value>,
+    pub page_errors: Vec<Value>,
     _home: TempDir,
     _alone: MutexGuard<'static, ()>,
 }
 
 impl Browser {
     pub fn open(url: &str) -> Self {
-        let alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+        let alone = BROWSER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         let home = tempfile::tempdir().unwrap();
         for name in ["commands", "answers"] {
             mkfifo(&home.path().join(name), Mode::S_IRWXU).unwrap();
@@ -40,7 +40,7 @@ impl Browser {
         // It reads commands from descriptor 3, and answers to 4. The second name is Fedora's.
         let start =
             r#"exec "$(command -v chromium || command -v chromium-browser)" "$@" 3<commands 4>answers"#;
-        let child = without_priority("sh")
+        let child = without_cap_sys_nice("sh")
             .args(["-c", start, "chromium", "--headless", "--no-sandbox"])
             .args([
                 "--remote-debugging-pipe",
@@ -66,23 +66,23 @@ impl Browser {
             responses,
             last: 0,
             page: None,
-            complaints: Vec::new(),
+            page_errors: Vec::new(),
             _home: home,
             _alone: alone,
         };
-        let target = browser.tell("Target.createTarget", &json!({"url": "about:blank"}));
+        let target = browser.send_command("Target.createTarget", &json!({"url": "about:blank"}));
         let attach = json!({"targetId": target["targetId"], "flatten": true});
-        let session = browser.tell("Target.attachToTarget", &attach);
+        let session = browser.send_command("Target.attachToTarget", &attach);
         browser.page = Some(session["sessionId"].as_str().unwrap().to_owned());
         for domain in ["Log.enable", "Runtime.enable", "Page.enable"] {
-            browser.tell(domain, &json!({}));
+            browser.send_command(domain, &json!({}));
         }
-        browser.tell("Page.navigate", &json!({"url": url}));
+        browser.send_command("Page.navigate", &json!({"url": url}));
         browser
     }
 
     /// Gives a command, and answers with its result.
-    pub fn tell(&mut self, method: &str, parameters: &Value) -> Value {
+    pub fn send_command(&mut self, method: &str, parameters: &Value) -> Value {
         self.last += 1;
         let mut command = json!({"id": self.last, "method": method, "params": parameters});
         if let Some(page) = &self.page {
@@ -103,30 +103,31 @@ impl Browser {
                 return message["result"].clone();
             }
             if ["Runtime.exceptionThrown", "Log.entryAdded"].iter().any(|event| message["method"] == *event) {
-                self.complaints.push(message["params"].clone());
+                self.page_errors.push(message["params"].clone());
             }
         }
     }
 
     /// The value of an expression in the page.
-    pub fn value(&mut self, expression: &str) -> Value {
-        let result = self.tell("Runtime.evaluate", &json!({"expression": expression, "returnByValue": true}));
+    pub fn evaluate(&mut self, expression: &str) -> Value {
+        let result =
+            self.send_command("Runtime.evaluate", &json!({"expression": expression, "returnByValue": true}));
         assert!(result["exceptionDetails"].is_null(), "{expression}: {result}");
         result["result"]["value"].clone()
     }
 
     /// Everything that can be read on the page.
     pub fn text(&mut self) -> String {
-        self.value("document.body?.innerText ?? ''").as_str().unwrap().to_owned()
+        self.evaluate("document.body?.innerText ?? ''").as_str().unwrap().to_owned()
     }
 
-    pub fn shows(&mut self, text: &str) {
+    pub fn wait_for_text(&mut self, text: &str) {
         eventually(text, || self.text().contains(text));
     }
 
     /// What a screen reader finds: the role and the name of each thing.
-    pub fn spoken(&mut self) -> Vec<(String, String)> {
-        let tree = self.tell("Accessibility.getFullAXTree", &json!({}));
+    pub fn accessibility_nodes(&mut self) -> Vec<(String, String)> {
+        let tree = self.send_command("Accessibility.getFullAXTree", &json!({}));
         let word = |node: &Value, key: &str| node[key]["value"].as_str().unwrap_or_default().to_owned();
         tree["nodes"]
             .as_array()
@@ -139,15 +140,15 @@ impl Browser {
     /// Makes the window so wide, in a light or a dark scheme.
     pub fn resize(&mut self, width: u32, scheme: &str) {
         let size = json!({"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600});
-        self.tell("Emulation.setDeviceMetricsOverride", &size);
+        self.send_command("Emulation.setDeviceMetricsOverride", &size);
         let media = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
-        self.tell("Emulation.setEmulatedMedia", &media);
-        self.tell("Emulation.setScrollbarsHidden", &json!({"hidden": true}));
+        self.send_command("Emulation.setEmulatedMedia", &media);
+        self.send_command("Emulation.setScrollbarsHidden", &json!({"hidden": true}));
     }
 
     /// A picture for people.
-    pub fn draw(&mut self, file: &Path) {
-        let shot = self.tell("Page.captureScreenshot", &json!({"captureBeyondViewport": true}));
+    pub fn screenshot(&mut self, file: &Path) {
+        let shot = self.send_command("Page.captureScreenshot", &json!({"captureBeyondViewport": true}));
         let mut decoder = Command::new("base64")
             .arg("--decode")
             .stdin(Stdio::piped())
@@ -160,7 +161,7 @@ impl Browser {
 }
 
 /// As root, Chromium raises its own priority, and takes the processors from the candidates of other tests.
-fn without_priority(program: &str) -> Command {
+fn without_cap_sys_nice(program: &str) -> Command {
     if !rustix::process::geteuid().is_root() {
         return Command::new(program);
     }

@@ -21,7 +21,7 @@ case $status in 1) echo acts;; 0) echo waits;; *) echo "no metric";; esac
 "#;
 
 /// What each of the two would do next to this candidate.
-fn asked_by(agent: &Agent) -> [String; 2] {
+fn legacy_client_results(agent: &Agent) -> [String; 2] {
     let url = format!("http://{}/", agent.address);
     let run = |program: &str, arguments: &[&str]| {
         let output = Command::new(program).args(arguments).output().unwrap();
@@ -33,22 +33,26 @@ fn asked_by(agent: &Agent) -> [String; 2] {
 #[test]
 #[ignore = "needs curl"]
 fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controllers_run_unchanged() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || one.leads());
     let two = Launch::new("two", voters.urls(), TTL).start();
-    eventually("it can take part", || two.code("/readyz") == 200 && two.sees("one"));
-    assert_eq!([asked_by(&one), asked_by(&two)], [["acts", "acts"], ["waits", "waits"]]);
-    assert_eq!(one.end().0, Some(0));
+    eventually("it can take part", || two.code("/readyz") == 200 && two.sees_leader("one"));
+    assert_eq!(
+        [legacy_client_results(&one), legacy_client_results(&two)],
+        [["acts", "acts"], ["waits", "waits"]]
+    );
+    assert_eq!(one.terminate().0, Some(0));
     eventually("the other leads", || two.leads());
-    assert_eq!(asked_by(&two), ["acts", "acts"]);
+    assert_eq!(legacy_client_results(&two), ["acts", "acts"]);
 }
 
 #[test]
 #[ignore = "needs curl"]
 fn such_a_worker_may_ask_as_soon_as_exec_starts_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];
-    let (code, log) = Launch::exec("one", voters.urls(), TTL, &["--on-exit=exit"], &work).start().ended();
+    let (code, log) =
+        Launch::exec("one", voters.urls(), TTL, &["--on-exit=exit"], &work).start().wait_for_exit();
     assert_eq!(code, Some(0), "{log}");
 }

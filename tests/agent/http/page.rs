@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 
@@ -35,48 +35,48 @@ fn crash(agent: Agent) -> TcpSocket {
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_itself() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || one.leads());
     let two = Launch::new("two", voters.urls(), TTL).start();
-    eventually("it sees the leader", || two.sees("one"));
+    eventually("it sees the leader", || two.sees_leader("one"));
     let mut page = open(&two);
-    page.shows("one leads");
-    page.shows("3 of 3 voters");
+    page.wait_for_text("one leads");
+    page.wait_for_text("3 of 3 voters");
     assert!(page.text().contains("as two sees it, a standby"), "{}", page.text());
-    let spoken = page.spoken();
+    let accessibility_nodes = page.accessibility_nodes();
     for (role, name) in
         [("heading", "one leads"), ("table", "Voters"), ("columnheader", "Lease of"), ("rowheader", "a")]
     {
         assert!(
-            spoken.iter().any(|found| found == &(role.to_owned(), name.to_owned())),
-            "{role} {name}: {spoken:?}"
+            accessibility_nodes.iter().any(|found| found == &(role.to_owned(), name.to_owned())),
+            "{role} {name}: {accessibility_nodes:?}"
         );
     }
     let term = two.status()["leader"]["term"].to_string();
     assert!(page.text().contains(&term));
-    page.shows("leader-changed\tto one");
-    page.shows("one\tleads");
-    page.shows("two (this one)\tstandby");
-    assert_eq!(one.end().0, Some(0));
-    page.shows("two (this one)\tleads");
-    page.shows("two leads");
+    page.wait_for_text("leader-changed\tto one");
+    page.wait_for_text("one\tleads");
+    page.wait_for_text("two (this one)\tstandby");
+    assert_eq!(one.terminate().0, Some(0));
+    page.wait_for_text("two (this one)\tleads");
+    page.wait_for_text("two leads");
     assert!(page.text().contains("as two sees it, the leader"), "{}", page.text());
-    let loaded = page.value(LOADED);
+    let loaded = page.evaluate(RESOURCES_SCRIPT);
     let own = two.address.to_string();
     let loaded = loaded.as_array().unwrap();
     assert!(loaded.len() > 3 && loaded.iter().all(|one| one["host"] == own.as_str()), "{loaded:?}");
     let is_page = |one: &&Value| one["path"] != "/status";
     let size: u64 = loaded.iter().filter(is_page).map(|one| one["size"].as_u64().unwrap()).sum();
     assert!(size > 0 && size <= MAX_PAGE_BYTES, "{size}: {loaded:?}");
-    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
+    assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
     let mut status = two.status();
     let _port = crash(two);
-    page.shows("No answer since");
+    page.wait_for_text("No answer since");
     let since = status["since"].clone();
     status["history"] =
         json!([{"identity": "three", "from": since, "endedBefore": since, "ended": "expired"}]);
-    page.value(&format!("show({status})"));
+    page.evaluate(&format!("show({status})"));
     assert!(page.text().contains(" or earlier"), "{}", page.text());
     assert_history_has_one_line_per_row(&mut page, status);
 }
@@ -84,22 +84,22 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_sees_that_the_work_of_the_leader_is_not_ready() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let never = r#"--readiness-probe={"exec": {"command": ["false"]}}"#;
     let options = [never, "--workload=shop/deployment/billing", "--revision=v2"];
     let one = Launch::exec("one", voters.urls(), TTL, &options, &["sleep", "600"]).start();
     let mut page = open(&one);
-    page.shows("The leader's work is not ready: its state is starting.");
-    page.shows("leads; revision v2 is on trial");
-    assert_eq!(page.value("document.querySelectorAll('#candidates .good').length"), 0);
+    page.wait_for_text("The leader's work is not ready: its state is starting.");
+    page.wait_for_text("leads; revision v2 is on trial");
+    assert_eq!(page.evaluate("document.querySelectorAll('#candidates .good').length"), 0);
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_browser_sees_the_exit_code_of_a_failed_command() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
-    open(&one).shows("failed (exit code 3, cut off: children)");
+    open(&one).wait_for_text("failed (exit code 3, cut off: children)");
 }
 
 /// With the names of real pods, of today and of another day.
@@ -119,14 +119,14 @@ fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
         json!([{"at": status["since"], "event": "leader-changed", "term": 1, "leader": POD}]);
     status["candidates"] = json!([{"identity": POD, "address": "10.244.1.17:9797", "priority": 0, "unable": "its worker is not healthy"},
         {"identity": "two", "address": "10.244.2.9:9797", "priority": 100}]);
-    page.value(&format!("show({status})"));
-    fits(page, "pods");
+    page.evaluate(&format!("show({status})"));
+    assert_fits_all_viewports(page, "pods");
     for width in [768, 1280] {
         page.resize(width, "light");
-        assert_eq!(page.value(LINES), 1, "{width}");
+        assert_eq!(page.evaluate(LINES), 1, "{width}");
     }
     assert_eq!(
-        page.value("find('history').scrollWidth - find('history').clientWidth"),
+        page.evaluate("find('history').scrollWidth - find('history').clientWidth"),
         0,
         "a desk shows all of it"
     );
@@ -136,32 +136,34 @@ fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
 #[ignore = "needs Chromium"]
 fn the_page_fits_every_window_and_what_others_wrote_stays_text() {
     const ATTACK: &str = "<img src=x>";
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let name = "<img src=x onerror=document.title=1> orders-7c9f8d6b5-x2x4v";
     let agent = Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", ATTACK).start();
     eventually("it leads", || agent.leads());
-    let command =
-        |words: &[&str]| said(quorate(words, voters.urls()).envs([("USER", ATTACK), LONG_VOTER_TIMEOUT]));
+    let command = |words: &[&str]| {
+        stdout_of(quorate(words, voters.urls()).envs([("USER", ATTACK), LONG_VOTER_TIMEOUT]))
+    };
     let reason = format!("--reason={ATTACK}");
     command(&["pause", "--election=orders", "--for=1h", &reason]);
     let mut page = open(&agent);
-    page.shows("Nobody leads");
-    page.shows(&format!("Paused by {ATTACK}@"));
+    page.wait_for_text("Nobody leads");
+    page.wait_for_text(&format!("Paused by {ATTACK}@"));
     assert!(page.text().lines().any(|line| line.ends_with(&format!(": {ATTACK}"))), "{}", page.text());
-    fits(&mut page, "paused");
+    assert_fits_all_viewports(&mut page, "paused");
     command(&["resume", "--election=orders"]);
     voters.stop(2..3);
-    page.shows(&format!("{name} leads"));
-    page.shows("2 of 3 voters");
-    page.shows(&format!("pause by {ATTACK}@"));
-    assert_eq!(page.value("document.images.length"), 0);
-    fits(&mut page, "one");
+    page.wait_for_text(&format!("{name} leads"));
+    page.wait_for_text("2 of 3 voters");
+    page.wait_for_text(&format!("pause by {ATTACK}@"));
+    assert_eq!(page.evaluate("document.images.length"), 0);
+    assert_fits_all_viewports(&mut page, "one");
     voters.resume(2..3);
-    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
+    assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
 }
 
 /// What the browser has requested, with the page itself.
-const LOADED: &str = "performance.getEntries().filter((one) => one.encodedBodySize > 0).map((one) => {
+const RESOURCES_SCRIPT: &str =
+    "performance.getEntries().filter((one) => one.encodedBodySize > 0).map((one) => {
   const { host, pathname } = new URL(one.name);
   return { host, path: pathname, size: one.encodedBodySize };
 })";
@@ -178,7 +180,7 @@ const BROKEN_WORDS: &str = "[...document.querySelectorAll('tbody :is(th, td)')].
 }).join('')";
 
 /// Whether the page is dark, and the texts that have less contrast than people with weak eyes need (WCAG AA).
-const SEEN: &str = "(() => {
+const CONTRAST_SCRIPT: &str = "(() => {
   const luminance = (color) => color.match(/[\\d.]+/g).slice(0, 3).map((part) => part / 255)
     .map((part) => part <= .04045 ? part / 12.92 : ((part + .055) / 1.055) ** 2.4)
     .reduce((sum, part, index) => sum + part * [.2126, .7152, .0722][index], 0);
@@ -195,44 +197,48 @@ const SEEN: &str = "(() => {
 })()";
 
 /// In every window; pictures for people are in target/page.
-fn fits(page: &mut Browser, name: &str) {
+fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/page");
     fs::create_dir_all(&folder).unwrap();
     for (width, scheme) in WIDTHS.into_iter().flat_map(|width| [(width, "light"), (width, "dark")]) {
         page.resize(width, scheme);
-        page.draw(&folder.join(format!("{name}-{width}-{scheme}.png")));
-        let widest = page.value("document.documentElement.scrollWidth").as_u64();
+        page.screenshot(&folder.join(format!("{name}-{width}-{scheme}.png")));
+        let widest = page.evaluate("document.documentElement.scrollWidth").as_u64();
         assert!(widest <= Some(width.into()), "{widest:?} of {width}");
-        assert_eq!(page.value(BROKEN_WORDS), "", "{width}");
-        assert_eq!(page.value(SEEN), json!({"isDark": scheme == "dark", "faint": []}), "{width}");
+        assert_eq!(page.evaluate(BROKEN_WORDS), "", "{width}");
+        assert_eq!(
+            page.evaluate(CONTRAST_SCRIPT),
+            json!({"isDark": scheme == "dark", "faint": []}),
+            "{width}"
+        );
     }
 }
 
 #[test]
 #[ignore = "needs Chromium"]
 fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
     let mut page = open(&agent);
-    page.shows("which leads 3 of 3");
-    page.shows("orders-1 (this one)\tleads 3 of 3");
-    let link = page.value("document.querySelector('#elections tbody a').href");
+    page.wait_for_text("which leads 3 of 3");
+    page.wait_for_text("orders-1 (this one)\tleads 3 of 3");
+    let link = page.evaluate("document.querySelector('#elections tbody a').href");
     drop(page);
     let mut page = Browser::open(link.as_str().unwrap());
-    page.shows("orders-1 leads");
-    page.shows("a&b #0");
+    page.wait_for_text("orders-1 leads");
+    page.wait_for_text("a&b #0");
 }
 
 /// The document is that of docs/reference/http-api.md; nothing replaces it, because the agent has ended.
 #[test]
 #[ignore = "needs Chromium"]
 fn many_elections_are_a_table_to_filter() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).start();
     let mut page = open(&agent);
-    page.shows("orders-1 leads");
+    page.wait_for_text("orders-1 leads");
     let _port = crash(agent);
-    page.shows("No answer since");
+    page.wait_for_text("No answer since");
     let election = |number: u64| {
         let leader = json!({"identity": format!("orders-{}", number % 3), "cluster": "west", "term": number});
         let role = if number % 3 == 1 { "leader" } else { "standby" };
@@ -240,22 +246,22 @@ fn many_elections_are_a_table_to_filter() {
         json!({"election": format!("shard-{number}"), "role": role, "phase": "observing", "leader": leader})
     };
     let elections: Vec<_> = (0..500).map(election).collect();
-    page.value(&format!("show({})", json!({"identity": "orders-1", "elections": elections})));
+    page.evaluate(&format!("show({})", json!({"identity": "orders-1", "elections": elections})));
     let text = page.text();
     for expected in
         ["Without a leader: 1 of 500", "which leads 167 of 500", "200 of 500 are shown", "orders-2 in west"]
     {
         assert!(text.contains(expected), "{expected}: {text}");
     }
-    fits(&mut page, "many");
-    page.value("find('filter').value = 'SHARD-49'; find('filter').dispatchEvent(new Event('input'))");
+    assert_fits_all_viewports(&mut page, "many");
+    page.evaluate("find('filter').value = 'SHARD-49'; find('filter').dispatchEvent(new Event('input'))");
     let text = page.text();
     assert!(text.contains("11 of 500 are shown") && text.contains("shard-499"), "{text}");
     assert!(!text.contains("shard-48") && !text.contains("Voters"), "{text}");
-    let link = page.value("document.querySelector('#elections tbody a').getAttribute('href')");
+    let link = page.evaluate("document.querySelector('#elections tbody a').getAttribute('href')");
     assert_eq!(link, "?election=shard-49");
     let paused = json!({"election": "orders", "role": "standby", "phase": "paused", "leader": null});
-    page.value(&format!("show({})", json!({"identity": "orders-1", "elections": [paused]})));
+    page.evaluate(&format!("show({})", json!({"identity": "orders-1", "elections": [paused]})));
     assert!(page.text().contains("Paused: 1 of 1"), "{}", page.text());
 }
 
@@ -263,18 +269,18 @@ fn many_elections_are_a_table_to_filter() {
 #[test]
 #[ignore = "needs Chromium"]
 fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_missed() {
-    let mut former = Voters::experienced(3, TTL);
+    let mut former = Voters::warmed_up(3, TTL);
     let present = Voters::new(3);
     let urls =
         || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local_redis::LocalServer::url));
     let both = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",");
     let agent = Launch::new("one", urls(), TTL).environment("QUORATE_FORMER_VOTERS", &both).start();
     let mut page = open(&agent);
-    page.shows("6 of 6 voters");
+    page.wait_for_text("6 of 6 voters");
     eventually("it holds all voters", || agent.holds(6));
     let term = agent.term();
     let mut is_at = |stage: &str, words: &str, counts: [u64; 3]| {
-        page.shows(words);
+        page.wait_for_text(words);
         let status = agent.status();
         assert_eq!(
             status["voterChange"],
@@ -293,17 +299,17 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
     mark("3 d,e,f");
     is_at("finished", "remove formerVoters", [3, 2, 3]);
     assert_eq!(agent.term(), term);
-    fits(&mut page, "changed");
+    assert_fits_all_viewports(&mut page, "changed");
 
     // They keep their ports, which the servers of another test could get otherwise.
     former.servers.iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     let metrics = agent.send_request("/metrics").1;
     assert_eq!(metrics.lines().filter(|line| line.starts_with("quorate_voter_up{")).count(), 3, "{metrics}");
     // A new process begins with the former list.
-    said(
+    stdout_of(
         quorate(&["pause", "--election=orders", "--for=1h"], urls())
             .envs([("QUORATE_FORMER_VOTERS", &*both), LONG_VOTER_TIMEOUT]),
     );
-    page.shows("Paused by");
-    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
+    page.wait_for_text("Paused by");
+    assert!(page.page_errors.is_empty(), "{:?}", page.page_errors);
 }

@@ -42,9 +42,9 @@ fn an_agent_refuses_the_leases_that_would_not_fit_into_its_memory() {
     let Some(limit) = MemoryLimit::new(MEMORY) else {
         return not_tested("a limit of memory: run as root on a host with the memory controller of cgroups");
     };
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let enter = format!(r#"echo $$ >{}/cgroup.procs && exec "$0" "$@""#, limit.0.display());
-    let a = Host::of(Launch::agent("a", voters.urls(), LONG_TTL).under("sh", &["-c", &enter]));
+    let a = Host::of(Launch::agent("a", voters.urls(), LONG_TTL).wrapped_in("sh", &["-c", &enter]));
     let mut first = a.take(&lock());
     let request = |number| a.request(&json!({ "name": format!("name-{number}"), "waitMs": 50_000 }));
     let pending: Vec<Pending> = (0..400).map(request).collect();
@@ -58,7 +58,7 @@ fn an_agent_refuses_the_leases_that_would_not_fit_into_its_memory() {
 
 #[test]
 fn the_waiters_for_one_name_leave_places_to_other_names() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--max-waiting", "4"));
     let _held = a.take(&lock());
     let _waiting: Vec<_> = (0..3).map(|_| a.request(&lock())).collect();

@@ -15,9 +15,9 @@ fn id(number: u32) -> String {
     format!("{number:032x}")
 }
 
-fn request_as(host: &Host, id: &str, wanted: &Value) -> Pending {
+fn request_with_id(host: &Host, id: &str, lease_request: &Value) -> Pending {
     let header = format!("Quorate-Lease-Id: {id}");
-    host.send("POST", "/leases", &[JSON, &header], wanted.to_string().as_bytes()).unwrap()
+    host.send("POST", "/leases", &[JSON, &header], lease_request.to_string().as_bytes()).unwrap()
 }
 
 fn delete(host: &Host, id: &str) {
@@ -30,40 +30,40 @@ fn held(host: &Host) -> u64 {
 
 #[test]
 fn a_lease_whose_response_is_lost_is_deleted_by_the_id_that_its_client_chose() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let uuid = "3F2C1B9E-7A41-4D0C-9B57-E1D2A6C08F13";
-    let _unread = request_as(&a, uuid, &lock());
+    let _unread = request_with_id(&a, uuid, &lock());
     eventually("it is granted", || held(&a) == 1);
     delete(&a, uuid);
     assert_eq!(held(&a), 0);
-    assert_eq!(request_as(&a, &id(1), &lock()).response().unwrap().body["id"], id(1));
+    assert_eq!(request_with_id(&a, &id(1), &lock()).response().unwrap().body["id"], id(1));
 }
 
 #[test]
 fn a_deletion_ends_a_request_that_waits_and_one_that_arrives_later() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let mut lease = a.take(&lock());
-    for (number, wanted) in [(1, lock()), (2, campaign())] {
-        let waiting = request_as(&a, &id(number), &wanted);
+    for (number, lease_request) in [(1, lock()), (2, campaign())] {
+        let waiting = request_with_id(&a, &id(number), &lease_request);
         eventually("it waits", || a.waiting() == 1);
         delete(&a, &id(number));
         assert_eq!(waiting.response().unwrap().refusal(), (410, "over"));
     }
     assert_eq!((a.waiting(), a.failures("abandoned")), (0, 2));
     delete(&a, &id(3));
-    let late = request_as(&a, &id(3), &json!({ "name": "free" })).response().unwrap();
+    let late = request_with_id(&a, &id(3), &json!({ "name": "free" })).response().unwrap();
     assert_eq!(late.refusal(), (400, "bad-request"));
     assert_eq!(lease.keep(Duration::ZERO).code, 200);
 }
 
 #[test]
 fn an_id_serves_one_request() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
-    let error = |id: &str| request_as(&a, id, &json!({ "name": "other" })).response().unwrap().text;
-    let chosen = a.begin(request_as(&a, &id(1), &lock()).response().unwrap()).unwrap();
+    let error = |id: &str| request_with_id(&a, id, &json!({ "name": "other" })).response().unwrap().text;
+    let chosen = a.begin(request_with_id(&a, &id(1), &lock()).response().unwrap()).unwrap();
     let given = a.take(&json!({ "name": "invoice" }));
     assert!(error(&chosen.id).contains("has been used") && error(&given.id).contains("has been used"));
     chosen.delete();
@@ -73,7 +73,7 @@ fn an_id_serves_one_request() {
 
 #[test]
 fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let mut lease = a.take(&json!({ "name": "orders", "ttlMs": LONG_TTL_MS }));
     let mut idle = UnixStream::connect(socket_in(&a.directory)).unwrap();
@@ -89,14 +89,14 @@ fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
 #[test]
 #[ignore = "slow"]
 fn a_request_that_is_given_up_at_any_moment_leaves_its_name_free() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     a.take(&lock()).delete();
     let names = || (0..60).map(|number| (number, format!("order-{number}")));
     for (number, name) in names() {
         let wait = (number % 2 == 0).then_some(50_000);
         let request =
-            request_as(&a, &id(number), &json!({ "name": name, "waitMs": wait, "ttlMs": LONG_TTL_MS }));
+            request_with_id(&a, &id(number), &json!({ "name": name, "waitMs": wait, "ttlMs": LONG_TTL_MS }));
         thread::sleep(Duration::from_micros(200) * number);
         // Two of three keep the connection open, as a proxy may.
         let _open = (number % 3 != 0).then_some(request);

@@ -7,21 +7,21 @@ use super::*;
 
 #[test]
 fn a_hung_agent_promises_nothing_more_when_it_wakes_up() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
-    let rival_of = |name: &str| b.rival(&json!({ "name": name }));
-    let mut leases =
-        [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })].map(|wanted| a.take(&wanted));
-    let rivals = ["orders", "invoice"].map(rival_of);
+    let waiter_for = |name: &str| b.waiter(&json!({ "name": name }));
+    let mut leases = [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })]
+        .map(|lease_request| a.take(&lease_request));
+    let waiters = ["orders", "invoice"].map(waiter_for);
     for lease in &mut leases {
         lease.keep(SHORT_TTL);
     }
     a.agent.signal(Signal::SIGSTOP);
     let keeps = leases.each_ref().map(|lease| lease.send_keep(Duration::ZERO).unwrap());
-    let granted = rivals.map(Rival::response);
+    let granted = waiters.map(Waiter::response);
     a.agent.signal(Signal::SIGCONT);
     for ((mut lease, keep), granted) in leases.into_iter().zip(keeps).zip(granted) {
-        lease.kept(&keep.response().unwrap());
+        lease.apply_keep_response(&keep.response().unwrap());
         assert!(lease.times.has_ended(granted.arrived) && granted.body["term"].as_u64() > Some(lease.term));
         assert_eq!(lease.keep(Duration::ZERO).refusal(), (410, "over"));
     }
@@ -29,37 +29,37 @@ fn a_hung_agent_promises_nothing_more_when_it_wakes_up() {
 
 #[test]
 fn a_restarted_agent_waits_for_the_clients_of_the_killed_one() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let Host { agent, client, directory } = Host::new("a", &voters, SHORT_TTL);
-    let wanted = [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })];
-    let mut leases = wanted.each_ref().map(|wanted| client.take(wanted));
+    let lease_request = [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })];
+    let mut leases = lease_request.each_ref().map(|lease_request| client.take(lease_request));
     for lease in &mut leases {
         lease.keep(SHORT_TTL);
     }
     agent.crash();
     // The same identity, host and socket, whose file is still there.
     let again = Host::at(Launch::agent("a", voters.urls(), SHORT_TTL), directory);
-    let rivals = wanted.each_ref().map(|wanted| again.rival(wanted));
+    let waiters = lease_request.each_ref().map(|lease_request| again.waiter(lease_request));
     for lease in &mut leases {
         assert_eq!(lease.keep(Duration::ZERO).refusal(), (410, "over"));
     }
-    for (lease, rival) in leases.into_iter().zip(rivals) {
-        rival.follows(lease.term, lease.times.ends_at());
+    for (lease, waiter) in leases.into_iter().zip(waiters) {
+        waiter.assert_acquires_after(lease.term, lease.times.ends_at());
     }
 }
 
 #[test]
 fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_not_help() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let mut lease = a.take(&campaign());
-    let rival = a.rival(&campaign());
+    let waiter = a.waiter(&campaign());
     // It freezes before it reads the response.
     let keep = lease.send_keep(SHORT_TTL).unwrap();
-    let granted = rival.response();
+    let granted = waiter.response();
     let late = keep.response().unwrap();
     let mut punctual = lease.clone();
-    lease.kept(&late);
+    lease.apply_keep_response(&late);
     assert!(!lease.may_work() && granted.body["term"].as_u64() > Some(lease.term));
     let promised = late.sent.plus(Duration::from_millis(late.body["endsInMs"].as_u64().unwrap_or(0)));
     assert!(promised.is_before(granted.arrived) && punctual.times.has_ended(granted.arrived));
@@ -69,12 +69,12 @@ fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_
 
 #[test]
 fn a_client_that_drains_for_ever_loses_its_lease_after_the_drain_timeout() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let launch =
         Launch::agent("a", voters.urls(), SHORT_TTL).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1s");
     let a = Host::of(launch);
     let mut lease = a.take(&lock());
-    let rival = a.rival(&lock());
+    let waiter = a.waiter(&lock());
     // Too slow for the promised stop.
     let stop = lease.granted.arrived.plus(SHORT_TTL.mul_f64(0.7));
     thread::sleep(stop.leader_elapsed(clock::now().at));
@@ -83,21 +83,21 @@ fn a_client_that_drains_for_ever_loses_its_lease_after_the_drain_timeout() {
         assert!(kept.code == 410 || kept.body["stopInMs"] == 0 && lease.reason.is_some(), "{}", kept.text);
         kept.code == 410
     });
-    rival.follows(lease.term, lease.times.ends_at());
+    waiter.assert_acquires_after(lease.term, lease.times.ends_at());
 }
 
 #[test]
 fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
     let mut lease = a.take(&campaign());
-    let rival = b.rival(&campaign());
+    let waiter = b.waiter(&campaign());
     voters.stop(0..2);
     while lease.keep(SHORT_TTL).code == 200 && lease.reason.is_none() {}
     assert!(!lease.may_work());
     assert_eq!(a.try_take(&json!({ "name": "other", "waitMs": 500 })).code, 409);
     voters.resume(0..2);
-    rival.follows(lease.term, lease.times.ends_at());
+    waiter.assert_acquires_after(lease.term, lease.times.ends_at());
     // On a busy machine the client may have been too slow before.
     eventually("the loss is counted", || match lease.reason.as_deref() {
         Some("silent") => a.failures("expired") == 1,
@@ -110,7 +110,7 @@ fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
 #[test]
 fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     let ttl = Duration::from_secs(5);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let a = Host::new("a", &voters, ttl);
     let mut lease = a.take(&lock());
     let floor = (quorate_host::clock::now().wall_us / 1000 + 1).to_string();
@@ -119,21 +119,21 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     for server in &voters.servers {
         assert_eq!(server.command(&["FLUSHALL"]).unwrap(), "OK");
     }
-    voters.educate(ttl);
+    voters.warm_up(ttl);
     // The holder could re-admit voters whose terms are below its own.
     for server in &voters.servers {
         server.command(&["HSET", "quorate:memory", ":floor", &floor, ":highest", &floor]).unwrap();
     }
     a.agent.signal(Signal::SIGCONT);
-    let rival = a.rival(&lock());
+    let waiter = a.waiter(&lock());
     eventually("the lease is lost", || lease.keep(ttl).code != 200 || lease.reason.is_some());
-    rival.follows(0, lease.times.ends_at());
+    waiter.assert_acquires_after(0, lease.times.ends_at());
 }
 
 #[test]
 #[ignore = "slow"]
 fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let of = |family: &str, labels: &str| a.agent.metric(&format!("quorate_voter_{family}{{{labels}}}"));
     let losses =
@@ -151,12 +151,12 @@ fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
         assert_eq!(server.command(&["DBSIZE"]).unwrap(), "0", "its polls write nothing");
     }
 
-    voters.educate(SHORT_TTL);
+    voters.warm_up(SHORT_TTL);
     // One poll may have been under way.
     let before = polls();
     eventually("it has seen the new memory", || polls() > before + 1.0);
     assert_eq!(losses(), ["1", "1", "0"], "a new memory is not a second loss");
-    let lines = a.agent.logged("voter lost its data");
+    let lines = a.agent.wait_for_log("voter lost its data");
     let mut named: Vec<_> = lines.iter().map(|line| line["voter"].as_str().unwrap()).collect();
     named.sort_unstable();
     assert_eq!(named, ["a", "b"]);

@@ -1,25 +1,25 @@
 //! `GET /holder`: who holds a name, without taking it.
 
-use quorate_testkit::candidate::NOWHERE;
+use quorate_testkit::candidate::UNREACHABLE_VOTERS;
 
 use super::*;
 
-fn ask(host: &Host, query: &str) -> Response {
+fn get_holder(host: &Host, query: &str) -> Response {
     host.send_request("GET", &format!("/holder?{query}"), &[], b"")
 }
 
 #[test]
 fn any_agent_names_the_holder_of_a_lock_or_an_election_and_takes_nothing() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let query = "name=cafe%CC%81+%26%2F";
-    assert_eq!(ask(&b, query).body, json!({ "name": "café &/", "holder": null, "holders": [null] }));
+    assert_eq!(get_holder(&b, query).body, json!({ "name": "café &/", "holder": null, "holders": [null] }));
     for wait in [Some(20_000), None] {
         let lease = a.take(&json!({ "name": "café &/", "waitMs": wait }));
-        let holder = &ask(&b, query).body["holder"];
+        let holder = &get_holder(&b, query).body["holder"];
         assert_eq!((&holder["identity"], &holder["term"]), (&json!("a"), &json!(lease.term)));
         lease.delete();
-        assert_eq!(ask(&b, query).body.get("holder"), Some(&Value::Null));
+        assert_eq!(get_holder(&b, query).body.get("holder"), Some(&Value::Null));
     }
     assert_eq!(b.count("quorate_lease_wait_seconds_count", ""), 0);
 
@@ -27,17 +27,17 @@ fn any_agent_names_the_holder_of_a_lock_or_an_election_and_takes_nothing() {
     slots.sort_by_key(|lease| lease.granted.body["slot"].as_u64());
     let [first, second] = slots;
     first.delete();
-    let shown = ask(&b, "name=exports&limit=2").body;
+    let shown = get_holder(&b, "name=exports&limit=2").body;
     assert_eq!(shown["holder"]["term"], second.term);
     assert_eq!(shown["holders"], json!([null, shown["holder"]]));
 
     set_foreign_lock(&voters, "foreign");
-    assert_eq!(ask(&b, "name=foreign").refusal(), (409, "locked"));
+    assert_eq!(get_holder(&b, "name=foreign").refusal(), (409, "locked"));
 }
 
 #[test]
 fn a_wrong_query_and_silent_voters_are_errors_and_not_a_free_name() {
-    let a = Host::of(Launch::agent("a", NOWHERE, TTL));
+    let a = Host::of(Launch::agent("a", UNREACHABLE_VOTERS, TTL));
     for (query, words) in [
         ("", "/holder?name="),
         ("name=", "name must"),
@@ -47,18 +47,18 @@ fn a_wrong_query_and_silent_voters_are_errors_and_not_a_free_name() {
         ("name=a&limit=65", "from 1 to 64"),
         ("name=a&limit=two", "from 1 to 64"),
     ] {
-        let refused = ask(&a, query);
+        let refused = get_holder(&a, query);
         assert_eq!(refused.refusal(), (400, "bad-request"), "{query}");
         assert!(refused.body["error"].as_str().unwrap().contains(words), "{}", refused.text);
     }
-    assert_eq!(ask(&a, "name=a&limit=64").refusal(), (503, "voters-missing"));
+    assert_eq!(get_holder(&a, "name=a&limit=64").refusal(), (503, "voters-missing"));
 }
 
 #[test]
 #[ignore = "slow"]
 fn an_agent_warns_once_of_each_name_that_another_namespace_holds_unless_the_sharing_is_declared() {
     const WARNING: &str = "a pod of another namespace holds this name";
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let pod = |name: &str, namespace: &str, is_shared: &str| {
         let launch =
             Launch::agent(name, voters.urls(), TTL).environment("QUORATE_SHARED_ELECTION", is_shared);

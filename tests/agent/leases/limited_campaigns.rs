@@ -1,32 +1,32 @@
 //! Campaigns with a limited wait. A client that asks again and again is a standby like any other.
 
-use quorate_testkit::candidate::{boot, since};
-use quorate_testkit::process::said;
+use quorate_testkit::candidate::{boot_time, since};
+use quorate_testkit::process::stdout_of;
 
-use super::operators::{command, is_known, stopped_by};
+use super::operators::{command, drain_on_request, is_eligible};
 use super::*;
 
-fn limited() -> Value {
+fn limited_campaign() -> Value {
     json!({ "name": "orders", "campaign": true, "waitMs": 700 })
 }
 
-fn asking_again(host: &Host) -> Rival {
+fn retrying_waiter(host: &Host) -> Waiter {
     let client = host.client.clone();
-    let began = boot();
+    let began = boot_time();
     let ask = move || loop {
-        let response = client.try_take(&limited());
+        let response = client.try_take(&limited_campaign());
         if response.code != 409 || since(began) > Duration::from_secs(40) {
             return response;
         }
         thread::sleep(Duration::from_millis(300));
     };
-    Rival(thread::spawn(ask), host.client.clone())
+    Waiter(thread::spawn(ask), host.client.clone())
 }
 
 /// On a busy machine, a wait may end before the voters have responded.
-fn refused_with(host: &Host, code: &str, words: &str) {
+fn wait_for_refusal(host: &Host, code: &str, words: &str) {
     eventually(words, || {
-        let refused = host.try_take(&limited());
+        let refused = host.try_take(&limited_campaign());
         assert_eq!(refused.code, 409, "{}", refused.text);
         refused.refusal().1 == code && refused.text.contains(words)
     });
@@ -35,11 +35,11 @@ fn refused_with(host: &Host, code: &str, words: &str) {
 #[test]
 #[ignore = "slow"]
 fn a_refusal_names_its_cause_and_nothing_is_won_after_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
-    refused_with(&a, "locked", "another client of this agent");
-    refused_with(&b, "locked", r#""identity":"a""#);
+    wait_for_refusal(&a, "locked", "another client of this agent");
+    wait_for_refusal(&b, "locked", r#""identity":"a""#);
     lease.delete();
     eventually("the candidate ends without having led", || {
         let code = b.agent.code("/leaderz?election=orders");
@@ -47,52 +47,58 @@ fn a_refusal_names_its_cause_and_nothing_is_won_after_it() {
         code == 404
     });
 
-    said(&mut command(&["pause", "--for=10m"], &voters));
-    refused_with(&b, "paused", "quorate resume");
-    let first = a.rival(&campaign());
-    said(&mut command(&["resume"], &voters));
+    stdout_of(&mut command(&["pause", "--for=10m"], &voters));
+    wait_for_refusal(&b, "paused", "quorate resume");
+    let first = a.waiter(&campaign());
+    stdout_of(&mut command(&["resume"], &voters));
 
     let lease = a.begin(first.response()).unwrap();
-    let rival = asking_again(&b);
+    let waiter = retrying_waiter(&b);
     let term = lease.term;
-    rival.follows(term, stopped_by(lease, || a.agent.resign(&["--election=orders", "--for=10m"])).1);
-    refused_with(&a, "paused", "quorate resign");
+    waiter.assert_acquires_after(
+        term,
+        drain_on_request(lease, || a.agent.resign(&["--election=orders", "--for=10m"])).1,
+    );
+    wait_for_refusal(&a, "paused", "quorate resign");
 }
 
 #[test]
 fn waits_that_are_shorter_than_the_ttl_follow_a_crashed_leader_also_with_a_low_priority() {
     let ttl = Duration::from_secs(6);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let a = Host::of(Launch::agent("a", voters.urls(), ttl).flag("--priority", "100"));
     let b = Host::new("b", &voters, ttl);
     let lease = a.take(&campaign());
-    let rival = asking_again(&b);
+    let waiter = retrying_waiter(&b);
     a.agent.crash();
-    rival.follows(lease.term, lease.times.ends_at());
+    waiter.assert_acquires_after(lease.term, lease.times.ends_at());
 }
 
 #[test]
 fn waits_that_are_shorter_than_the_delay_of_a_failback_take_the_lease_back() {
     let ttl = Duration::from_secs(6);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let a = Host::new("a", &voters, ttl);
     let preferred = Launch::agent("b", voters.urls(), ttl).flag("--priority", "100");
     let b = Host::of(preferred.environment("QUORATE_FAILBACK", "after 3s"));
     let lease = a.take(&campaign());
-    let rival = asking_again(&b);
+    let waiter = retrying_waiter(&b);
     let term = lease.term;
-    rival.follows(term, stopped_by(lease, String::new).1);
+    waiter.assert_acquires_after(term, drain_on_request(lease, String::new).1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_switchover_reaches_a_client_that_asks_again() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
     let _passed_over = b.request(&campaign());
-    let chosen = asking_again(&c);
+    let chosen = retrying_waiter(&c);
     let term = lease.term;
-    eventually("both are candidates", || is_known(&voters, "b") && is_known(&voters, "c"));
-    chosen.follows(term, stopped_by(lease, || said(&mut command(&["switchover", "--to=c"], &voters))).1);
+    eventually("both are candidates", || is_eligible(&voters, "b") && is_eligible(&voters, "c"));
+    chosen.assert_acquires_after(
+        term,
+        drain_on_request(lease, || stdout_of(&mut command(&["switchover", "--to=c"], &voters))).1,
+    );
 }

@@ -7,7 +7,7 @@ use super::*;
 
 #[test]
 fn a_held_name_is_refused_with_its_holder_until_it_is_deleted() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let mut lease = a.take(&json!({ "name": "cafe\u{301}", "waitMs": 20_000.0, "ttlMs": 20_000 }));
     let granted = &lease.granted.body;
@@ -15,11 +15,11 @@ fn a_held_name_is_refused_with_its_holder_until_it_is_deleted() {
     let kept = lease.keep(Duration::ZERO).body;
     let [stop, end] = ["stopInMs", "endsInMs"].map(|field| kept[field].as_u64().unwrap());
     assert!(end < 19_000 && end - stop == 6_000, "{kept}");
-    for (host, wanted) in [
+    for (host, lease_request) in [
         (&a, json!({ "name": "café", "waitMs": 0 })),
         (&b, json!({ "name": "café", "onlyIfFree": true, "waitMs": null })),
     ] {
-        let refused = host.try_take(&wanted);
+        let refused = host.try_take(&lease_request);
         assert_eq!(refused.refusal(), (409, "locked"));
         assert_eq!(refused.body["holder"]["identity"], "a", "{}", refused.text);
         assert_eq!(refused.body["holder"]["term"], lease.term);
@@ -37,17 +37,17 @@ fn a_held_name_is_refused_with_its_holder_until_it_is_deleted() {
 
 #[test]
 fn clients_of_one_agent_and_of_two_never_work_at_once() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let hosts = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let work = Mutex::new(Vec::new());
     thread::scope(|scope| {
         for host in &hosts {
-            for wanted in [lock(), lock(), campaign(), campaign()] {
+            for lease_request in [lock(), lock(), campaign(), campaign()] {
                 let client = &host.client;
                 let work = &work;
                 scope.spawn(move || {
                     for _ in 0..4 {
-                        let lease = client.take(&wanted);
+                        let lease = client.take(&lease_request);
                         thread::sleep(Duration::from_millis(5));
                         let done = (lease.term, lease.granted.arrived, lease.delete());
                         work.lock().unwrap().push(done);
@@ -65,28 +65,31 @@ fn clients_of_one_agent_and_of_two_never_work_at_once() {
 
 #[test]
 fn a_limit_lets_so_many_clients_hold_a_name() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
-    let wanted = json!({ "name": "exports", "limit": 2 });
-    let first = a.take(&wanted);
-    let second = b.take(&wanted);
+    let lease_request = json!({ "name": "exports", "limit": 2 });
+    let first = a.take(&lease_request);
+    let second = b.take(&lease_request);
     let names = [&first, &second].map(|lease| lease.granted.body["name"].as_str().unwrap());
     assert_eq!(BTreeSet::from(names), BTreeSet::from(["exports", "exports\u{a0}#1"]));
     let refused = a.try_take(&json!({ "name": "exports", "limit": 2, "waitMs": 0 }));
     assert_eq!(refused.body["holders"].as_array().map(Vec::len), Some(2), "{}", refused.text);
-    let rival = a.rival(&wanted);
+    let waiter = a.waiter(&lease_request);
     let slot = second.granted.body["slot"].clone();
-    assert_eq!(rival.follows(second.term, second.delete()).unwrap().granted.body["slot"], slot);
+    assert_eq!(
+        waiter.assert_acquires_after(second.term, second.delete()).unwrap().granted.body["slot"],
+        slot
+    );
 }
 
 #[test]
 fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
     let candidates =
         || a.send_request("GET", "/status?election=orders", &[], b"").body["candidates"].to_string();
-    let requests = [lock(), campaign()].map(|wanted| b.request(&wanted));
+    let requests = [lock(), campaign()].map(|lease_request| b.request(&lease_request));
     eventually("both wait", || b.waiting() == 2 && b.agent.code("/status?election=orders") == 200);
     eventually("the status has its candidates", || candidates().contains(r#""identity":"a""#));
     drop(requests);
@@ -102,7 +105,7 @@ fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
 
 #[test]
 fn the_id_of_a_lease_is_shown_to_its_client_alone() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(
         Launch::agent("a", voters.urls(), TTL)
             .without("--log-level")

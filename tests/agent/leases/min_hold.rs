@@ -1,36 +1,36 @@
 //! `holdAtLeastMs`: the agent keeps a name after its work has ended.
 
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 
 use super::operators::command;
 use super::*;
 
 const HOUR: Duration = Duration::from_hours(1);
 
-fn held_for(duration: Duration, mut wanted: Value) -> Value {
-    wanted["holdAtLeastMs"] = json!(duration.as_millis());
-    wanted
+fn with_min_hold(duration: Duration, mut lease_request: Value) -> Value {
+    lease_request["holdAtLeastMs"] = json!(duration.as_millis());
+    lease_request
 }
 
 #[test]
 fn the_name_is_kept_beyond_the_ttl_without_its_client() {
     let ttl = Duration::from_secs(5);
     let hold = Duration::from_secs(7);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, ttl));
-    let lease = a.take(&held_for(hold, lock()));
+    let lease = a.take(&with_min_hold(hold, lock()));
     let term = lease.term;
     let end = lease.granted.sent.plus(hold);
     lease.delete();
-    b.rival(&lock()).follows(term, end);
+    b.waiter(&lock()).assert_acquires_after(term, end);
     assert_eq!(a.failures("expired") + a.failures("lost"), 0);
 }
 
 #[test]
 fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
-    let lease = a.take(&held_for(HOUR, lock()));
+    let lease = a.take(&with_min_hold(HOUR, lock()));
     let path = format!("/leases/{}", lease.id);
     lease.delete();
     assert_eq!(a.send_request("POST", &format!("{path}/keep"), &[], b"").code, 410);
@@ -47,18 +47,18 @@ fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
     let plain = a.take(&lock());
     assert_eq!(a.send_request("DELETE", &format!("/leases/{}?any=1", plain.id), &[], b"").code, 204);
 
-    a.take(&held_for(HOUR, campaign())).delete();
-    said(&mut command(&["pause", "--for=10m"], &voters));
+    a.take(&with_min_hold(HOUR, campaign())).delete();
+    stdout_of(&mut command(&["pause", "--for=10m"], &voters));
 
-    a.take(&held_for(HOUR, lock())).delete();
-    assert_eq!(a.agent.end().0, Some(0));
+    a.take(&with_min_hold(HOUR, lock())).delete();
+    assert_eq!(a.agent.terminate().0, Some(0));
     b.take(&json!({ "name": "orders", "waitMs": 20_000 }));
 }
 
 #[test]
 fn a_client_that_dies_gets_no_hold() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
-    let lease = a.take(&held_for(HOUR, lock()));
-    a.rival(&lock()).follows(lease.term, lease.times.ends_at());
+    let lease = a.take(&with_min_hold(HOUR, lock()));
+    a.waiter(&lock()).assert_acquires_after(lease.term, lease.times.ends_at());
 }

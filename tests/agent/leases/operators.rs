@@ -5,7 +5,7 @@ use std::process::Command;
 use nix::sys::signal::Signal;
 use quorate_host::clock;
 use quorate_testkit::candidate::throughout;
-use quorate_testkit::process::{self, outcome, said};
+use quorate_testkit::process::{self, outcome, stdout_of};
 
 use super::*;
 
@@ -19,7 +19,7 @@ pub fn command(words: &[&str], voters: &Voters) -> Command {
 }
 
 /// Runs `request`, which ends the lease. Returns what it printed, and when the work had ended.
-pub fn stopped_by(mut lease: Lease, request: impl FnOnce() -> String + Send) -> (String, Moment) {
+pub fn drain_on_request(mut lease: Lease, request: impl FnOnce() -> String + Send) -> (String, Moment) {
     thread::scope(|scope| {
         let request = scope.spawn(request);
         assert_eq!(lease.keep_until_stopped(), "resigned");
@@ -29,21 +29,21 @@ pub fn stopped_by(mut lease: Lease, request: impl FnOnce() -> String + Send) -> 
     })
 }
 
-pub fn is_known(voters: &Voters, identity: &str) -> bool {
+pub fn is_eligible(voters: &Voters, identity: &str) -> bool {
     outcome(command(&["switchover", "--dry-run", "--to", identity], voters).output().unwrap()).is_ok()
 }
 
 #[test]
 #[ignore = "slow"]
 fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_waiting() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
     assert_eq!(a.agent.code("/leaderz?election=orders"), 200);
-    let rival = b.rival(&campaign());
+    let waiter = b.waiter(&campaign());
     let term = lease.term;
-    let (_, ended) = stopped_by(lease, || a.agent.resign(&["--election=orders", "--for=10m"]));
-    let next = rival.follows(term, ended).unwrap();
+    let (_, ended) = drain_on_request(lease, || a.agent.resign(&["--election=orders", "--for=10m"]));
+    let next = waiter.assert_acquires_after(term, ended).unwrap();
     let _restarted = a.request(&campaign());
     eventually("it waits", || a.waiting() == 1);
     next.delete();
@@ -54,89 +54,91 @@ fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_wait
 
 #[test]
 fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let host = Host::new("a", &voters, TTL);
     let lease = host.take(&campaign());
-    let rival = host.rival(&campaign());
+    let waiter = host.waiter(&campaign());
     let term = lease.term;
     let asked = clock::now().at;
     let act = Duration::from_secs(1);
     crate::verify::promised_end(&host.agent, term, "&election=orders&forMs=1000");
     let deleting = thread::spawn(|| lease.delete());
-    rival.follows(term, asked.plus(act));
+    waiter.assert_acquires_after(term, asked.plus(act));
     deleting.join().unwrap();
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
     let _other = c.take(&json!({ "name": "other" }));
     let _passed_over = b.request(&campaign());
-    let chosen = c.rival(&campaign());
+    let chosen = c.waiter(&campaign());
     let term = lease.term;
-    eventually("both are candidates", || is_known(&voters, "b") && is_known(&voters, "c"));
-    let (_, ended) = stopped_by(lease, || said(&mut command(&["switchover", "--to=c"], &voters)));
-    let next = chosen.follows(term, ended).unwrap();
+    eventually("both are candidates", || is_eligible(&voters, "b") && is_eligible(&voters, "c"));
+    let (_, ended) = drain_on_request(lease, || stdout_of(&mut command(&["switchover", "--to=c"], &voters)));
+    let next = chosen.assert_acquires_after(term, ended).unwrap();
     let status: Value =
-        serde_json::from_str(&said(&mut command(&["status", "-o", "json"], &voters))).unwrap();
+        serde_json::from_str(&stdout_of(&mut command(&["status", "-o", "json"], &voters))).unwrap();
     assert_eq!((&status["leader"]["identity"], &status["leader"]["term"]), (&json!("c"), &json!(next.term)));
-    eventually("the history has it", || said(&mut command(&["history"], &voters)).contains("switchover"));
+    eventually("the history has it", || {
+        stdout_of(&mut command(&["history"], &voters)).contains("switchover")
+    });
 }
 
 #[test]
 fn a_pause_stops_a_campaign_until_it_is_resumed_and_no_lock() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let lease = a.take(&campaign());
-    let rival = a.rival(&campaign());
+    let waiter = a.waiter(&campaign());
     let term = lease.term;
-    stopped_by(lease, || said(&mut command(&["pause", "--for=10m"], &voters)));
+    drain_on_request(lease, || stdout_of(&mut command(&["pause", "--for=10m"], &voters)));
     thread::sleep(DRAIN);
     a.take(&lock()).delete();
     let resumed = clock::now().at;
-    said(&mut command(&["resume"], &voters));
-    rival.follows(term, resumed);
+    stdout_of(&mut command(&["resume"], &voters));
+    waiter.assert_acquires_after(term, resumed);
 }
 
 #[test]
 fn an_agent_with_a_higher_priority_takes_the_lease_back() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, Duration::from_secs(6));
     let preferred = Launch::agent("b", voters.urls(), Duration::from_secs(6)).flag("--priority", "100");
     let b = Host::of(preferred.environment("QUORATE_FAILBACK", "after 1s"));
     let lease = a.take(&campaign());
-    let rival = b.rival(&campaign());
+    let waiter = b.waiter(&campaign());
     let term = lease.term;
-    rival.follows(term, stopped_by(lease, String::new).1);
+    waiter.assert_acquires_after(term, drain_on_request(lease, String::new).1);
 }
 
 #[test]
 fn sigterm_waits_for_a_client_that_drains_for_longer_than_a_ttl() {
     let ttl = Duration::from_secs(5);
-    let voters = Voters::experienced(3, ttl);
+    let voters = Voters::warmed_up(3, ttl);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, ttl));
     let mut lease = a.take(&lock());
-    let rival = b.rival(&lock());
-    let local = a.rival(&campaign());
+    let waiter = b.waiter(&lock());
+    let local = a.waiter(&campaign());
     a.agent.signal(Signal::SIGTERM);
     assert_eq!(lease.keep_until_stopped(), "shutdown");
     assert_eq!(local.response().refusal(), (503, "shutting-down"));
     assert_eq!(a.try_take(&json!({ "name": "other", "waitMs": 0 })).refusal(), (503, "shutting-down"));
     throughout(ttl, || assert_eq!(lease.keep(ttl).code, 200));
-    rival.follows(lease.term, lease.delete());
-    assert_eq!(a.agent.ended().0, Some(0));
+    waiter.assert_acquires_after(lease.term, lease.delete());
+    assert_eq!(a.agent.wait_for_exit().0, Some(0));
     assert!(!socket_in(&a.directory).exists());
 }
 
 #[test]
 fn sigterm_releases_the_lease_of_a_silent_client_only_after_its_end() {
-    let voters = Voters::experienced(3, SHORT_TTL);
+    let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
     let lease = a.take(&campaign());
-    let rival = b.rival(&campaign());
-    assert_eq!(a.agent.end().0, Some(0));
-    rival.follows(lease.term, lease.times.ends_at());
+    let waiter = b.waiter(&campaign());
+    assert_eq!(a.agent.terminate().0, Some(0));
+    waiter.assert_acquires_after(lease.term, lease.times.ends_at());
 }

@@ -2,14 +2,14 @@
 
 use std::fs;
 
-use quorate_testkit::candidate::NOWHERE;
+use quorate_testkit::candidate::UNREACHABLE_VOTERS;
 use quorate_testkit::lease_client::JSON;
 
 use super::*;
 
 /// Its requests wait for ever.
 fn without_voters() -> Launch {
-    Launch::agent("a", NOWHERE, TTL)
+    Launch::agent("a", UNREACHABLE_VOTERS, TTL)
 }
 
 #[test]
@@ -59,18 +59,18 @@ fn a_wrong_request_is_told_what_is_wrong() {
 
 #[test]
 fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a =
         Host::of(Launch::agent("a", voters.urls(), TTL).flag("--max-leases", "3").flag("--max-waiting", "1"));
     eventually("it is ready without an election", || a.agent.code("/readyz") == 200);
     eventually("it shows the voters", || a.agent.metric(r#"quorate_voter_up{voter="a"}"#) > 0.0);
     let named = |name| json!({ "name": name, "waitMs": 20_000 });
     let mut lease = a.take(&lock());
-    let rival = a.rival(&lock());
+    let waiter = a.waiter(&lock());
     let refused = a.try_take(&named("second"));
     assert!(refused.refusal() == (429, "too-many-waiting") && refused.head.contains("retry-after: 1"));
     assert_eq!(lease.keep(Duration::ZERO).code, 200);
-    let _held = (rival.follows(lease.term, lease.delete()), a.take(&named("second")));
+    let _held = (waiter.assert_acquires_after(lease.term, lease.delete()), a.take(&named("second")));
     let third = a.take(&named("third"));
     assert_eq!(a.try_take(&named("fourth")).refusal(), (429, "too-many-leases"));
     third.delete();
@@ -79,7 +79,7 @@ fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
 
 #[test]
 fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
-    let a = Host::of(without_voters().under("sh", &["-c", r#"ulimit -n 300 && exec "$0" "$@""#]));
+    let a = Host::of(without_voters().wrapped_in("sh", &["-c", r#"ulimit -n 300 && exec "$0" "$@""#]));
     let _waiting: Vec<_> =
         (0..22).map(|number| a.request(&json!({ "name": format!("orders-{}", number % 2) }))).collect();
     eventually("they wait", || a.waiting() == 22);
@@ -90,7 +90,7 @@ fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
 
 #[test]
 fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--election", "unused"));
     eventually("it says so", || a.agent.log().contains("election is ignored"));
     let _lock = a.take(&json!({ "name": "invoice", "limit": 1 }));
@@ -105,10 +105,10 @@ fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() 
 
 #[test]
 fn an_agent_that_does_not_fit_the_data_of_the_voters_says_so_instead_of_waiting() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--trust-servers", "data"));
-    for wanted in [lock(), campaign()] {
-        assert_eq!(a.try_take(&wanted).refusal(), (409, "other-trust-servers"));
+    for lease_request in [lock(), campaign()] {
+        assert_eq!(a.try_take(&lease_request).refusal(), (409, "other-trust-servers"));
     }
 }
 
@@ -170,7 +170,7 @@ fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
 fn a_connection_stays_open_between_polls_at_the_default_ttl() {
     use std::io::{Read, Write};
 
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let mut connection = std::os::unix::net::UnixStream::connect(socket_in(&a.directory)).unwrap();
     connection.write_all(b"GET /holder?name=a HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();

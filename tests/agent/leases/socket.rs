@@ -4,12 +4,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::NOWHERE;
+use quorate_testkit::candidate::UNREACHABLE_VOTERS;
 
 use super::*;
 
 fn launch() -> Launch {
-    Launch::agent("a", NOWHERE, TTL)
+    Launch::agent("a", UNREACHABLE_VOTERS, TTL)
 }
 
 #[test]
@@ -17,7 +17,7 @@ fn the_socket_has_its_mode_whatever_the_umask() {
     for (umask, launch, mode) in
         [("0", launch(), 0o600), ("077", launch().flag("--socket-mode", "0660"), 0o660)]
     {
-        let a = Host::of(launch.under("sh", &["-c", &format!("umask {umask} && exec \"$0\" \"$@\"")]));
+        let a = Host::of(launch.wrapped_in("sh", &["-c", &format!("umask {umask} && exec \"$0\" \"$@\"")]));
         assert_eq!(fs::metadata(socket_in(&a.directory)).unwrap().permissions().mode() & 0o777, mode);
     }
 }
@@ -28,14 +28,16 @@ fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
     let socket = socket_in(&a.directory);
     let file = a.directory.path().join("notes");
     a.agent.signal(Signal::SIGSTOP);
-    assert!(on_socket(launch(), &socket).refused(1).contains("another process listens"));
+    assert!(on_socket(launch(), &socket).assert_refused(1).contains("another process listens"));
     a.agent.signal(Signal::SIGCONT);
     assert_eq!(a.send_request("GET", "/healthz", &[], b"").code, 200);
     fs::write(&file, "kept").unwrap();
-    assert!(on_socket(launch(), &file).refused(1).contains("is not a socket"));
+    assert!(on_socket(launch(), &file).assert_refused(1).contains("is not a socket"));
     assert_eq!(fs::read_to_string(&file).unwrap(), "kept");
-    assert!(on_socket(launch(), &file.join("agent.sock")).refused(1).contains("cannot be bound"));
-    assert!(on_socket(launch(), &file.join("x".repeat(100))).refused(64).contains("at most 100 bytes"));
+    assert!(on_socket(launch(), &file.join("agent.sock")).assert_refused(1).contains("cannot be bound"));
+    assert!(
+        on_socket(launch(), &file.join("x".repeat(100))).assert_refused(64).contains("at most 100 bytes")
+    );
 }
 
 #[test]
@@ -43,6 +45,6 @@ fn an_agent_that_ends_leaves_the_socket_of_its_successor() {
     let Host { agent, directory, .. } = Host::of(launch());
     fs::remove_file(socket_in(&directory)).unwrap();
     let next = Host::at(launch(), directory);
-    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(agent.terminate().0, Some(0));
     assert_eq!(next.send_request("GET", "/healthz", &[], b"").code, 200);
 }

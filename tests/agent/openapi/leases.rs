@@ -1,11 +1,11 @@
 //! The responses of `quorate agent`.
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, NOWHERE, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, UNREACHABLE_VOTERS, Voters, eventually};
 use serde_json::{Value, json};
 
 use super::recorder::Recorder;
-use super::{BROWSER, TTL, read_all};
+use super::{ORIGIN_HEADER, TTL, record_common_routes};
 
 const JSON: &str = "content-type: application/json\r\n";
 const CHOSEN_ID: &str = "3f2c1b9e-7a41-4d0c-9b57-e1d2a6c08f13";
@@ -22,7 +22,7 @@ fn take(recorder: &Recorder, agent: &Agent, asked: &Value) -> String {
     format!("/leases/{}", lease["id"].as_str().unwrap())
 }
 
-pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]) {
+pub fn record_grants_and_refusals(recorder: &Recorder, voters: &Voters, routes: &[String]) {
     let agent = Launch::agent("one", voters.urls(), TTL).start();
     let posts = ["POST /leases".to_owned(), format!("POST /leases/{UNKNOWN_ID}/keep")];
     let headers = format!("{JSON}content-length: 2\r\n");
@@ -31,16 +31,16 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
         recorder.send(&agent, request, JSON, r#"{"unknown": 1}"#).finish();
         recorder.send(&agent, request, JSON, &" ".repeat(4097)).finish();
         recorder.send(&agent, request, "content-type: text/plain\r\n", "{}").finish();
-        recorder.send(&agent, request, BROWSER, "").finish();
+        recorder.send(&agent, request, ORIGIN_HEADER, "").finish();
     }
-    recorder.send(&agent, &format!("DELETE /leases/{UNKNOWN_ID}"), BROWSER, "").finish();
-    recorder.send(&agent, "GET /holder?name=campaign", BROWSER, "").finish();
-    read_all(recorder, &agent);
+    recorder.send(&agent, &format!("DELETE /leases/{UNKNOWN_ID}"), ORIGIN_HEADER, "").finish();
+    recorder.send(&agent, "GET /holder?name=campaign", ORIGIN_HEADER, "").finish();
+    record_common_routes(recorder, &agent);
 
     let lease = take(recorder, &agent, &json!({"name": "campaign"}));
     recorder.send_request(&agent, &format!("POST {lease}/keep"));
     post(recorder, &agent, &format!("{lease}/keep"), &json!({"waitMs": 1}));
-    read_all(recorder, &agent);
+    record_common_routes(recorder, &agent);
     recorder.send_request(&agent, "GET /status?election=campaign");
     post(recorder, &agent, "/leases", &json!({"name": "campaign", "onlyIfFree": true}));
     let chosen = format!("{JSON}quorate-lease-id: {CHOSEN_ID}\r\n");
@@ -74,7 +74,7 @@ pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]
     }
 }
 
-pub fn at_the_limit_and_ending(recorder: &Recorder, voters: &Voters) {
+pub fn record_limit_and_shutdown(recorder: &Recorder, voters: &Voters) {
     let agent = Launch::agent("two", voters.urls(), TTL).flag("--max-leases", "2").start();
     let lease = take(recorder, &agent, &json!({"name": "first", "waitMs": 20_000}));
     let second = take(recorder, &agent, &json!({"name": "second", "waitMs": 20_000}));
@@ -88,8 +88,8 @@ pub fn at_the_limit_and_ending(recorder: &Recorder, voters: &Voters) {
     another();
 }
 
-pub fn without_a_known_holder(recorder: &Recorder, voters: &Voters) {
+pub fn record_unknown_holder(recorder: &Recorder, voters: &Voters) {
     crate::leases::set_foreign_lock(voters, "foreign");
     recorder.send_request(&Launch::agent("three", voters.urls(), TTL).start(), "GET /holder?name=foreign");
-    recorder.send_request(&Launch::agent("four", NOWHERE, TTL).start(), "GET /holder?name=orders");
+    recorder.send_request(&Launch::agent("four", UNREACHABLE_VOTERS, TTL).start(), "GET /holder?name=orders");
 }

@@ -6,36 +6,36 @@ use serde_json::json;
 
 use super::{LONG_TTL, TTL, candidate, quorate};
 
-fn times(agent: &Agent, name: &str) -> usize {
+fn timestamp_count(agent: &Agent, name: &str) -> usize {
     let is_set =
         |line: &&str| line.starts_with(&format!("quorate_{name}_timestamp_seconds")) && !line.ends_with(" 0");
     agent.send_request("/metrics").1.lines().filter(is_set).count()
 }
 
 #[track_caller]
-fn exports(agent: &Agent, counted: usize, ignored: usize) {
+fn wait_for_churn_metrics(agent: &Agent, counted: usize, ignored: usize) {
     eventually(&format!("{} counts {counted} and ignores {ignored}", agent.identity), || {
-        (times(agent, "churn"), times(agent, "ignored_change")) == (counted, ignored)
+        (timestamp_count(agent, "churn"), timestamp_count(agent, "ignored_change")) == (counted, ignored)
             && (agent.metric("quorate_churn_term") > 0.0) == (counted > 0)
     });
 }
 
 #[track_caller]
-fn shows(voters: &Voters, column: &[&str]) {
+fn wait_for_churn_column(voters: &Voters, column: &[&str]) {
     eventually(&format!("the history shows {column:?}"), || {
         let table = quorate("history", voters, &[]).out;
         table.lines().skip(1).filter_map(|row| row.rsplit("  ").next()).eq(column.iter().copied())
     });
 }
 
-fn leading(agent: Agent) -> Agent {
+fn wait_until_leading(agent: Agent) -> Agent {
     eventually("it leads", || agent.leads());
     agent
 }
 
 fn standby_of(leader: &Agent, launch: Launch) -> Agent {
     let standby = launch.start();
-    eventually("it sees the leader", || standby.sees(&leader.identity));
+    eventually("it sees the leader", || standby.sees_leader(&leader.identity));
     standby
 }
 
@@ -51,92 +51,92 @@ fn without_history(identity: &str, voters: &Voters) -> Launch {
 
 #[test]
 fn a_rollout_is_ignored_and_the_eviction_after_it_counts() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let pod =
         |name, revision| Launch::new(name, voters.urls(), LONG_TTL).environment("POD_REVISION", revision);
-    let old = leading(pod("a", "1").start());
+    let old = wait_until_leading(pod("a", "1").start());
     let new = standby_of(&old, pod("b", "2"));
-    old.end();
-    exports(&new, 0, 1);
-    shows(&voters, &["- (rollout)", "-"]);
-    new.end();
+    old.terminate();
+    wait_for_churn_metrics(&new, 0, 1);
+    wait_for_churn_column(&voters, &["- (rollout)", "-"]);
+    new.terminate();
     let replacement = pod("c", "2").start();
-    exports(&replacement, 1, 1);
-    shows(&voters, &["- (rollout)", "1 (no rollout)", "-"]);
+    wait_for_churn_metrics(&replacement, 1, 1);
+    wait_for_churn_column(&voters, &["- (rollout)", "1 (no rollout)", "-"]);
     let history = quorate("history", &voters, &["--output=json"]).json();
     assert_eq!([&history[0]["churn"], &history[1]["churn"]], [0, 1]);
 }
 
 #[test]
 fn a_rollout_is_ignored_if_it_keeps_the_revision_of_the_trials() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let options = ["--revision=v1", "--workload=shop/deployment/web"];
     let pod = |name| {
         Launch::exec(name, voters.urls(), LONG_TTL, &options, &["sleep", "600"])
             .environment("POD_NAME", name)
             .environment("POD_NAMESPACE", "shop")
     };
-    leading(pod("web-7c9d5b6f48-bbbbb").start()).end();
-    let _new = leading(pod("web-5b6f487c9d-ccccc").start());
-    shows(&voters, &["- (rollout)", "-"]);
+    wait_until_leading(pod("web-7c9d5b6f48-bbbbb").start()).terminate();
+    let _new = wait_until_leading(pod("web-5b6f487c9d-ccccc").start());
+    wait_for_churn_column(&voters, &["- (rollout)", "-"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let restart = |agent: Agent, _| {
-        agent.end();
-        leading(candidate("a", &voters, LONG_TTL))
+        agent.terminate();
+        wait_until_leading(candidate("a", &voters, LONG_TTL))
     };
-    let agent = (0..3).fold(leading(candidate("a", &voters, LONG_TTL)), restart);
-    exports(&agent, 0, 3);
+    let agent = (0..3).fold(wait_until_leading(candidate("a", &voters, LONG_TTL)), restart);
+    wait_for_churn_metrics(&agent, 0, 3);
     let agent = (3..12).fold(agent, restart);
-    exports(&agent, 12, 0);
+    wait_for_churn_metrics(&agent, 12, 0);
     for server in &voters.servers {
         let erase = "return redis.call('DEL', unpack(redis.call('KEYS', '*history*')))";
         server.command(&["EVAL", erase, "0"]).unwrap();
     }
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
-    exports(&agent, 12, 1);
+    wait_for_churn_metrics(&agent, 12, 1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn crashes_count_without_a_history_and_the_successor_records_a_leader_that_wrote_nothing() {
-    let voters = Voters::experienced(3, TTL);
-    let first = leading(without_history("a", &voters).start());
+    let voters = Voters::warmed_up(3, TTL);
+    let first = wait_until_leading(without_history("a", &voters).start());
     let second = standby_of(&first, without_history("b", &voters));
     first.crash();
-    exports(&second, 1, 0);
+    wait_for_churn_metrics(&second, 1, 0);
     let third = standby_of(&second, Launch::new("c", voters.urls(), TTL));
     second.crash();
-    exports(&third, 1, 0);
-    shows(&voters, &["1 (an unlisted leader crashed before)"]);
+    wait_for_churn_metrics(&third, 1, 0);
+    wait_for_churn_column(&voters, &["1 (an unlisted leader crashed before)"]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_passive_cluster_reports_no_churn() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let pod = |name, cluster| Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", cluster);
-    leading(pod("web-7c9d5b6f48-bbbbb", "east").start()).end();
-    let active = leading(pod("web-7c9d5b6f48-ccccc", "east").start());
-    exports(&active, 1, 0);
-    shows(&voters, &["1 (no rollout)", "-"]);
+    wait_until_leading(pod("web-7c9d5b6f48-bbbbb", "east").start()).terminate();
+    let active = wait_until_leading(pod("web-7c9d5b6f48-ccccc", "east").start());
+    wait_for_churn_metrics(&active, 1, 0);
+    wait_for_churn_column(&voters, &["1 (no rollout)", "-"]);
     let passive = standby_of(&active, pod("web-7c9d5b6f48-ddddd", "west"));
     eventually("it has read the history", || {
-        times(&passive, "churn") + times(&passive, "ignored_change") > 0
+        timestamp_count(&passive, "churn") + timestamp_count(&passive, "ignored_change") > 0
     });
-    assert_eq!(times(&passive, "churn"), 0);
+    assert_eq!(timestamp_count(&passive, "churn"), 0);
     active.crash();
-    exports(&passive, 2, 0);
+    wait_for_churn_metrics(&passive, 2, 0);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_program_that_dies_behind_its_agent_counts() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("socket");
     let _agent = Launch::agent("a", voters.urls(), TTL).flag("--socket", socket.to_str().unwrap()).start();
@@ -144,5 +144,5 @@ fn a_program_that_dies_behind_its_agent_counts() {
     let campaign = json!({"name": "orders", "campaign": true, "waitMs": 50_000});
     client.take(&campaign).delete();
     let _never_renewed = client.take(&campaign);
-    shows(&voters, &["-", "1"]);
+    wait_for_churn_column(&voters, &["-", "1"]);
 }

@@ -5,12 +5,14 @@ use quorate_testkit::candidate::{Launch, Voters, count, eventually};
 use quorate_testkit::process;
 use serde_json::{Value, json};
 
-use super::{Done, LONG_TTL, NOTES, done, knows, led_by, quorate};
+use super::{
+    CliOutput, LONG_TTL, REQUESTS_KEY, quorate, run_cli, start_leader_and_standbys, wait_until_eligible,
+};
 
 const HISTORY: &str = "quorate:memory:notes:history";
 
 /// Puts notes before those of every voter, as commit a473ba2 stores them: name, text, and an end in an hour.
-fn prepend(voters: &Voters, key: &str, notes: impl Iterator<Item = (String, Value)>) {
+fn prepend_notes(voters: &Voters, key: &str, notes: impl Iterator<Item = (String, Value)>) {
     let end_ms = clock::now().wall_us / 1000 + 3_600_000;
     let notes: Vec<_> = notes.map(|(name, text)| json!([name, text.to_string(), end_ms])).collect();
     for server in &voters.servers {
@@ -20,31 +22,31 @@ fn prepend(voters: &Voters, key: &str, notes: impl Iterator<Item = (String, Valu
     }
 }
 
-fn tenants(count: usize, wish: &Value) -> impl Iterator<Item = (String, Value)> {
+fn tenant_pauses(count: usize, wish: &Value) -> impl Iterator<Item = (String, Value)> {
     (0..count).map(move |number| (format!("pause tenant-{number}"), json!({"number": 1, "wish": wish})))
 }
 
-fn about(election: &str, voters: &Voters, words: &[&str]) -> Done {
+fn run_for_election(election: &str, voters: &Voters, words: &[&str]) -> CliOutput {
     let mut line = process::quorate(words, voters.urls());
     line.args(["--election", election]).env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-    done(line)
+    run_cli(line)
 }
 
 #[test]
 #[ignore = "slow"]
 fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    assert_eq!(about("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
-    prepend(&voters, NOTES, tenants(250, &Value::Null));
-    let _candidates = led_by(&voters, LONG_TTL, ["a", "b"]);
-    let paused = about("billing", &voters, &["pause", "--for=1h"]);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    assert_eq!(run_for_election("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
+    prepend_notes(&voters, REQUESTS_KEY, tenant_pauses(250, &Value::Null));
+    let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    let paused = run_for_election("billing", &voters, &["pause", "--for=1h"]);
     assert_eq!(paused.code, Some(0), "{paused:?}");
-    knows(&voters, "b");
+    wait_until_eligible(&voters, "b");
     let switched = quorate("switchover", &voters, &["--to=b"]);
     assert_eq!(switched.code, Some(0), "{switched:?}");
     for election in ["reports", "billing"] {
         assert!(
-            about(election, &voters, &["status", "--output=json"]).json()["pause"].is_object(),
+            run_for_election(election, &voters, &["status", "--output=json"]).json()["pause"].is_object(),
             "{election}"
         );
     }
@@ -53,24 +55,28 @@ fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
 #[test]
 #[ignore = "slow"]
 fn the_most_pauses_can_be_extended_and_leave_room_for_a_switchover() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    prepend(&voters, NOTES, tenants(90, &json!({"by": "ann", "reason": null, "since": "", "until": ""})));
-    let _candidates = led_by(&voters, LONG_TTL, ["a", "b"]);
-    let refused = about("billing", &voters, &["pause", "--for=1h"]);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    prepend_notes(
+        &voters,
+        REQUESTS_KEY,
+        tenant_pauses(90, &json!({"by": "ann", "reason": null, "since": "", "until": ""})),
+    );
+    let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    let refused = run_for_election("billing", &voters, &["pause", "--for=1h"]);
     assert!(refused.code == Some(1) && refused.err.contains("at most 90 can be"), "{refused:?}");
-    assert_eq!(about("tenant-7", &voters, &["pause", "--for=2h"]).code, Some(0));
-    knows(&voters, "b");
+    assert_eq!(run_for_election("tenant-7", &voters, &["pause", "--for=2h"]).code, Some(0));
+    wait_until_eligible(&voters, "b");
     assert_eq!(quorate("switchover", &voters, &["--to=b"]).code, Some(0));
 }
 
 #[test]
 fn a_frequent_job_leaves_the_history_of_others() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let run = |election: &str| {
         let job = Launch::exec("host", voters.urls(), LONG_TTL, &["--on-exit=exit"], &["true"]);
-        assert_eq!(job.election(election).start().ended().0, Some(0));
+        assert_eq!(job.election(election).start().wait_for_exit().0, Some(0));
     };
-    let entries = |election| about(election, &voters, &["history", "--output=json"]).json();
+    let entries = |election| run_for_election(election, &voters, &["history", "--output=json"]).json();
     let record = |election: &str, terms: std::ops::Range<u64>| {
         let tenure = |term| {
             let time = "2026-01-02T03:04:05.000Z";
@@ -78,7 +84,7 @@ fn a_frequent_job_leaves_the_history_of_others() {
                 json!({"election": election, "identity": "host", "term": term, "from": time, "to": time});
             (format!("{term} {election}"), text)
         };
-        prepend(&voters, HISTORY, terms.rev().map(tenure));
+        prepend_notes(&voters, HISTORY, terms.rev().map(tenure));
     };
     record("backup", 1..3);
     record("every-minute", 1..101);
@@ -92,14 +98,14 @@ fn a_frequent_job_leaves_the_history_of_others() {
 
 #[test]
 fn a_process_that_starts_in_a_pause_warns_once() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     assert_eq!(quorate("pause", &voters, &["--for=1h", "--all"]).code, Some(0));
     let directory = tempfile::tempdir().unwrap();
     let names = directory.path().join("names");
     super::table::replace(&names, "shard-0");
     let launch = Launch::new("one", voters.urls(), LONG_TTL).without("--election=orders");
     let agent = launch.environment("QUORATE_ELECTION_FILE", names.to_str().unwrap()).start();
-    assert_eq!(agent.logged("paused: nobody leads")[0]["all"], true);
+    assert_eq!(agent.wait_for_log("paused: nobody leads")[0]["all"], true);
     super::table::replace(&names, "shard-{0..9}");
     eventually("the new ones are paused", || {
         agent.send_request("/leaderz?election=shard-9").1.contains("paused by")

@@ -5,10 +5,12 @@ use quorate_local_redis::RestartData;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, eventually};
 
-use super::{ANN, LONG_TTL, TTL, candidate, knows, led_by, quorate};
+use super::{
+    LONG_TTL, OPERATOR_PREFIX, TTL, candidate, quorate, start_leader_and_standbys, wait_until_eligible,
+};
 
 /// Waits for the present leader to be written down, and ends it.
-fn leads_and(voters: &Voters, agent: &Agent) {
+fn wait_until_in_history(voters: &Voters, agent: &Agent) {
     eventually("it leads", || agent.leads());
     eventually("it is written down", || {
         let history = quorate("history", voters, &["--output=json"]);
@@ -25,18 +27,18 @@ fn leads_and(voters: &Voters, agent: &Agent) {
 #[test]
 #[ignore = "slow"]
 fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     assert_eq!(quorate("history", &voters, &[]).out, "the voters have no leadership on record\n");
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
-    leads_and(&voters, &a);
-    assert_eq!(a.end().0, Some(0));
-    leads_and(&voters, &b);
+    let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
+    wait_until_in_history(&voters, &a);
+    assert_eq!(a.terminate().0, Some(0));
+    wait_until_in_history(&voters, &b);
     b.crash();
     let c = candidate("c", &voters, TTL);
-    leads_and(&voters, &c);
+    wait_until_in_history(&voters, &c);
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     assert_eq!(quorate("resume", &voters, &[]).code, Some(0));
-    leads_and(&voters, &c);
+    wait_until_in_history(&voters, &c);
 
     let reported = |history: &serde_json::Value| -> Vec<(String, Option<String>)> {
         let text = |value: &serde_json::Value| value.as_str().map(str::to_owned);
@@ -50,7 +52,7 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
     });
     let history = quorate("history", &voters, &["--output=json"]).json();
     let history = history.as_array().unwrap();
-    assert!(history[2]["by"].as_str().unwrap().starts_with(ANN), "{history:?}");
+    assert!(history[2]["by"].as_str().unwrap().starts_with(OPERATOR_PREFIX), "{history:?}");
     assert!(history[1]["nobodyLedMs"].as_f64().unwrap() < TEST_TIMEOUT.as_secs_f64() * 1e3, "{history:?}");
     for pair in history.windows(2) {
         assert!(pair[0]["term"].as_u64() < pair[1]["term"].as_u64());
@@ -67,7 +69,7 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
         assert_eq!(table.err.contains(&format!("\n{reason}: the ")), table.out.contains(reason), "{table:?}");
     }
 
-    assert_eq!(c.end().0, Some(0));
+    assert_eq!(c.terminate().0, Some(0));
     let reset = quorate("reset", &voters, &["--yes", "--ttl=3s"]);
     assert_eq!(reset.code, Some(0), "{reset:?}");
     eventually("nothing is left", || {
@@ -79,12 +81,12 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
 #[test]
 #[ignore = "slow"]
 fn a_planned_handover_is_never_called_an_expired_lease() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
-    leads_and(&voters, &a);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    wait_until_in_history(&voters, &a);
     for next in ["b", "a", "b"] {
         // The one that has just handed over may still be noted as doing so.
-        knows(&voters, next);
+        wait_until_eligible(&voters, next);
         assert_eq!(quorate("switchover", &voters, &["--to", next]).code, Some(0));
         let history = quorate("history", &voters, &["--output=json"]).json();
         let [last, ended] = [1, 2].map(|back| &history[history.as_array().unwrap().len() - back]);
@@ -105,11 +107,11 @@ fn a_planned_handover_is_never_called_an_expired_lease() {
 #[test]
 #[ignore = "slow"]
 fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
-    leads_and(&voters, &a);
+    let voters = Voters::warmed_up(3, TTL);
+    let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
+    wait_until_in_history(&voters, &a);
     a.signal(Signal::SIGSTOP);
-    leads_and(&voters, &b);
+    wait_until_in_history(&voters, &b);
     std::thread::sleep(TTL / 2);
     a.signal(Signal::SIGCONT);
     eventually("it says why", || {
@@ -128,9 +130,9 @@ fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
 /// As on a busy host.
 #[test]
 fn all_candidates_know_why_a_leadership_ended_also_if_that_is_written_down_late() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [a, b, c] = led_by(&voters, LONG_TTL, ["a", "b", "c"]);
-    leads_and(&voters, &a);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [a, b, c] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c"]);
+    wait_until_in_history(&voters, &a);
     a.resign(&["--for=1m"]);
     a.signal(Signal::SIGSTOP);
     // The others have read the history by then.
@@ -144,11 +146,11 @@ fn all_candidates_know_why_a_leadership_ended_also_if_that_is_written_down_late(
 #[test]
 #[ignore = "slow"]
 fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
-    let mut voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
-    leads_and(&voters, &a);
-    assert_eq!(a.end().0, Some(0));
-    leads_and(&voters, &b);
+    let mut voters = Voters::warmed_up(3, TTL);
+    let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
+    wait_until_in_history(&voters, &a);
+    assert_eq!(a.terminate().0, Some(0));
+    wait_until_in_history(&voters, &b);
     for server in &mut voters.servers {
         server.restart(RestartData::Empty).unwrap();
     }
@@ -161,9 +163,9 @@ fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
 #[test]
 #[ignore = "slow"]
 fn the_history_outlasts_a_pause_in_which_all_voters_are_restarted() {
-    let mut voters = Voters::experienced(3, TTL);
-    let [a, _b] = led_by(&voters, TTL, ["a", "b"]);
-    leads_and(&voters, &a);
+    let mut voters = Voters::warmed_up(3, TTL);
+    let [a, _b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
+    wait_until_in_history(&voters, &a);
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     eventually("it is written down", || a.status()["history"][0]["ended"] == "pause");
     for server in &mut voters.servers {

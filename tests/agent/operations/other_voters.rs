@@ -2,12 +2,15 @@
 
 use quorate_testkit::candidate::{Voters, eventually};
 
-use super::{LONG_TTL, done, has_wishes, led_by, line, line_at, quorate, slow_to_stop};
+use super::{
+    LONG_TTL, cli_command, cli_command_at, has_operator_requests, quorate, run_cli,
+    start_leader_and_standbys, start_slow_stopping_leader,
+};
 
 #[test]
 fn voters_under_other_names_are_refused_and_nothing_is_written() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let _candidates = led_by(&voters, LONG_TTL, ["a", "b"]);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     let misnamed =
         || ["x", "y", "z"].into_iter().zip(voters.urls()).map(|(name, (_, url))| (name, url)).collect();
     for (command, more) in [
@@ -19,11 +22,11 @@ fn voters_under_other_names_are_refused_and_nothing_is_written() {
         ("switchover", &["--to=b"]),
         ("history", &[]),
     ] {
-        let refused = done(line_at(command, misnamed(), more));
+        let refused = run_cli(cli_command_at(command, misnamed(), more));
         assert_eq!((refused.code, refused.out.as_str()), (Some(69), ""), "{command} {more:?}: {refused:?}");
         assert!(refused.err.contains("a,b,c") && refused.err.contains("are not the voters"), "{refused:?}");
     }
-    assert!(!voters.servers.iter().any(has_wishes));
+    assert!(!voters.servers.iter().any(has_operator_requests));
 }
 
 #[test]
@@ -39,19 +42,19 @@ fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
 #[test]
 #[ignore = "slow"]
 fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
-    let mut voters = Voters::experienced(3, LONG_TTL);
-    let (worker, _directory) = slow_to_stop("worker", &voters, LONG_TTL);
+    let mut voters = Voters::warmed_up(3, LONG_TTL);
+    let (worker, _directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let running = [&["--for=8s"][..], &["--for=8s", "--all"]].map(|more| {
-        let pause = line("pause", &voters, more);
-        std::thread::spawn(|| done(pause))
+        let pause = cli_command("pause", &voters, more);
+        std::thread::spawn(|| run_cli(pause))
     });
     eventually("both pauses are stored", || {
         voters.servers.iter().all(|server| {
-            let notes = server.command(&["GET", super::NOTES]).unwrap();
+            let notes = server.command(&["GET", super::REQUESTS_KEY]).unwrap();
             notes.contains(r#""pause""#) && notes.contains(r#""pause orders""#)
         })
     });
-    worker.logged("handing over");
+    worker.wait_for_log("handing over");
     voters.servers[..2].iter_mut().for_each(quorate_local_redis::LocalServer::kill);
     for command in running {
         let paused = command.join().unwrap();

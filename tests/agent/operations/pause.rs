@@ -3,15 +3,16 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{
-    Agent, LETTERS, Launch, Voters, boot, count, eventually, since, throughout,
+    Agent, Launch, VOTER_NAMES, Voters, boot_time, count, eventually, since, throughout,
 };
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::onlookers::LeaderSampler;
 use quorate_testkit::process;
 
 use super::{
-    ANN, LONG_TTL, TTL, candidate, done, has_wishes, knows, led_by, line, line_at, quorate, quorate_without,
-    slow_to_stop,
+    LONG_TTL, OPERATOR_PREFIX, TTL, candidate, cli_command, cli_command_at, has_operator_requests, quorate,
+    quorate_without_right, run_cli, start_leader_and_standbys, start_slow_stopping_leader,
+    wait_until_eligible,
 };
 
 #[test]
@@ -20,7 +21,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
     const TTL: Duration = Duration::from_secs(5);
     const REQUEST_TTL: Duration = Duration::from_secs(15);
     const REASON: &str = "upgrade of the database";
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let work = format!(
         "cd {} || exit 99; trap 'touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done",
@@ -30,11 +31,11 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
     let worker = worker.environment("QUORATE_CLUSTER", "east").start();
     eventually("it works", || directory.path().join("ready").exists());
     let standby = Launch::new("standby", voters.urls(), TTL).environment("QUORATE_CLUSTER", "west").start();
-    eventually("the standby sees it", || standby.sees("worker"));
-    let onlookers = Onlookers::watch(&[&worker, &standby]);
+    eventually("the standby sees it", || standby.sees_leader("worker"));
+    let sampler = LeaderSampler::watch(&[&worker, &standby]);
     let term = worker.term().unwrap();
 
-    let begun = boot();
+    let begun = boot_time();
     let paused = quorate("pause", &voters, &["--for=15s", "--reason", REASON]);
     assert!(paused.is_clean(), "{paused:?}");
     assert!(directory.path().join("stopped").exists(), "the work was asked to stop, and did");
@@ -42,7 +43,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
     let pause = &status["pause"];
     let text = |field: &str| pause[field].as_str().unwrap();
     assert!(
-        text("by").starts_with(ANN) && text("reason") == REASON && status["leader"].is_null(),
+        text("by").starts_with(OPERATOR_PREFIX) && text("reason") == REASON && status["leader"].is_null(),
         "{status}"
     );
     let details = format!("by {} until {}: {REASON}", text("by"), text("until"));
@@ -58,7 +59,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         assert!((agent.metric("quorate_paused_until_timestamp_seconds") - until).abs() < 0.1);
         assert_eq!(agent.code("/readyz"), 200, "it is able to take part, and will");
         assert!(agent.send_request("/leaderz").1.contains(&format!("not leading; paused {details}")));
-        let reported = agent.logged("paused: nobody leads");
+        let reported = agent.wait_for_log("paused: nobody leads");
         assert_eq!(reported.len(), 1);
         assert!(
             ["by", "reason", "until"].iter().all(|field| reported[0][field] == pause[field]),
@@ -77,13 +78,13 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         assert!(agent.metric("quorate_paused").abs() < 0.1);
         assert!(agent.metric("quorate_paused_until_timestamp_seconds").abs() < 0.1);
     }
-    onlookers.finish();
+    sampler.finish();
 }
 
 /// A job that does not wait: how it ended, and what it logged.
 fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
     let options = ["--acquire-timeout=0s", "--on-exit=exit", "--listen=127.0.0.1:0", "--ttl=5s"];
-    let output = line("exec", voters, &options)
+    let output = cli_command("exec", voters, &options)
         .env("QUORATE_TIMING_VOTER_TIMEOUT", "1s")
         .args(["--", "true"])
         .output()
@@ -94,7 +95,7 @@ fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
 #[test]
 #[ignore = "slow"]
 fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other() {
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     let first = candidate("first", &voters, TTL);
     eventually("a leader", || first.leads());
     let paused = quorate("pause", &voters, &["--for=1h"]);
@@ -102,9 +103,9 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
     assert!(!first.leads());
     for voter in 0..3 {
         voters.servers[voter].restart(RestartData::Empty).unwrap();
-        eventually("a candidate tells it of the pause", || has_wishes(&voters.servers[voter]));
+        eventually("a candidate tells it of the pause", || has_operator_requests(&voters.servers[voter]));
     }
-    assert_eq!(first.end().0, Some(0));
+    assert_eq!(first.terminate().0, Some(0));
     let second = candidate("second", &voters, TTL);
     eventually("it knows", || second.status()["phase"] == "paused");
     // Its voters can elect somebody again after a little more than one.
@@ -129,16 +130,16 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
 #[ignore = "slow"]
 fn standby_that_hears_of_a_pause_late_does_not_lead() {
     const TTL: Duration = Duration::from_secs(10);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("near", &voters, TTL);
     eventually("a leader", || leader.leads());
     let links: Vec<_> = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
-    let far = Launch::new("far", LETTERS.into_iter().zip(links.iter().map(Forwarder::url)), TTL).start();
-    eventually("the standby sees the leader", || far.sees("near"));
+    let far = Launch::new("far", VOTER_NAMES.into_iter().zip(links.iter().map(Forwarder::url)), TTL).start();
+    eventually("the standby sees the leader", || far.sees_leader("near"));
     eventually("the standby is ready", || far.code("/readyz?role=standby") == 200);
     links[2].cut();
     // Any wish of the key prefix lets it look. Then it waits for the silent voter, and hears nothing.
-    let other = done(process::quorate(&["pause", "--election=other", "--for=1h"], voters.urls()));
+    let other = run_cli(process::quorate(&["pause", "--election=other", "--for=1h"], voters.urls()));
     assert!(other.code == Some(0) && other.err.contains("nobody leads this election now"), "{other:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     eventually("it knows", || far.status()["phase"] == "paused");
@@ -148,9 +149,9 @@ fn standby_that_hears_of_a_pause_late_does_not_lead() {
 #[test]
 fn short_pause_stops_the_work_although_a_standby_is_silent() {
     const TTL: Duration = Duration::from_secs(10);
-    let voters = Voters::experienced(3, TTL);
-    let [leader, silent] = led_by(&voters, TTL, ["leader", "silent"]);
-    knows(&voters, "silent");
+    let voters = Voters::warmed_up(3, TTL);
+    let [leader, silent] = start_leader_and_standbys(&voters, TTL, ["leader", "silent"]);
+    wait_until_eligible(&voters, "silent");
     silent.signal(Signal::SIGSTOP);
     let paused = quorate("pause", &voters, &["--for=20s"]);
     assert!(paused.code == Some(0) && !leader.leads(), "{paused:?}");
@@ -161,8 +162,8 @@ fn short_pause_stops_the_work_although_a_standby_is_silent() {
 
 #[test]
 fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let _worker = slow_to_stop("worker", &voters, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let _worker = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let paused = quorate("pause", &voters, &["--for=1s"]);
     assert!(paused.code == Some(75) && paused.err.contains("the pause was over before"), "{paused:?}");
     assert!(paused.err.contains("If the leader runs an earlier version"), "{paused:?}");
@@ -170,10 +171,10 @@ fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
 
 #[test]
 fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let (worker, _directory) = slow_to_stop("worker", &voters, LONG_TTL);
-    let pause = line("pause", &voters, &["--for=1h"]);
-    let paused = std::thread::spawn(|| done(pause));
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let (worker, _directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);
+    let pause = cli_command("pause", &voters, &["--for=1h"]);
+    let paused = std::thread::spawn(|| run_cli(pause));
     eventually("it is being stopped", || count(&worker.log(), "handing over") == 1);
     assert_eq!(quorate("resume", &voters, &[]).code, Some(0));
     let paused = paused.join().unwrap();
@@ -182,7 +183,7 @@ fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
 
 #[test]
 fn resume_names_a_voter_that_has_missed_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     voters.stop(2..3);
     let resumed = quorate("resume", &voters, &[]);
@@ -191,7 +192,7 @@ fn resume_names_a_voter_that_has_missed_it() {
 
 #[test]
 fn a_second_pause_names_the_first_and_does_not_shorten_it() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let first = quorate("pause", &voters, &["--for=2h", "--reason=migration"]);
     let second = quorate("pause", &voters, &["--for=12s", "--reason=backup"]);
     assert!(
@@ -205,19 +206,19 @@ fn a_second_pause_names_the_first_and_does_not_shorten_it() {
 
 #[test]
 fn what_too_few_voters_take_is_reported() {
-    let voters = Voters::experienced(3, TTL);
-    let refused = quorate_without((2, "set"), "pause", &voters, &["--for=1h"]);
+    let voters = Voters::warmed_up(3, TTL);
+    let refused = quorate_without_right((2, "set"), "pause", &voters, &["--for=1h"]);
     assert!(refused.code == Some(69) && refused.err.contains("it may still take effect"), "{refused:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
-    let refused = quorate_without((2, "set"), "resume", &voters, &[]);
+    let refused = quorate_without_right((2, "set"), "resume", &voters, &[]);
     assert!(refused.code == Some(69) && refused.err.contains("may not see it; try again"), "{refused:?}");
-    let unsure = quorate_without((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
+    let unsure = quorate_without_right((2, "hscan"), "pause", &voters, &["--for=1h", "--all"]);
     assert!(unsure.code == Some(75) && unsure.err.contains("work may still be stopping"), "{unsure:?}");
 }
 
 #[test]
 fn what_cannot_be_done_changes_nothing_and_is_reported() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let agent = candidate("agent", &voters, LONG_TTL);
     eventually("a leader", || agent.leads());
     let term = agent.term();
@@ -234,7 +235,7 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
             && reported.contains("did you mean orders?"),
         "{reported}"
     );
-    assert!(!voters.servers.iter().any(has_wishes));
+    assert!(!voters.servers.iter().any(has_operator_requests));
 
     for (more, reported) in [
         (&[][..], "--for <DURATION>"),
@@ -248,13 +249,13 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
     let refused = quorate("pause", &voters, &["--for=1h"]);
     assert!(refused.code == Some(69) && refused.err.contains("fewer than a quorum"), "{refused:?}");
     voters.resume(0..2);
-    assert!(!voters.servers.iter().any(has_wishes));
+    assert!(!voters.servers.iter().any(has_operator_requests));
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_pause_of_all_elections_ends_with_resume_of_all() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let agents = ["orders", "reports"]
         .map(|name| Launch::new("agent", voters.urls(), LONG_TTL).election(name).start());
     for agent in &agents {
@@ -293,7 +294,7 @@ fn a_pause_of_all_elections_ends_with_resume_of_all() {
 fn a_new_candidate_does_not_ask_retired_voters_whether_there_is_a_pause() {
     // Empty, so that they do not show that they are retired.
     let mut former = Voters::new(3);
-    let present = Voters::experienced(3, LONG_TTL);
+    let present = Voters::warmed_up(3, LONG_TTL);
     for (server, name) in present.servers.iter().zip(["d", "e", "f"]) {
         server.command(&["HSET", "quorate:memory", ":voters", "3 d,e,f", ":voter", name]).unwrap();
     }
@@ -301,7 +302,7 @@ fn a_new_candidate_does_not_ask_retired_voters_whether_there_is_a_pause() {
         present.servers.iter().map(|server| Forwarder::slow(server.port(), Duration::from_millis(30)));
     let links: Vec<_> = links.collect();
     let urls = || ["d", "e", "f"].into_iter().zip(links.iter().map(Forwarder::url)).collect::<Vec<_>>();
-    assert_eq!(done(line_at("pause", urls(), &["--for=1h"])).code, Some(0));
+    assert_eq!(run_cli(cli_command_at("pause", urls(), &["--for=1h"])).code, Some(0));
     former.servers[2].kill();
     // So the retired voters are the first majority to answer, and a read of all takes long.
     links[2].cut();

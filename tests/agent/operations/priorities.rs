@@ -1,5 +1,5 @@
 use quorate_host::clock;
-use quorate_testkit::candidate::{Launch, Voters, count, eventually, lines};
+use quorate_testkit::candidate::{Launch, Voters, count, eventually, log_lines};
 use serde_json::{Value, json};
 
 use super::TTL;
@@ -7,7 +7,7 @@ use super::TTL;
 /// One that crashes just when it could take over has a note, too, also while its next process is there.
 #[test]
 fn a_leader_hands_over_only_to_a_candidate_that_goes_on_saying_that_it_is_there() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("low", voters.urls(), TTL).start();
     eventually("it leads", || agent.leads());
     let say = |heartbeats: &[(&str, u64)]| {
@@ -29,5 +29,5 @@ fn a_leader_hands_over_only_to_a_candidate_that_goes_on_saying_that_it_is_there(
     }
     say(&[("crashed", 7), ("started", 2)]);
     eventually("it hands over", hands_over);
-    assert_eq!(lines(&agent.log(), "handing over")[0]["cause"], "failback");
+    assert_eq!(log_lines(&agent.log(), "handing over")[0]["cause"], "failback");
 }

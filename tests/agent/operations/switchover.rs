@@ -4,23 +4,28 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::candidate::{
+    Agent, Launch, Voters, boot_time, eventually, log_lines, since, throughout,
+};
+use quorate_testkit::onlookers::LeaderSampler;
 
-use super::{ANN, LONG_TTL, NOTES, candidate, done, has_wishes, knows, led_by, line, quorate, slow_to_stop};
+use super::{
+    LONG_TTL, OPERATOR_PREFIX, REQUESTS_KEY, candidate, cli_command, has_operator_requests, quorate, run_cli,
+    start_leader_and_standbys, start_slow_stopping_leader, wait_until_eligible,
+};
 
 #[test]
 #[ignore = "slow"]
 fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
-    let voters = Voters::experienced(5, LONG_TTL);
-    let agents = led_by(&voters, LONG_TTL, ["a", "b", "c", "d"]);
-    let onlookers = Onlookers::watch(&agents.each_ref());
+    let voters = Voters::warmed_up(5, LONG_TTL);
+    let agents = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c", "d"]);
+    let sampler = LeaderSampler::watch(&agents.each_ref());
     // An onlooker may miss a short leadership.
     let mut terms = vec![agents[0].term().unwrap()];
     let mut before = "a".to_owned();
     for next in ["c", "b", "d", "a"] {
-        knows(&voters, next);
-        let begun = boot();
+        wait_until_eligible(&voters, next);
+        let begun = boot_time();
         let done = quorate("switchover", &voters, &["--to", next]);
         assert!(since(begun) < LONG_TTL / 2, "{:?}", since(begun));
         assert!(done.is_clean(), "{done:?}");
@@ -31,21 +36,21 @@ fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
         assert!(done.out.starts_with(&reported) && done.out.contains("; nobody led for "), "{done:?}");
         next.clone_into(&mut before);
     }
-    let seen = onlookers.finish();
-    terms.extend(seen.iter().filter_map(|yes| yes.term));
+    let seen = sampler.finish();
+    terms.extend(seen.iter().filter_map(|sample| sample.term));
     terms.sort_unstable();
     terms.dedup();
     assert_eq!(terms.len(), 5, "nobody led in between");
-    let handed_over = agents[0].logged("handing over");
+    let handed_over = agents[0].wait_for_log("handing over");
     assert_eq!((handed_over.len(), &handed_over[0]["cause"]), (1, &"switchover".into()));
-    assert!(handed_over[0]["by"].as_str().unwrap().starts_with(ANN));
+    assert!(handed_over[0]["by"].as_str().unwrap().starts_with(OPERATOR_PREFIX));
 }
 
 #[test]
 fn programs_are_told_who_led_and_who_leads() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
-    knows(&voters, "b");
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    wait_until_eligible(&voters, "b");
     let done = quorate("switchover", &voters, &["--to=b", "--output=json"]);
     let report = done.json();
     assert_eq!(
@@ -56,7 +61,7 @@ fn programs_are_told_who_led_and_who_leads() {
     assert!(report["nobodyLedMs"].as_f64().unwrap() < 5_000.0, "{report}");
     assert!(b.leads() && !a.leads());
     let is_over =
-        |server: &LocalServer| server.command(&["GET", NOTES]).unwrap().contains(r#"\"wish\":null"#);
+        |server: &LocalServer| server.command(&["GET", REQUESTS_KEY]).unwrap().contains(r#"\"wish\":null"#);
     eventually("the next election is free for all", || voters.servers.iter().all(is_over));
     let again = quorate("switchover", &voters, &["--to=b"]);
     assert_eq!((again.code, again.out.as_str()), (Some(0), "election orders: b leads already\n"));
@@ -67,37 +72,37 @@ fn programs_are_told_who_led_and_who_leads() {
 #[ignore = "slow"]
 fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_says_so() {
     const TTL: Duration = Duration::from_secs(5);
-    let voters = Voters::experienced(3, TTL);
-    let (a, directory) = slow_to_stop("a", &voters, TTL);
+    let voters = Voters::warmed_up(3, TTL);
+    let (a, directory) = start_slow_stopping_leader("a", &voters, TTL);
     let [b, c] = ["b", "c"].map(|identity| candidate(identity, &voters, TTL));
-    knows(&voters, "b");
-    knows(&voters, "c");
-    let onlookers = Onlookers::watch(&[&a, &c]);
-    let switchover = line("switchover", &voters, &["--to=b"]);
-    let switching = std::thread::spawn(|| done(switchover));
-    eventually("the work is being stopped", || !lines(&a.log(), "handing over").is_empty());
+    wait_until_eligible(&voters, "b");
+    wait_until_eligible(&voters, "c");
+    let sampler = LeaderSampler::watch(&[&a, &c]);
+    let switchover = cli_command("switchover", &voters, &["--to=b"]);
+    let switching = std::thread::spawn(|| run_cli(switchover));
+    eventually("the work is being stopped", || !log_lines(&a.log(), "handing over").is_empty());
     b.signal(Signal::SIGSTOP);
     std::fs::write(directory.path().join("stop"), "").unwrap();
     let done = switching.join().unwrap();
     b.signal(Signal::SIGCONT);
     assert!(done.code == Some(75) && done.out.contains("b did not take over in time: "), "{done:?}");
     assert!(a.leads() || c.leads());
-    onlookers.finish();
+    sampler.finish();
 }
 
 /// It was able until the voters had the wish. The leader reads that later.
 #[test]
 fn a_leader_whose_chosen_successor_has_dropped_out_stays_and_the_command_says_so() {
     const TTL: Duration = Duration::from_secs(20);
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
-    knows(&voters, "b");
+    let voters = Voters::warmed_up(3, TTL);
+    let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
+    wait_until_eligible(&voters, "b");
     let term = a.term();
     a.signal(Signal::SIGSTOP);
-    let switchover = line("switchover", &voters, &["--to=b"]);
-    let switching = std::thread::spawn(|| done(switchover));
-    eventually("the voters have it", || voters.servers.iter().all(has_wishes));
-    assert_eq!(b.end().0, Some(0));
+    let switchover = cli_command("switchover", &voters, &["--to=b"]);
+    let switching = std::thread::spawn(|| run_cli(switchover));
+    eventually("the voters have it", || voters.servers.iter().all(has_operator_requests));
+    assert_eq!(b.terminate().0, Some(0));
     a.signal(Signal::SIGCONT);
     let done = switching.join().unwrap();
     assert!(done.code == Some(75) && done.err.contains("b has dropped out"), "{done:?}");
@@ -106,10 +111,10 @@ fn a_leader_whose_chosen_successor_has_dropped_out_stays_and_the_command_says_so
 
 /// The code, and the whole answer.
 fn post(agent: &Agent, path: &str) -> (u16, String) {
-    quorate_testkit::candidate::response(posted(agent, path)).unwrap()
+    quorate_testkit::candidate::response(send_post(agent, path)).unwrap()
 }
 
-fn posted(agent: &Agent, path: &str) -> TcpStream {
+fn send_post(agent: &Agent, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect(agent.address).unwrap();
     stream.set_read_timeout(Some(quorate_testkit::TEST_TIMEOUT * 2)).unwrap();
     write!(stream, "POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").unwrap();
@@ -119,27 +124,27 @@ fn posted(agent: &Agent, path: &str) -> TcpStream {
 /// Or it would happen when nobody expects it any more.
 #[test]
 fn a_switchover_whose_client_has_gone_does_not_begin() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
-    knows(&voters, "b");
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    wait_until_eligible(&voters, "b");
     let term = a.term();
     b.signal(Signal::SIGSTOP);
-    let request = posted(&a, "/switchover?to=b");
-    eventually("it waits for the response of b", || !lines(&a.log(), "asked to switch over").is_empty());
+    let request = send_post(&a, "/switchover?to=b");
+    eventually("it waits for the response of b", || !log_lines(&a.log(), "asked to switch over").is_empty());
     // To drop it would not close it while a child of another test is between fork and exec.
     request.shutdown(Shutdown::Both).unwrap();
     // The next request is heard after the end of that one.
     assert_eq!(a.code("/healthz"), 200);
     b.signal(Signal::SIGCONT);
-    knows(&voters, "b");
+    wait_until_eligible(&voters, "b");
     throughout(Duration::from_secs(1), || assert_eq!((a.leads(), a.term()), (true, term)));
 }
 
 #[test]
 fn any_candidate_takes_a_switchover_over_http() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [a, b, c] = led_by(&voters, LONG_TTL, ["a", "b", "c"]);
-    knows(&voters, "b");
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [a, b, c] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c"]);
+    wait_until_eligible(&voters, "b");
     let (code, response) = post(&c, "/switchover?to=b&dryRun=true");
     assert!(
         code == 200 && response.contains("b is able to lead, and would take over from a, term "),
@@ -164,12 +169,12 @@ fn any_candidate_takes_a_switchover_over_http() {
 
 #[test]
 fn switchover_ignores_the_status_of_a_crashed_namesake() {
-    let voters = Voters::experienced(3, LONG_TTL);
-    let [_leader, crashed] = led_by(&voters, LONG_TTL, ["a", "b"]);
-    knows(&voters, "b");
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let [_leader, crashed] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
+    wait_until_eligible(&voters, "b");
     crashed.signal(Signal::SIGKILL);
     let restarted = candidate("b", &voters, LONG_TTL);
-    eventually("it sees the leader", || restarted.sees("a"));
+    eventually("it sees the leader", || restarted.sees_leader("a"));
     let switched = quorate("switchover", &voters, &["--to=b"]);
     assert!(switched.code == Some(0) && restarted.leads(), "{switched:?}");
 }

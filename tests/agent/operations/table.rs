@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process;
 use serde_json::Value;
 
-use super::{Done, LONG_TTL, done};
+use super::{CliOutput, LONG_TTL, run_cli};
 
 /// What an operator's commands are configured with.
 #[derive(Clone)]
@@ -24,19 +24,19 @@ impl Operator {
         Self { voters: voters.urls(), former: None, election }
     }
 
-    fn about(&self, election: &'static str) -> Self {
+    fn for_election(&self, election: &'static str) -> Self {
         Self { election, ..self.clone() }
     }
 
-    fn run(&self, words: &[&str]) -> Done {
+    fn run(&self, words: &[&str]) -> CliOutput {
         let mut line = process::quorate(words, self.voters.clone());
         line.args(["--election", self.election]).env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
         line.envs(self.former.iter().map(|former| ("QUORATE_FORMER_VOTERS", former)));
-        done(line)
+        run_cli(line)
     }
 
     #[track_caller]
-    fn ends_with(&self, code: i32, words: &[&str]) -> Done {
+    fn run_expecting(&self, code: i32, words: &[&str]) -> CliOutput {
         let done = self.run(words);
         assert_eq!(done.code, Some(code), "{words:?}: {done:?}");
         done
@@ -44,17 +44,17 @@ impl Operator {
 
     #[track_caller]
     fn json(&self, words: &[&str]) -> Value {
-        self.ends_with(0, &[words, &["--output=json"]].concat()).json()
+        self.run_expecting(0, &[words, &["--output=json"]].concat()).json()
     }
 
-    fn switches_over(&self, to: &str) {
+    fn switch_over(&self, to: &str) {
         eventually("it is able", || self.run(&["switchover", "--dry-run", "--to", to]).code == Some(0));
         assert_eq!(self.json(&["switchover", "--to", to])["leader"]["identity"], to);
     }
 
     /// Waits until the history has a leadership of each of these candidates that ended so.
     #[track_caller]
-    fn finds_ends(&self, ends: &[(&str, &str)]) {
+    fn wait_for_end_reasons(&self, ends: &[(&str, &str)]) {
         eventually("the history has the ends", || {
             let history = self.json(&["history"]);
             ends.iter().all(|(identity, ended)| {
@@ -68,22 +68,24 @@ impl Operator {
     }
 
     /// Every row, on an election that `a` leads. `works` says whether the work of a candidate runs for it.
-    fn goes_through_the_rows(&self, [a, b]: &[Agent; 2], works: impl Fn(&Agent) -> bool) {
+    fn assert_all_commands_work(&self, [a, b]: &[Agent; 2], works: impl Fn(&Agent) -> bool) {
         eventually("the preferred one works", || works(a));
         assert_eq!(self.json(&["status"])["leader"]["identity"], "a");
-        assert!(self.ends_with(0, &["wait", "--timeout=0"]).out.starts_with("a "));
+        assert!(self.run_expecting(0, &["wait", "--timeout=0"]).out.starts_with("a "));
 
-        self.switches_over("b");
+        self.switch_over("b");
         assert!(!works(a));
         eventually("the chosen one works", || works(b));
 
         for all in [&[][..], &["--all"]] {
-            self.ends_with(0, &[&["pause", "--for=1h"], all].concat());
+            self.run_expecting(0, &[&["pause", "--for=1h"], all].concat());
             assert!(!works(a) && !works(b));
             assert!(self.json(&["status"])["pause"].is_object());
-            self.ends_with(75, &["wait", "--timeout=0"]);
-            self.ends_with(1, &["switchover", "--to=a"]);
-            eventually("the voters know that the preferred one is able", || self.has_ended_its_handover());
+            self.run_expecting(75, &["wait", "--timeout=0"]);
+            self.run_expecting(1, &["switchover", "--to=a"]);
+            eventually("the voters know that the preferred one is able", || {
+                self.all_candidates_are_eligible()
+            });
             assert_eq!(self.json(&[&["resume"], all].concat())["leader"].is_object(), all.is_empty());
             eventually("the preferred one works again", || works(a));
         }
@@ -91,10 +93,10 @@ impl Operator {
         a.resign(&["--for=1h"]);
         assert!(!works(a));
         eventually("the other one works", || works(b));
-        self.finds_ends(&[("a", "switchover"), ("b", "pause"), ("a", "pause"), ("a", "resigned")]);
+        self.wait_for_end_reasons(&[("a", "switchover"), ("b", "pause"), ("a", "pause"), ("a", "resigned")]);
     }
 
-    fn has_ended_its_handover(&self) -> bool {
+    fn all_candidates_are_eligible(&self) -> bool {
         self.json(&["status"])["candidates"].as_array().unwrap().iter().all(|one| one["unable"].is_null())
     }
 }
@@ -102,7 +104,7 @@ impl Operator {
 /// Starts `a`, and `b` once `a` leads.
 fn candidates(operator: &Operator, launch: impl Fn(&str) -> Launch) -> [Agent; 2] {
     let a = launch("a").environment("QUORATE_PRIORITY", "100").start();
-    operator.ends_with(0, &["wait", "--leader=a", "--timeout=1m"]);
+    operator.run_expecting(0, &["wait", "--leader=a", "--timeout=1m"]);
     [a, launch("b").start()]
 }
 
@@ -118,33 +120,33 @@ pub(super) fn replace(file: &Path, names: &str) {
 }
 
 #[test]
-fn one_election() {
-    let voters = Voters::experienced(3, LONG_TTL);
+fn commands_work_on_single_election() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");
     let both = candidates(&operator, |identity| Launch::new(identity, voters.urls(), LONG_TTL));
-    operator.goes_through_the_rows(&both, Agent::leads);
+    operator.assert_all_commands_work(&both, Agent::leads);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn a_set() {
-    let voters = Voters::experienced(3, LONG_TTL);
+fn commands_work_on_set() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "shard-1");
-    let of_set = operator.about("shard-{0..2}");
+    let of_set = operator.for_election("shard-{0..2}");
     let both = candidates(&operator, |identity| {
         Launch::new(identity, voters.urls(), LONG_TTL).election(of_set.election)
     });
-    assert_eq!(of_set.ends_with(0, &["wait", "--timeout=1m"]).out, "3 elections have a leader\n");
+    assert_eq!(of_set.run_expecting(0, &["wait", "--timeout=1m"]).out, "3 elections have a leader\n");
     assert_eq!(of_set.json(&["status"])["leaders"][0]["elections"].as_array().unwrap().len(), 3);
     for words in [&["pause", "--for=1h"][..], &["resume"], &["switchover", "--to=b"], &["history"]] {
-        assert!(of_set.ends_with(64, words).err.contains("name one by --election"));
+        assert!(of_set.run_expecting(64, words).err.contains("name one by --election"));
     }
-    let term = || operator.about("shard-0").json(&["status"])["term"].clone();
+    let term = || operator.for_election("shard-0").json(&["status"])["term"].clone();
     let before = term();
     operator.json(&["pause", "--for=1h"]);
     operator.json(&["resume"]);
     assert_eq!(term(), before, "the other names go on");
-    operator.goes_through_the_rows(&both, leads("shard-1"));
+    operator.assert_all_commands_work(&both, leads("shard-1"));
 }
 
 /// More than one batch of polls.
@@ -152,15 +154,15 @@ fn a_set() {
 #[ignore = "takes long"]
 fn a_pause_of_all_waits_for_each_election_of_a_large_set() {
     const TTL: Duration = Duration::from_secs(30);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let operator = Operator::new(&voters, "shard-{0..449}");
     let _set = Launch::new("a", voters.urls(), TTL).election(operator.election).start();
-    operator.ends_with(0, &["wait", "--timeout=1m"]);
+    operator.run_expecting(0, &["wait", "--timeout=1m"]);
     let work = ["sh", "-c", "trap '' TERM; exec sleep 1000"];
     let slow = Launch::exec("slow", voters.urls(), TTL, &[], &work).election("tail");
     let slow = slow.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "5s").start();
-    slow.logged("command started");
-    operator.ends_with(0, &["pause", "--all", "--for=1h"]);
+    slow.wait_for_log("command started");
+    operator.run_expecting(0, &["pause", "--all", "--for=1h"]);
     assert!(
         voters
             .servers
@@ -174,7 +176,7 @@ fn a_pause_of_all_waits_for_each_election_of_a_large_set() {
 #[test]
 #[ignore = "takes long"]
 fn a_set_whose_names_change() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let directory = tempfile::tempdir().unwrap();
     let names = directory.path().join("names");
     replace(&names, "removed\nkept");
@@ -183,25 +185,25 @@ fn a_set_whose_names_change() {
         let launch = Launch::new(identity, voters.urls(), LONG_TTL).without("--election=orders");
         launch.environment("QUORATE_ELECTION_FILE", names.to_str().unwrap())
     });
-    let added = removed.about("added");
-    assert!(added.ends_with(0, &["pause", "--for=1h"]).err.contains("nobody leads this election now"));
+    let added = removed.for_election("added");
+    assert!(added.run_expecting(0, &["pause", "--for=1h"]).err.contains("nobody leads this election now"));
     replace(&names, "kept\nadded");
     for agent in &both {
         eventually("it starts paused", || {
             agent.send_request("/leaderz?election=added").1.contains("paused by")
         });
     }
-    removed.ends_with(75, &["wait", "--timeout=0"]);
-    removed.ends_with(1, &["switchover", "--to=b"]);
+    removed.run_expecting(75, &["wait", "--timeout=0"]);
+    removed.run_expecting(1, &["switchover", "--to=b"]);
     eventually("its history stays", || removed.json(&["history"])[0]["to"].is_string());
     assert!(added.json(&["resume"])["leader"].is_object());
-    added.goes_through_the_rows(&both, leads("added"));
+    added.assert_all_commands_work(&both, leads("added"));
 }
 
 #[test]
 #[ignore = "slow"]
-fn slots() {
-    let voters = Voters::experienced(3, LONG_TTL);
+fn commands_work_on_slots() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");
     let directory = tempfile::tempdir().unwrap();
     let file = |identity: &str| directory.path().join(identity);
@@ -220,30 +222,30 @@ fn slots() {
     let b = start("b");
     eventually("it has the second slot", || slot("b") == Some(1));
     assert_eq!(operator.json(&["status"])["leader"]["identity"], "a");
-    assert!(operator.ends_with(0, &["wait", "--timeout=0"]).out.starts_with("a "));
+    assert!(operator.run_expecting(0, &["wait", "--timeout=0"]).out.starts_with("a "));
 
-    assert!(operator.ends_with(1, &["switchover", "--to=b"]).err.contains("it holds slot 1"));
+    assert!(operator.run_expecting(1, &["switchover", "--to=b"]).err.contains("it holds slot 1"));
     let c = start("c");
-    operator.switches_over("c");
+    operator.switch_over("c");
     eventually("it has the first slot", || slot("c") == Some(0));
     assert_eq!((slot("a"), slot("b")), (None, Some(1)));
-    a.end();
+    a.terminate();
 
-    operator.ends_with(0, &["pause", "--for=1h"]);
+    operator.run_expecting(0, &["pause", "--for=1h"]);
     assert_eq!((slot("b"), slot("c")), (None, None));
     // The other one campaigns only for the slot that it had.
-    c.end();
+    c.terminate();
     assert_eq!(operator.json(&["resume"])["leader"]["identity"], "b");
     eventually("it works again", || slot("b").is_some());
     b.resign(&["--for=1h"]);
     assert_eq!(slot("b"), None);
-    operator.finds_ends(&[("a", "switchover"), ("b", "pause"), ("c", "pause"), ("b", "resigned")]);
+    operator.wait_for_end_reasons(&[("a", "switchover"), ("b", "pause"), ("c", "pause"), ("b", "resigned")]);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn roles() {
-    let voters = Voters::experienced(3, LONG_TTL);
+fn commands_work_with_roles() {
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let operator = Operator::new(&voters, "orders");
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().display();
@@ -255,10 +257,10 @@ fn roles() {
     });
     let is_promoted = |agent: &Agent| directory.path().join(&agent.identity).exists();
     for next in [&both[1], &both[0]] {
-        operator.switches_over(&next.identity);
+        operator.switch_over(&next.identity);
         assert!(is_promoted(next), "a switchover waits for the promotion");
     }
-    operator.goes_through_the_rows(&both, is_promoted);
+    operator.assert_all_commands_work(&both, is_promoted);
     assert_eq!(
         fs::read_to_string(directory.path().join("starts")).unwrap().lines().count(),
         2,
@@ -269,7 +271,7 @@ fn roles() {
 #[test]
 #[ignore = "takes long"]
 fn a_change_of_voters() {
-    let former = Voters::experienced(3, LONG_TTL);
+    let former = Voters::warmed_up(3, LONG_TTL);
     let present = Voters::new(3);
     let old = Operator::new(&former, "orders");
     let urls = ["d", "e", "f"].into_iter().zip(present.urls()).map(|(name, (_, url))| (name, url));
@@ -282,14 +284,14 @@ fn a_change_of_voters() {
 
     // No candidate of this election runs during the change.
     let job = Launch::new("job", former.urls(), LONG_TTL).election("backup").start();
-    eventually("it is recorded", || old.about("backup").json(&["history"])[0]["identity"] == "job");
-    job.end();
+    eventually("it is recorded", || old.for_election("backup").json(&["history"])[0]["identity"] == "job");
+    job.terminate();
 
     let both = candidates(&with_both, launch);
-    with_both.goes_through_the_rows(&both, Agent::leads);
-    with_both.ends_with(0, &["pause", "--for=1h"]);
-    with_both.ends_with(0, &["change-voters", "--yes", "--timeout=1m"]);
-    assert_eq!(new.about("backup").json(&["history"])[0]["identity"], "job");
+    with_both.assert_all_commands_work(&both, Agent::leads);
+    with_both.run_expecting(0, &["pause", "--for=1h"]);
+    with_both.run_expecting(0, &["change-voters", "--yes", "--timeout=1m"]);
+    assert_eq!(new.for_election("backup").json(&["history"])[0]["identity"], "job");
 
     for words in [
         &["resume"][..],
@@ -298,16 +300,16 @@ fn a_change_of_voters() {
         &["switchover", "--to=a"],
         &["history"],
     ] {
-        assert!(old.ends_with(69, words).err.contains("the voters have been changed to d,e,f"));
+        assert!(old.run_expecting(69, words).err.contains("the voters have been changed to d,e,f"));
     }
-    old.ends_with(69, &["status"]);
-    old.ends_with(69, &["wait", "--timeout=0"]);
+    old.run_expecting(69, &["status"]);
+    old.run_expecting(69, &["wait", "--timeout=0"]);
     for agent in both {
-        agent.end();
+        agent.terminate();
     }
     drop(former);
     let a = launch("a").environment("QUORATE_PRIORITY", "100").start();
     assert!(new.json(&["resume"])["pause"].is_object(), "the pause has outlasted the change");
     eventually("it leads", || a.leads());
-    with_both.goes_through_the_rows(&[a, launch("b").start()], Agent::leads);
+    with_both.assert_all_commands_work(&[a, launch("b").start()], Agent::leads);
 }

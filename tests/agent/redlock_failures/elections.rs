@@ -7,13 +7,13 @@ use super::LONG_TTL;
 /// One voter down makes acquisition fail and orphans the keys on the others: redlock-rs, redlock-py.
 #[test]
 fn with_one_voter_down_from_the_start_a_leader_is_elected_and_leaves_no_key_behind() {
-    let mut voters = Voters::experienced(5, LONG_TTL);
+    let mut voters = Voters::warmed_up(5, LONG_TTL);
     voters.servers[0].kill();
     let only = Launch::new("only", voters.urls(), LONG_TTL).start();
     eventually("the four others held", || only.holds(4));
     assert!(only.leads());
     assert!(only.metric("quorate_voter_errors_total{voter=\"a\",kind=\"refused\"}") >= 1.0);
-    let (code, log) = only.end();
+    let (code, log) = only.terminate();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
     for server in &voters.servers[1..] {
         // A release waits for a quorum only. A record does not end by itself.

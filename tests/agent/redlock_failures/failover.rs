@@ -1,10 +1,10 @@
 //! A voter that is a primary with a replica behind one address, failed over to a replica that lost the last writes.
 
 use quorate_testkit::candidate::{
-    FORMER_TERM, count, eventually, field, has_lease, is_held, leader_and_standby, record,
+    SEEDED_TERM, count, eventually, has_lease, is_held, leader_and_standby, memory_field, record,
 };
-use quorate_testkit::failover::{World, version};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::failover::{FailoverFixture, version};
+use quorate_testkit::onlookers::LeaderSampler;
 
 use super::TTL;
 
@@ -12,56 +12,59 @@ use super::TTL;
 #[test]
 #[ignore = "slow"]
 fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
-    let world = World::new(3, 1, TTL);
-    let [leader, standby] = leader_and_standby(|name| world.launch(name));
+    let fixture = FailoverFixture::new(3, 1, TTL);
+    let [leader, standby] = leader_and_standby(|name| fixture.launch(name));
     let term = leader.term();
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
-    let primary = &world.voters.servers[0];
-    let replica = &world.replicas[0];
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
+    let primary = &fixture.voters.servers[0];
+    let replica = &fixture.replicas[0];
 
-    world.split(0);
+    fixture.split(0);
     let then = version(replica);
     eventually("the replica misses two renewals", || version(primary) >= then + 2);
-    world.fail_over(0);
+    fixture.fail_over(0);
     eventually("the replica rejoined and is held", || {
         has_lease(replica) && is_held(replica) && leader.holds(3)
     });
     assert_eq!(leader.term(), term);
 
-    world.split_back(0);
+    fixture.promote_old_primary(0);
     let then = version(primary);
     eventually("the old primary misses two renewals", || version(replica) >= then + 2);
-    world.fail_back(0);
+    fixture.fail_back(0);
     eventually("the old primary is renewed", || version(primary) >= 2 && has_lease(primary));
     eventually("it forgot, although it is the same process", || {
         leader.metric("quorate_voter_amnesia_total{voter=\"a\"}") >= 2.0
     });
     eventually("all three held", || leader.holds(3));
 
-    let seen = onlookers.finish();
-    assert!(seen.iter().all(|yes| yes.identity == "leader" && (yes.term.is_none() || yes.term == term)));
-    leader.still_leads(term);
+    let seen = sampler.finish();
+    assert!(
+        seen.iter()
+            .all(|sample| sample.identity == "leader" && (sample.term.is_none() || sample.term == term))
+    );
+    leader.assert_still_leads(term);
     assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
 /// The same process again, with what it knew earlier: its `run_id` alone does not tell, and nobody saw the replica.
 #[test]
 fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only() {
-    let world = World::new(3, 1, TTL);
-    let leader = world.launch("leader").start();
+    let fixture = FailoverFixture::new(3, 1, TTL);
+    let leader = fixture.launch("leader").start();
     eventually("all three held", || leader.holds(3));
     let term = leader.term();
-    let primary = &world.voters.servers[0];
-    let replica = &world.replicas[0];
-    world.split(0);
+    let primary = &fixture.voters.servers[0];
+    let replica = &fixture.replicas[0];
+    fixture.split(0);
     let then = version(replica);
     eventually("the replica misses two renewals", || version(primary) >= then + 2);
-    world.addresses[0].cut();
-    world.split_back(0);
-    world.addresses[0].heal();
+    fixture.addresses[0].cut();
+    fixture.promote_old_primary(0);
+    fixture.addresses[0].heal();
     eventually("it is told apart", || leader.metric("quorate_voter_amnesia_total{voter=\"a\"}") >= 1.0);
     eventually("all three held again", || leader.holds(3) && has_lease(primary));
-    leader.still_leads(term);
+    leader.assert_still_leads(term);
     assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
@@ -69,18 +72,19 @@ fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only()
 #[test]
 #[ignore = "slow"]
 fn a_fail_over_of_a_majority_to_stale_replicas_makes_no_two_leaders_and_no_smaller_term() {
-    let world = World::new(3, 2, TTL);
-    assert_eq!(field(&world.replicas[0], ":highest"), FORMER_TERM.to_string());
-    let memories = || world.replicas.iter().map(|replica| field(replica, ":instance")).collect::<Vec<_>>();
+    let fixture = FailoverFixture::new(3, 2, TTL);
+    assert_eq!(memory_field(&fixture.replicas[0], ":highest"), SEEDED_TERM.to_string());
+    let memories =
+        || fixture.replicas.iter().map(|replica| memory_field(replica, ":instance")).collect::<Vec<_>>();
     let before = memories();
     // Before anybody leads: the replicas will know nothing of this leadership at all.
-    world.split(0);
-    world.split(1);
-    let [leader, standby] = leader_and_standby(|name| world.launch(name));
+    fixture.split(0);
+    fixture.split(1);
+    let [leader, standby] = leader_and_standby(|name| fixture.launch(name));
     let term = leader.term().unwrap();
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
-    world.fail_over(0);
-    world.fail_over(1);
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
+    fixture.fail_over(0);
+    fixture.fail_over(1);
     eventually("the replicas are asked", || {
         memories().iter().zip(&before).all(|(now, before)| now != before)
     });
@@ -91,12 +95,12 @@ fn a_fail_over_of_a_majority_to_stale_replicas_makes_no_two_leaders_and_no_small
     eventually("a leader of all three, whose term the replicas know", || {
         let leading = agents.iter().find(|agent| agent.leads() && agent.holds(3));
         found = leading.and_then(|agent| Some((&agent.identity, agent.term()?)));
-        found.is_some_and(|(_, term)| world.replicas.iter().all(|replica| knows(replica, term)))
+        found.is_some_and(|(_, term)| fixture.replicas.iter().all(|replica| knows(replica, term)))
     });
-    let seen = onlookers.finish();
+    let seen = sampler.finish();
     let (identity, last) = found.unwrap();
     assert!(last >= term, "{last} after {term}");
-    assert!(seen.iter().filter_map(|yes| yes.term).all(|seen| seen >= term));
+    assert!(seen.iter().filter_map(|sample| sample.term).all(|seen| seen >= term));
     if last == term {
         assert_eq!(identity, "leader", "a term has one leader");
     }

@@ -7,11 +7,11 @@ use nix::sys::signal::Signal;
 use quorate_proto::leader_validity;
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
-    LETTERS, Launch, Voters, body, boot, eventually, has_lease, is_held, leader_and_standby, response, send,
-    since,
+    Launch, VOTER_NAMES, Voters, body, boot_time, eventually, has_lease, is_held, leader_and_standby,
+    response, send, since,
 };
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::{Asked, Onlookers, Yes, last_yes};
+use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample, LeaderSampler, last_leader_sample_at};
 
 use super::{TTL, candidate};
 
@@ -21,20 +21,20 @@ fn soft_margin(ttl: Duration) -> Duration {
 }
 
 /// The validity that a leader can have at most, if nothing that it sent after `cut` was acknowledged.
-fn latest_until(cut: Duration, ttl: Duration) -> Duration {
+fn latest_lease_end(cut: Duration, ttl: Duration) -> Duration {
     cut + leader_validity(ttl)
 }
 
 /// No yes was computed after the instant up to which it was allowed.
-fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration, ttl: Duration) {
-    let until = latest_until(cut, ttl);
-    for asked in Asked::ALL {
-        let allowed = match asked {
-            Asked::Leaderz | Asked::Readyz => until.saturating_sub(soft_margin(ttl)),
-            Asked::Status | Asked::Metrics | Asked::Watch => until,
+fn assert_stepped_down_in_time(seen: &[LeaderSample], identity: &str, cut: Duration, ttl: Duration) {
+    let until = latest_lease_end(cut, ttl);
+    for endpoint in LeaderEndpoint::ALL {
+        let allowed = match endpoint {
+            LeaderEndpoint::Leaderz | LeaderEndpoint::Readyz => until.saturating_sub(soft_margin(ttl)),
+            LeaderEndpoint::Status | LeaderEndpoint::Metrics | LeaderEndpoint::Watch => until,
         };
-        let last = last_yes(seen, identity, asked);
-        assert!(last < allowed, "{asked:?}: yes {:?} too late", last.saturating_sub(allowed));
+        let last = last_leader_sample_at(seen, identity, endpoint);
+        assert!(last < allowed, "{endpoint:?}: yes {:?} too late", last.saturating_sub(allowed));
     }
 }
 
@@ -45,12 +45,12 @@ fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration, ttl: Duration) {
 fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notified_in_time() {
     /// An event may be read 0.3 ttls after it is due.
     const TTL: Duration = Duration::from_secs(6);
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let stream = send(leader.address, "/watch").unwrap();
     let reported = std::thread::spawn(move || {
         let lines = BufReader::new(stream).lines().map_while(Result::ok);
-        let events = lines.filter_map(|line| Some((boot(), line.strip_prefix("event: ")?.to_owned())));
+        let events = lines.filter_map(|line| Some((boot_time(), line.strip_prefix("event: ")?.to_owned())));
         let mut reported = Vec::new();
         for (at, event) in events {
             let is_last = event == "lost";
@@ -61,26 +61,26 @@ fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notifie
         }
         reported
     });
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
     eventually("all look on", || leader.holds(5));
     voters.stop(0..3);
-    let cut = boot();
+    let cut = boot_time();
     eventually("leadership is over", || leader.status()["role"] == "standby");
     let reported = reported.join().unwrap();
     // Some more time, in which nobody may lead either.
     std::thread::sleep(TTL / 4);
-    let seen = onlookers.finish();
-    said_no_in_time(&seen, "leader", cut, TTL);
-    assert!(seen.iter().all(|yes| yes.identity == "leader"), "nobody can be elected without a quorum");
+    let seen = sampler.finish();
+    assert_stepped_down_in_time(&seen, "leader", cut, TTL);
+    assert!(seen.iter().all(|sample| sample.identity == "leader"), "nobody can be elected without a quorum");
     let at = |event: &str| {
         reported.iter().find(|(name, _)| name == event).unwrap_or_else(|| panic!("{reported:?}")).1
     };
     assert!(
-        at("jeopardy") < latest_until(cut, TTL).saturating_sub(TTL / 20),
+        at("jeopardy") < latest_lease_end(cut, TTL).saturating_sub(TTL / 20),
         "the work has no time left to stop: {reported:?}"
     );
     // By the time alone, and not by what a renewal or the next poll of the voters finds.
-    assert!(at("lost") < latest_until(cut, TTL) + TTL / 2, "told late: {reported:?}");
+    assert!(at("lost") < latest_lease_end(cut, TTL) + TTL / 2, "told late: {reported:?}");
     voters.resume(0..3);
     eventually("a leader again", || leader.leads() || standby.leads());
 }
@@ -89,30 +89,32 @@ fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notifie
 /// answer stays yes.
 #[test]
 fn when_only_the_leader_is_cut_off_the_next_one_comes_after_its_last_yes() {
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let network: Vec<_> = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
-    let leader =
-        candidate("leader", &LETTERS.into_iter().zip(network.iter().map(Forwarder::url)).collect::<Vec<_>>());
+    let leader = candidate(
+        "leader",
+        &VOTER_NAMES.into_iter().zip(network.iter().map(Forwarder::url)).collect::<Vec<_>>(),
+    );
     eventually("a leader", || leader.leads());
     let term = leader.term().unwrap();
     let standby = candidate("standby", &voters.urls());
-    eventually("the standby sees it", || standby.sees("leader"));
-    let onlookers = Onlookers::watch(&[&leader, &standby]);
+    eventually("the standby sees it", || standby.sees_leader("leader"));
+    let sampler = LeaderSampler::watch(&[&leader, &standby]);
     eventually("all is well", || leader.holds(5));
     network.iter().for_each(Forwarder::cut);
-    let cut = boot();
+    let cut = boot_time();
     eventually("the next leader", || standby.leads());
     assert_eq!(leader.status()["role"], "standby");
     network.iter().for_each(Forwarder::heal);
-    eventually("the old one sees the new one", || leader.sees("standby"));
+    eventually("the old one sees the new one", || leader.sees_leader("standby"));
     let later = standby.term().unwrap();
     assert!(later > term);
     assert_eq!(
         (leader.code(&format!("/verify?term={term}")), standby.code(&format!("/verify?term={term}"))),
         (503, 409)
     );
-    let seen = onlookers.finish();
-    said_no_in_time(&seen, "leader", cut, TTL);
+    let seen = sampler.finish();
+    assert_stepped_down_in_time(&seen, "leader", cut, TTL);
     assert_eq!(standby.term(), Some(later), "what arrives late costs the new leader nothing");
 }
 
@@ -120,10 +122,10 @@ fn when_only_the_leader_is_cut_off_the_next_one_comes_after_its_last_yes() {
 /// expiry.
 #[test]
 fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term().unwrap();
-    let stopped = boot();
+    let stopped = boot_time();
     leader.signal(Signal::SIGSTOP);
     eventually("the next leader", || standby.leads());
     assert!(since(stopped) > TTL / 2, "a lease is not taken from a leader that may still believe");
@@ -141,9 +143,9 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
     let later = standby.term();
     assert!(later > Some(term));
     eventually("the overrun is counted", || leader.metric("quorate_overruns_total") >= 1.0);
-    eventually("it sees the new one", || leader.sees("standby"));
+    eventually("it sees the new one", || leader.sees_leader("standby"));
     // A leader that wakes up late disturbs nobody.
-    standby.still_leads(later);
+    standby.assert_still_leads(later);
 }
 
 /// Told after the fact, or released before the work has stopped: client-go#728; rslock deleted its own lease with
@@ -151,36 +153,36 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
 #[test]
 #[ignore = "slow"]
 fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all five held", || leader.holds(5));
-    let onlookers = Onlookers::watch(&[&leader]);
-    let cut = boot();
+    let sampler = LeaderSampler::watch(&[&leader]);
+    let cut = boot_time();
     voters.stop(0..3);
     let mut unreleased = 0;
     let released = loop {
         let is_released = voters.servers[3..].iter().any(|server| !is_held(server));
         if is_released {
-            break boot();
+            break boot_time();
         }
         assert!(since(cut) < TEST_TIMEOUT, "what lapsed is released");
         assert!(voters.servers[3..].iter().all(has_lease) || since(cut) > TTL / 2);
         unreleased += 1;
         std::thread::sleep(Duration::from_millis(2));
     };
-    let seen = onlookers.finish();
-    let status = seen.iter().filter(|yes| yes.asked == Asked::Status);
-    let until = status.map(|yes| yes.sent + yes.validity).max().unwrap();
+    let seen = sampler.finish();
+    let status = seen.iter().filter(|sample| sample.endpoint == LeaderEndpoint::Status);
+    let until = status.map(|sample| sample.sent + sample.validity).max().unwrap();
     assert!(released >= until, "released {:?} before its validity had ended", until.saturating_sub(released));
     assert!(unreleased > 10 && released.saturating_sub(cut) > TTL / 2);
-    assert_eq!(leader.logged("lost").len(), 1);
+    assert_eq!(leader.wait_for_log("lost").len(), 1);
 }
 
 /// One-shot electors: kuberhealthy#1533 (19.2 h without a leader, its own health metric stayed 1),
 /// vault-db-injector#88, kube-vip#1747. Stale series after a loss: escalator#129.
 #[test]
 fn after_a_loss_the_series_of_a_leader_are_reset_and_the_candidate_campaigns_again() {
-    const OF_A_LEADER: [&str; 6] = [
+    const LEADER_SERIES: [&str; 6] = [
         "quorate_is_leader",
         "quorate_leader_tenure_seconds",
         "quorate_validity_remaining_seconds",
@@ -188,19 +190,19 @@ fn after_a_loss_the_series_of_a_leader_are_reset_and_the_candidate_campaigns_aga
         "quorate_observed_leader",
         "quorate_term",
     ];
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::warmed_up(5, TTL);
     let only = Launch::new("only", voters.urls(), TTL).start();
     eventually("a leader", || only.leads());
     let term = only.term().unwrap();
-    eventually("its series say so", || OF_A_LEADER.iter().all(|series| only.metric(series) > 0.0));
+    eventually("its series say so", || LEADER_SERIES.iter().all(|series| only.metric(series) > 0.0));
     voters.stop(0..5);
-    let stopped = boot();
+    let stopped = boot_time();
     eventually("leadership is over", || only.status()["role"] == "standby");
-    for series in OF_A_LEADER {
+    for series in LEADER_SERIES {
         assert!(only.metric(series).abs() < f64::EPSILON, "{series} after a loss");
     }
     eventually("the loss is counted", || only.metric("quorate_transitions_total{reason=\"lapsed\"}") >= 1.0);
-    std::thread::sleep((stopped + TTL * 3).saturating_sub(boot()));
+    std::thread::sleep((stopped + TTL * 3).saturating_sub(boot_time()));
     assert_eq!(only.code("/livez"), 200, "to restart it would not help");
     voters.resume(0..5);
     eventually("it leads again", || only.leads());

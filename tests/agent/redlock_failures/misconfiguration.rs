@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Launch, Voters, count, eventually, field, lines};
+use quorate_testkit::candidate::{Launch, Voters, count, eventually, log_lines, memory_field};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::onlookers::LeaderSampler;
 
 use super::{LONG_TTL, TTL, candidate};
 
@@ -23,10 +23,10 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
     let only = candidate("only", &urls);
     eventually("it tells", || count(&only.log(), "two configured voters are the same server") > 0);
     other.heal();
-    let onlookers = Onlookers::watch(&[&only]);
+    let sampler = LeaderSampler::watch(&[&only]);
     std::thread::sleep(TTL * 2);
-    assert_eq!(onlookers.finish().len(), 0, "one server and its duplicate are not a quorum of three");
-    let reported = lines(&only.log(), "two configured voters are the same server");
+    assert_eq!(sampler.finish().len(), 0, "one server and its duplicate are not a quorum of three");
+    let reported = log_lines(&only.log(), "two configured voters are the same server");
     assert_eq!(reported.len(), 1, "{reported:?}");
     let mut names = [reported[0]["voter"].as_str().unwrap(), reported[0]["other"].as_str().unwrap()];
     names.sort_unstable();
@@ -51,59 +51,64 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
 /// Two sets of voters are two separate elections: anyone who reads a record of the other keeps still.
 #[test]
 fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
     let term = leader.term();
     let another = Version::Redis70.start();
     let mut urls = voters.urls();
     urls[2] = ("d", another.url());
-    let misfit = candidate("misfit", &urls);
-    eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
+    let misconfigured = candidate("misfit", &urls);
+    eventually("it says that it is inert", || count(&misconfigured.log(), "inert") > 0);
     std::thread::sleep(TTL);
-    leader.still_leads(term);
-    assert!(!misfit.leads());
-    assert_eq!(leader.end().0, Some(0));
+    leader.assert_still_leads(term);
+    assert!(!misconfigured.leads());
+    assert_eq!(leader.terminate().0, Some(0));
     std::thread::sleep(TTL);
-    let reported = lines(&misfit.log(), "inert");
+    let reported = log_lines(&misconfigured.log(), "inert");
     assert_eq!(reported.len(), 1, "{reported:?}");
     assert_eq!(
         (reported[0]["theirs"].as_str(), reported[0]["ours"].as_str()),
         (Some("1 a,b,c"), Some("1 a,b,d"))
     );
-    let said = reported[0]["message"].as_str().unwrap();
+    let message = reported[0]["message"].as_str().unwrap();
     assert!(
-        said.contains("another list of voters") && said.contains("`quorate status`"),
-        "the way out: {said}"
+        message.contains("another list of voters") && message.contains("`quorate status`"),
+        "the way out: {message}"
     );
-    assert_eq!((misfit.leads(), count(&misfit.log(), "elected")), (false, 0), "until restarted");
-    assert_eq!(field(&another, ":floor"), "", "not even the voter that only it knows may vote");
+    assert_eq!(
+        (misconfigured.leads(), count(&misconfigured.log(), "elected")),
+        (false, 0),
+        "until restarted"
+    );
+    assert_eq!(memory_field(&another, ":floor"), "", "not even the voter that only it knows may vote");
 }
 
 /// Anyone who cannot read a record must not write one.
 #[test]
 fn a_candidate_of_another_format_is_inert_and_says_so() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     for server in &voters.servers[1..] {
         server.command(&["HSET", "quorate:memory", ":format", "3"]).unwrap();
     }
-    let misfit = candidate("misfit", &voters.urls());
-    eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
-    let reported = lines(&misfit.log(), "inert");
+    let misconfigured = candidate("misfit", &voters.urls());
+    eventually("it says that it is inert", || count(&misconfigured.log(), "inert") > 0);
+    let reported = log_lines(&misconfigured.log(), "inert");
     // Whichever of the two responds first.
     assert!(
         matches!(reported[0]["voter"].as_str(), Some("b" | "c")) && reported[0]["theirs"] == "3",
         "{reported:?}"
     );
-    let said = reported[0]["message"].as_str().unwrap();
-    assert!(said.contains("format") && !said.contains("another list of voters"), "{said}");
-    let error = || lines(&misfit.log(), "voter error").into_iter().find(|line| line["kind"] != "timeout");
+    let message = reported[0]["message"].as_str().unwrap();
+    assert!(message.contains("format") && !message.contains("another list of voters"), "{message}");
+    let error =
+        || log_lines(&misconfigured.log(), "voter error").into_iter().find(|line| line["kind"] != "timeout");
     eventually("the voter's error is logged", || error().is_some());
     let error = error().unwrap();
-    let said = error["message"].as_str().unwrap();
-    assert!(said.contains("format there: 3, here: 2") && !said.contains("electorate"), "{said}");
+    let message = error["message"].as_str().unwrap();
+    assert!(message.contains("format there: 3, here: 2") && !message.contains("electorate"), "{message}");
     eventually("the status tells", || {
-        let status = misfit.status();
+        let status = misconfigured.status();
         let reported = status["lastTransitions"]
             .as_array()
             .unwrap()
@@ -116,7 +121,7 @@ fn a_candidate_of_another_format_is_inert_and_says_so() {
 /// protocol.md §3.4: a lock that never ends costs a voter, until somebody deletes it; nobody must have to guess why.
 #[test]
 fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_gets_by_without_that_voter() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let key = "quorate:{orders}:lease";
     let series = "quorate_voter_foreign_key{voter=\"b\"}";
     voters.servers[1].command(&["SET", key, "redlock"]).unwrap();
@@ -129,9 +134,9 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
     eventually("it will end by itself", || agent.metric(series) < 1.0);
     voters.servers[1].command(&["DEL", key]).unwrap();
     eventually("all three held", || agent.holds(3));
-    agent.logged("the lease key without ttl is gone");
+    agent.wait_for_log("the lease key without ttl is gone");
     let log = agent.log();
-    let reported = lines(&log, "the lease key at this voter");
+    let reported = log_lines(&log, "the lease key at this voter");
     assert_eq!((reported.len(), reported[0]["voter"].as_str()), (1, Some("b")), "{log}");
     assert_eq!(count(&log, "the lease key without ttl is gone"), 1, "{log}");
 }
@@ -141,27 +146,27 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
 #[ignore = "slow"]
 fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_lives() {
     const LONG: Duration = Duration::from_secs(7);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
-    let misfit = Launch::new("misfit", voters.urls(), LONG).start();
-    eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
-    let onlookers = Onlookers::watch(&[&leader, &misfit]);
+    let misconfigured = Launch::new("misfit", voters.urls(), LONG).start();
+    eventually("it says that it is inert", || count(&misconfigured.log(), "inert") > 0);
+    let sampler = LeaderSampler::watch(&[&leader, &misconfigured]);
     std::thread::sleep(TTL);
-    let reported = lines(&misfit.log(), "inert");
+    let reported = log_lines(&misconfigured.log(), "inert");
     assert_eq!(reported.len(), 1, "{reported:?}");
     assert_eq!(
         (reported[0]["theirs_ms"].as_u64(), reported[0]["ours_ms"].as_u64()),
         (Some(3_000), Some(7_000))
     );
-    let (code, ready) = misfit.send_request("/readyz");
+    let (code, ready) = misconfigured.send_request("/readyz");
     assert!(code == 200 && ready.contains("inert") && !ready.contains("able to take part"), "{ready}");
-    let inert = || misfit.metric("quorate_inert{reason=\"ttl\"}");
+    let inert = || misconfigured.metric("quorate_inert{reason=\"ttl\"}");
     assert!(inert() > 0.0);
-    assert_eq!(leader.end().0, Some(0));
-    eventually("without that leader it may", || misfit.leads());
-    assert_eq!(misfit.logged("no longer inert").len(), 1);
+    assert_eq!(leader.terminate().0, Some(0));
+    eventually("without that leader it may", || misconfigured.leads());
+    assert_eq!(misconfigured.wait_for_log("no longer inert").len(), 1);
     assert!(inert() < 1.0);
-    let seen = onlookers.finish();
-    assert!(seen.iter().any(|yes| yes.identity == "leader"));
+    let seen = sampler.finish();
+    assert!(seen.iter().any(|sample| sample.identity == "leader"));
 }

@@ -3,25 +3,27 @@
 use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData};
-use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, count, eventually, has_lease, lines, since};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::candidate::{
+    Launch, VOTER_NAMES, Voters, boot_time, count, eventually, has_lease, log_lines, since,
+};
+use quorate_testkit::onlookers::LeaderSampler;
 
 use super::{TTL, candidate};
 
 /// Lost keys are never restored: redsync#147 and #149, rslock.
 #[test]
 fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
-    let mut voters = Voters::experienced(3, TTL);
+    let mut voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
     let term = leader.term();
     for (times, memory) in [(1.0, RestartData::Saved), (2.0, RestartData::Empty)] {
-        for (server, name) in voters.servers.iter_mut().zip(LETTERS) {
+        for (server, name) in voters.servers.iter_mut().zip(VOTER_NAMES) {
             server.restart(memory).unwrap();
             let forgot = format!("quorate_voter_amnesia_total{{voter=\"{name}\"}}");
             eventually("the restart is noticed", || leader.metric(&forgot) >= times);
             eventually("the voter holds the lease again", || has_lease(server) && leader.holds(3));
-            leader.still_leads(term);
+            leader.assert_still_leads(term);
         }
     }
     assert_eq!(count(&leader.log(), "lost"), 0);
@@ -32,16 +34,16 @@ fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
 fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_lease() {
     /// The next process starts and is asked within it.
     const TTL: Duration = Duration::from_secs(5);
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let start = || Launch::new("same", voters.urls(), TTL).start();
     let first = start();
     eventually("a leader", || first.leads());
     let term = first.term().unwrap();
-    let asked = boot();
+    let asked = boot_time();
     let validity = Duration::from_millis(first.status()["validityRemainingMs"].as_u64().unwrap());
     first.crash();
     let second = start();
-    eventually("it sees whom it succeeds", || second.sees("same"));
+    eventually("it sees whom it succeeds", || second.sees_leader("same"));
     assert_eq!((second.code("/leaderz"), second.status()["role"].as_str()), (503, Some("standby")));
     assert_eq!(second.code(&format!("/verify?term={term}")), 503);
     eventually("it leads", || second.leads());
@@ -60,8 +62,10 @@ fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_dec
     };
     let one = start("one");
     let two = start("two");
-    eventually("a first start is not a reset, and both know it", || one.sees("two") || two.sees("one"));
-    let onlookers = Onlookers::watch(&[&one, &two]);
+    eventually("a first start is not a reset, and both know it", || {
+        one.sees_leader("two") || two.sees_leader("one")
+    });
+    let sampler = LeaderSampler::watch(&[&one, &two]);
     // All gone before the first is back, or a leader that remembers might take it back.
     voters.servers.iter_mut().for_each(LocalServer::kill);
     std::thread::scope(|scope| {
@@ -71,14 +75,14 @@ fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_dec
     });
     let agents = [&one, &two];
     eventually("both say that they halt", || agents.iter().all(|agent| count(&agent.log(), "halted") == 1));
-    let halted = boot();
+    let halted = boot_time();
     std::thread::sleep(TTL * 2);
-    let seen = onlookers.finish();
-    assert!(seen.iter().all(|yes| yes.sent < halted), "halted, and leads");
+    let seen = sampler.finish();
+    assert!(seen.iter().all(|sample| sample.sent < halted), "halted, and leads");
     for agent in agents {
         let log = agent.log();
         assert_eq!((count(&log, "halted"), count(&log, "epoch reset")), (1, 0), "{log}");
-        assert_eq!(lines(&log, "halted")[0]["kind"], "forgotten");
+        assert_eq!(log_lines(&log, "halted")[0]["kind"], "forgotten");
         assert!(!agent.leads());
     }
 }

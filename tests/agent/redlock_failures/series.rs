@@ -15,7 +15,7 @@ fn series(agent: &Agent) -> BTreeSet<String> {
 /// Standbys export no metrics: escalator#129, vault-db-injector#88.
 #[test]
 fn standbys_export_every_series_that_the_leader_exports() {
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), LONG_TTL));
     let of_leader = series(&leader);
     let of_standby = series(&standby);

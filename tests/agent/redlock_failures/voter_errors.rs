@@ -5,51 +5,54 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData};
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, lines, since};
+use quorate_testkit::candidate::{
+    Agent, Launch, VOTER_NAMES, Voters, boot_time, eventually, log_lines, since,
+};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{Version, port_that_says, start};
+use quorate_testkit::{Version, serve_fixed_response, start};
 
 /// The shortest with the longest voter timeout of tests. New voters are waited for so long.
 const TTL: Duration = Duration::from_secs(5);
 /// How long the log is watched for a flood.
-const WATCHED: Duration = Duration::from_secs(3);
+const LOG_WATCH_DURATION: Duration = Duration::from_secs(3);
 /// A voter whose error comes and goes, or keeps changing its kind, is logged no more often than this.
 const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Of nine voters the first five stay well.
-const WELL: usize = 5;
+const HEALTHY_VOTERS: usize = 5;
 
 /// A candidate over five well voters and four others, and when it was started.
-fn leader_over(well: &Voters, others: [String; 4]) -> (Agent, Duration) {
-    let urls: Vec<_> = well.urls().into_iter().chain(LETTERS[WELL..].iter().copied().zip(others)).collect();
-    let started = boot();
+fn start_leader(healthy: &Voters, others: [String; 4]) -> (Agent, Duration) {
+    let urls: Vec<_> =
+        healthy.urls().into_iter().chain(VOTER_NAMES[HEALTHY_VOTERS..].iter().copied().zip(others)).collect();
+    let started = boot_time();
     let leader = Launch::new("leader", urls, TTL).start();
     eventually("a leader", || leader.leads());
     (leader, started)
 }
 
 /// Each voter from `f` on is failing in this way: counted, told once, and nobody else cares.
-fn logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
-    for (voter, kind) in LETTERS[WELL..].iter().zip(errors) {
+fn assert_logged_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
+    for (voter, kind) in VOTER_NAMES[HEALTHY_VOTERS..].iter().zip(errors) {
         let series = format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"{kind}\"}}");
         eventually(&series, || leader.metric(&series) >= 1.0);
     }
-    std::thread::sleep(WATCHED);
-    leader.still_leads(term);
+    std::thread::sleep(LOG_WATCH_DURATION);
+    leader.assert_still_leads(term);
     let log = leader.log();
-    let reported = lines(&log, "voter error");
+    let reported = log_lines(&log, "voter error");
     // One, unless this took so long that another one may follow.
     let max = 1 + since(started).as_secs() / MIN_LOG_INTERVAL.as_secs();
-    for voter in LETTERS {
-        let is_well = LETTERS[..WELL].contains(&voter);
+    for voter in VOTER_NAMES {
+        let is_healthy = VOTER_NAMES[..HEALTHY_VOTERS].contains(&voter);
         // On a busy machine a voter that is well can be late, too.
-        let of_it = reported
+        let line_count = reported
             .iter()
-            .filter(|line| line["voter"] == voter && !(is_well && line["kind"] == "timeout"))
+            .filter(|line| line["voter"] == voter && !(is_healthy && line["kind"] == "timeout"))
             .count();
-        let allowed = if is_well { 0..=0 } else { 1..=max };
-        assert!(allowed.contains(&(of_it as u64)), "{of_it} lines about {voter}:\n{log}");
+        let allowed = if is_healthy { 0..=0 } else { 1..=max };
+        assert!(allowed.contains(&(line_count as u64)), "{line_count} lines about {voter}:\n{log}");
     }
-    assert!(lines(&log, "lost").is_empty());
+    assert!(log_lines(&log, "lost").is_empty());
 }
 
 /// A server that takes seconds to load its data, and answers all the while.
@@ -66,14 +69,14 @@ fn url(server: &LocalServer) -> String {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
-    let well = Voters::new(WELL);
+    let healthy = Voters::new(HEALTHY_VOTERS);
     let rights = Version::Redis70.start();
     let time = start(Version::Redis70.options().line("lua-time-limit 20"));
     // Newer servers vote although they are full.
     let memory = Version::Redis62.start();
     let mut data = start(slow_to_load());
     data.command(&["DEBUG", "POPULATE", "30000", "key", "1024"]).unwrap();
-    let (leader, started) = leader_over(&well, [url(&rights), url(&time), url(&memory), url(&data)]);
+    let (leader, started) = start_leader(&healthy, [url(&rights), url(&time), url(&memory), url(&data)]);
     eventually("all nine held", || leader.holds(9));
     let term = leader.term();
     rights.command(&["ACL", "SETUSER", "default", "-evalsha"]).unwrap();
@@ -81,7 +84,7 @@ fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
     let mut somebody = UnixStream::connect(time.socket()).unwrap();
     somebody.write_all(b"EVAL \"while true do end\" 0\r\n").unwrap();
     data.restart(RestartData::Saved).unwrap();
-    logged_once_and_counted(&leader, started, term, ["noperm", "busy", "oom", "loading"]);
+    assert_logged_once_and_counted(&leader, started, term, ["noperm", "busy", "oom", "loading"]);
     rights.command(&["ACL", "SETUSER", "default", "+evalsha"]).unwrap();
     memory.command(&["CONFIG", "SET", "maxmemory", "0"]).unwrap();
     time.command(&["SCRIPT", "KILL"]).unwrap();
@@ -90,37 +93,37 @@ fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
         (0..8).all(|voter| status["voter"][voter]["holdsUs"] == true)
     });
     assert_eq!(leader.term(), term);
-    eventually("recoveries are told", || lines(&leader.log(), "voter answers again").len() >= 3);
+    eventually("recoveries are told", || log_lines(&leader.log(), "voter answers again").len() >= 3);
 }
 
 /// The same for what is not a server of ours at all, or does not let us in.
 #[test]
 #[ignore = "slow"]
 fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_counted() {
-    let well = Voters::new(WELL);
+    let healthy = Voters::new(HEALTHY_VOTERS);
     let plain = Version::Redis70.start();
     let moved = Version::Redis70.start();
     let locked = Version::Redis70.start();
     let address = Forwarder::to(moved.port());
     let encrypted = plain.url().replace("redis://", "rediss://");
     let nowhere = "redis://no-such-host.invalid:6379".to_owned();
-    let (leader, started) = leader_over(&well, [address.url(), encrypted, nowhere, url(&locked)]);
+    let (leader, started) = start_leader(&healthy, [address.url(), encrypted, nowhere, url(&locked)]);
     eventually("all that can be are held", || leader.holds(7));
     let term = leader.term();
-    address.redirect(port_that_says(b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec(), false));
+    address.redirect(serve_fixed_response(b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec(), false));
     locked.command(&["CONFIG", "SET", "requirepass", "x"]).unwrap();
     for kind in ["normal", "pubsub"] {
         locked.commands(&[&["AUTH", "x"], &["CLIENT", "KILL", "TYPE", kind]]).unwrap();
     }
     let scheme = leader.metric("quorate_voter_errors_total{voter=\"g\",kind=\"tls\"}") > 0.0;
-    logged_once_and_counted(
+    assert_logged_once_and_counted(
         &leader,
         started,
         term,
         ["garbage", if scheme { "tls" } else { "timeout" }, "dns", "noauth"],
     );
     address.redirect(moved.port());
-    eventually("what is back is held again", || leader.status()["voter"][WELL]["holdsUs"] == true);
+    eventually("what is back is held again", || leader.status()["voter"][HEALTHY_VOTERS]["holdsUs"] == true);
     assert_eq!(leader.term(), term);
 }
 
@@ -128,7 +131,7 @@ fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_coun
 #[test]
 #[ignore = "slow"]
 fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
-    let well = Voters::new(WELL);
+    let healthy = Voters::new(HEALTHY_VOTERS);
     let directory = tempfile::tempdir().unwrap();
     let dir = format!("dir {}", directory.path().display());
     let unsaved = start(Version::Redis70.options().line(dir).line("save 3600 1000"));
@@ -137,13 +140,13 @@ fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
     let cluster = Version::Redis70.start_cluster_node();
     let locked = start(Version::Redis70.options().line("requirepass right"));
     let wrong = locked.url().replace("redis://", "redis://:wrong@");
-    let (leader, started) = leader_over(&well, [url(&unsaved), url(&demoted), url(&cluster), wrong]);
+    let (leader, started) = start_leader(&healthy, [url(&unsaved), url(&demoted), url(&cluster), wrong]);
     eventually("all that can be are held", || leader.holds(7));
     let term = leader.term();
     directory.close().unwrap();
     unsaved.command(&["BGSAVE"]).unwrap();
     demoted.replicate(Some(&primary)).unwrap();
-    logged_once_and_counted(&leader, started, term, ["misconf", "readonly", "cluster", "wrongpass"]);
+    assert_logged_once_and_counted(&leader, started, term, ["misconf", "readonly", "cluster", "wrongpass"]);
     unsaved.command(&["CONFIG", "SET", "stop-writes-on-bgsave-error", "no"]).unwrap();
     demoted.replicate(None).unwrap();
     eventually("what is well again is held again", || leader.holds(7));

@@ -3,26 +3,27 @@
 
 use std::process::Stdio;
 
-use quorate_testkit::candidate::{Launch, Voters, count, eventually, field, throughout};
+use quorate_testkit::candidate::{Launch, Voters, count, eventually, memory_field, throughout};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::Onlookers;
-use quorate_testkit::process::{Process, quorate, said};
+use quorate_testkit::onlookers::LeaderSampler;
+use quorate_testkit::process::{Process, quorate, stdout_of};
 
 use crate::upgrade::harness::{Program, TTL, with_releases};
 
 #[test]
 #[ignore = "needs a released program"]
 fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
-    if !Program::are_there() {
+    if !Program::releases_available() {
         return;
     }
     let ttl = TTL * 3 / 4;
-    let mut voters = Voters::experienced(3, ttl);
+    let mut voters = Voters::warmed_up(3, ttl);
     let more = Voters::new(2);
     let old = voters.urls();
     voters.servers.extend(more.servers);
     let former: Vec<_> = old.iter().map(|(name, url)| format!("{name}={url}")).collect();
-    let previous = |identity, urls| Launch::new(identity, urls, ttl).by(Program::Format2.path()).start();
+    let previous =
+        |identity, urls| Launch::new(identity, urls, ttl).with_program(Program::Format2.path()).start();
     let command = |name| {
         let mut command = quorate(&[name, "--yes", "--ttl=3s"], voters.urls());
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
@@ -34,20 +35,20 @@ fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
     eventually("it leads", || leader.leads());
     let term = leader.term();
     let left = previous("left", old);
-    eventually("it stands by", || left.sees("leader"));
-    let onlookers = Onlookers::watch(&[&leader, &left]);
-    said(command("change-voters").args(former.iter().map(|voter| format!("--former-voter={voter}"))));
+    eventually("it stands by", || left.sees_leader("leader"));
+    let sampler = LeaderSampler::watch(&[&leader, &left]);
+    stdout_of(command("change-voters").args(former.iter().map(|voter| format!("--former-voter={voter}"))));
     assert_eq!(leader.term(), term);
 
     let with_new_list = previous("new", voters.urls());
     eventually("both are inert", || [&left, &with_new_list].iter().all(|it| count(&it.log(), "inert") > 0));
-    assert_eq!(leader.end().0, Some(0));
+    assert_eq!(leader.terminate().0, Some(0));
     throughout(ttl / 2, || assert!(!left.leads() && !with_new_list.leads()));
-    assert!(onlookers.finish().iter().all(|yes| yes.identity == "leader"));
-    assert!(voters.servers.iter().all(|server| field(server, ":voters") == "3 a,b,c,d,e"));
+    assert!(sampler.finish().iter().all(|sample| sample.identity == "leader"));
+    assert!(voters.servers.iter().all(|server| memory_field(server, ":voters") == "3 a,b,c,d,e"));
 
-    drop((left.end(), with_new_list.end()));
-    said(&mut command("reset"));
+    drop((left.terminate(), with_new_list.terminate()));
+    stdout_of(&mut command("reset"));
     let back = previous("back", voters.urls());
     eventually("it leads again", || back.term() > term);
 }
@@ -56,7 +57,7 @@ with_releases!(released_and_present_candidates_take_turns_through_a_change, of_a
 
 fn released_and_present_candidates_take_turns_through_a_change(release: Program) {
     let Some(program) = release.built() else { return };
-    let former = Voters::experienced(3, TTL);
+    let former = Voters::warmed_up(3, TTL);
     let present = Voters::new(3);
     let former_urls: Vec<_> = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect();
     let former_urls = former_urls.join(",");
@@ -70,18 +71,18 @@ fn released_and_present_candidates_take_turns_through_a_change(release: Program)
     if leads_by_former_list {
         wires.iter().for_each(Forwarder::cut);
     }
-    let old = with_former(Launch::new("old", by_wire, TTL)).by(program).start();
+    let old = with_former(Launch::new("old", by_wire, TTL)).with_program(program).start();
     eventually("the released one leads", || old.leads());
     let first = old.term();
     let new = with_former(Launch::new("new", direct(), TTL)).start();
-    eventually("the present one stands by", || new.sees("old") && new.code("/readyz") == 200);
+    eventually("the present one stands by", || new.sees_leader("old") && new.code("/readyz") == 200);
     old.resign(&[]);
-    eventually("the present one leads", || new.term() > first && old.sees("new"));
+    eventually("the present one leads", || new.term() > first && old.sees_leader("new"));
     let second = new.term();
     new.resign(&[]);
     eventually("the released one leads again", || old.term() > second);
     let third = old.term();
-    let onlookers = Onlookers::watch(&[&old, &new]);
+    let sampler = LeaderSampler::watch(&[&old, &new]);
 
     let mut command = quorate(&["change-voters", "--yes", "--timeout=1m", "--ttl=4s"], direct());
     command.envs([("QUORATE_FORMER_VOTERS", &*former_urls), ("QUORATE_TIMING_VOTER_TIMEOUT", "800ms")]);
@@ -89,11 +90,11 @@ fn released_and_present_candidates_take_turns_through_a_change(release: Program)
     let lines = command.lines();
     if leads_by_former_list {
         assert!(lines.iter().any(|line| line.contains("to hold a majority of d,e,f: it holds orders")));
-        throughout(TTL / 4, || assert_eq!(field(&former.servers[0], ":voters"), "1 a,b,c"));
+        throughout(TTL / 4, || assert_eq!(memory_field(&former.servers[0], ":voters"), "1 a,b,c"));
         wires.iter().for_each(Forwarder::heal);
     }
     assert_eq!((command.wait().unwrap().code(), old.term()), (Some(0), third));
-    assert!(onlookers.finish().iter().all(|yes| yes.identity == "old"));
-    assert_eq!(old.end().0, Some(0));
+    assert!(sampler.finish().iter().all(|sample| sample.identity == "old"));
+    assert_eq!(old.terminate().0, Some(0));
     eventually("the present one leads by the new list", || new.term() > third);
 }

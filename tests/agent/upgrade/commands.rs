@@ -4,9 +4,9 @@ use quorate_testkit::candidate::eventually;
 use serde_json::Value;
 
 use crate::upgrade::harness::Program::{Format1, Format2, Present};
-use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL, with_releases};
+use crate::upgrade::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program, Rollout, TTL, with_releases};
 
-fn shows_the_leader(rollout: &Rollout, reader: Program) {
+fn assert_leader_is_shown(rollout: &Rollout, reader: Program) {
     let identity = rollout.leader().identity.as_str();
     let term = rollout.terms.last().copied();
     for command in ["status", "check"] {
@@ -36,31 +36,31 @@ fn findings_about_1723ee8(rollout: &Rollout) -> Vec<Value> {
 }
 
 /// There is no finding about a voter that misses the timeout.
-fn all_voters_have_a_finding(rollout: &Rollout, severity: &str) {
+fn wait_for_finding_per_voter(rollout: &Rollout, severity: &str) {
     eventually(&format!("a {severity} for each voter"), || findings_about_1723ee8(rollout) == [severity; 3]);
 }
 
-fn resets(rollout: &mut Rollout, reader: Program) {
-    let (code, said) = rollout.command(reader, &["reset", "--yes"]);
-    assert!(code == Some(1) && said.contains("nothing was removed"), "{said}");
-    rollout.is_undisturbed();
+fn assert_reset_works(rollout: &mut Rollout, reader: Program) {
+    let (code, printed) = rollout.command(reader, &["reset", "--yes"]);
+    assert!(code == Some(1) && printed.contains("nothing was removed"), "{printed}");
+    rollout.assert_same_term();
     rollout.crash();
-    let (code, said) = rollout.command(reader, &["reset", "--yes"]);
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(rollout.redis(&["EXISTS", MEMORY, RECORD]), ["0"; 3]);
+    let (code, printed) = rollout.command(reader, &["reset", "--yes"]);
+    assert_eq!(code, Some(0), "{printed}");
+    assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY, FORMAT_1_RECORD_KEY]), ["0"; 3]);
 }
 
 fn reads_and_resets(writer: Program, reader: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(writer);
-    shows_the_leader(&rollout, reader);
+    assert_leader_is_shown(&rollout, reader);
     let checked = rollout.json(reader, "check");
     let findings = checked["findings"].as_array().unwrap();
     assert!(
         findings.iter().all(|one| one["topic"] != "standing" && one["topic"] != "electorate"),
         "{checked:#}"
     );
-    resets(&mut rollout, reader);
+    assert_reset_works(&mut rollout, reader);
 }
 
 fn this_version_reads_and_resets_what_a_release_stores(release: Program) {
@@ -78,11 +78,11 @@ with_releases!(released_commands_read_and_reset_what_this_version_stores, of_871
 fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
-    shows_the_leader(&rollout, Present);
-    all_voters_have_a_finding(&rollout, "failure");
-    assert_eq!(rollout.redis(&["EXISTS", MEMORY]), ["0"; 3]);
+    assert_leader_is_shown(&rollout, Present);
+    wait_for_finding_per_voter(&rollout, "failure");
+    assert_eq!(rollout.redis(&["EXISTS", MEMORY_KEY]), ["0"; 3]);
     assert_eq!(rollout.records_of_format_1(), 3);
-    resets(&mut rollout, Present);
+    assert_reset_works(&mut rollout, Present);
 }
 
 #[test]
@@ -91,10 +91,10 @@ fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
-    all_voters_have_a_finding(&rollout, "note");
+    wait_for_finding_per_voter(&rollout, "note");
     rollout.lead(Format2);
-    shows_the_leader(&rollout, Present);
-    all_voters_have_a_finding(&rollout, "note");
+    assert_leader_is_shown(&rollout, Present);
+    wait_for_finding_per_voter(&rollout, "note");
     rollout.end_all();
     rollout.lead(Present);
     assert_eq!(findings_about_1723ee8(&rollout), [""; 0]);

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use quorate_local_redis::LocalServer;
-use quorate_testkit::candidate::{Voters, boot, field, logged_us};
+use quorate_testkit::candidate::{Voters, boot_time, logged_us, memory_field};
 use serde::{Deserialize, Serialize};
 
 use super::harness::Program::{Format1, Format2, Present, Version01, Version02, Version03};
-use super::harness::{MEMORY, Program, RECORD, Rollout, TTL};
-use super::stored::{FAR_AHEAD, is_converted, led_by};
+use super::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program, Rollout, TTL};
+use super::stored::{FAR_FUTURE_TERM, assert_converted, lead_in_sequence};
 
 /// The name of each fixture, and the programs that have led one after the other.
 const WRITERS: [(&str, &[Program]); 6] = [
@@ -54,7 +54,7 @@ fn ids(server: &LocalServer) -> Vec<(String, String)> {
 fn dump(server: &LocalServer) -> Hashes {
     let mut ids = ids(server);
     // Marks of this machine's clock would prove here, and nowhere else, that the lease has long ended.
-    if let Some((clock, _)) = field(server, ":marks").trim().split_once(',') {
+    if let Some((clock, _)) = memory_field(server, ":marks").trim().split_once(',') {
         ids.push(("1".repeat(clock.len()), clock.to_owned()));
     }
     let hash = |key: &str| {
@@ -63,7 +63,7 @@ fn dump(server: &LocalServer) -> Hashes {
         let lines: Vec<&str> = text.split('\n').collect();
         lines.chunks_exact(2).map(|pair| (pair[0].to_owned(), pair[1].to_owned())).collect()
     };
-    [MEMORY, RECORD].map(|key| (key.to_owned(), hash(key))).into()
+    [MEMORY_KEY, FORMAT_1_RECORD_KEY].map(|key| (key.to_owned(), hash(key))).into()
 }
 
 fn restore(server: &LocalServer, hashes: &Hashes) {
@@ -80,7 +80,7 @@ fn restore(server: &LocalServer, hashes: &Hashes) {
 impl Fixture {
     fn written_by(programs: &[Program]) -> Option<Self> {
         let mut rollout = Rollout::new(TTL)?;
-        led_by(&mut rollout, programs);
+        lead_in_sequence(&mut rollout, programs);
         let held = rollout.voters.servers.iter().map(dump).collect();
         rollout.end_all();
         let released = rollout.voters.servers.iter().map(dump).collect();
@@ -96,22 +96,22 @@ impl Fixture {
         rollout
     }
 
-    fn opens(&self) {
-        assert!(self.term > FAR_AHEAD);
+    fn assert_upgrades(&self) {
+        assert!(self.term > FAR_FUTURE_TERM);
         let mut rollout = self.restored(&self.released);
         rollout.lead(Present);
         let [began, elected] =
-            ["listening", "elected"].map(|line| logged_us(&rollout.leader().logged(line)[0]));
+            ["listening", "elected"].map(|line| logged_us(&rollout.leader().wait_for_log(line)[0]));
         let waited = Duration::from_micros(elected.abs_diff(began));
         assert!(waited < TTL, "a released name was free only after {waited:?}");
-        is_converted(&rollout);
+        assert_converted(&rollout);
         rollout.end_all();
 
         let mut rollout = self.restored(&self.held);
-        let until = boot() + TTL;
+        let until = boot_time() + TTL;
         rollout.start(Present);
         rollout.await_successor(until);
-        is_converted(&rollout);
+        assert_converted(&rollout);
         rollout.end_all();
     }
 }
@@ -120,7 +120,7 @@ impl Fixture {
 fn what_older_releases_released_or_held_opens() {
     for (name, _) in WRITERS {
         println!("the records of {name}");
-        serde_json::from_slice::<Fixture>(&fs::read(path(name)).unwrap()).unwrap().opens();
+        serde_json::from_slice::<Fixture>(&fs::read(path(name)).unwrap()).unwrap().assert_upgrades();
     }
 }
 
@@ -129,7 +129,7 @@ fn what_older_releases_released_or_held_opens() {
 fn new_fixtures_of_1723ee8_and_later_releases_open() {
     for (name, programs) in WRITERS {
         let Some(fixture) = Fixture::written_by(programs) else { return };
-        fixture.opens();
+        fixture.assert_upgrades();
         if !path(name).exists() {
             fs::write(path(name), serde_json::to_string_pretty(&fixture).unwrap() + "\n").unwrap();
         }

@@ -8,17 +8,17 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, lines, logged_us, voter_timeout,
+    Agent, Launch, Voters, boot_time, count, eventually, log_lines, logged_us, voter_timeout,
 };
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::onlookers::LeaderSampler;
 use serde_json::Value;
 
 pub const TTL: Duration = Duration::from_secs(4);
 /// Where each leader hands over: waiting for a lease to expire would take seconds also on a busy machine.
 pub const LONG_TTL: Duration = Duration::from_secs(10);
-pub const MEMORY: &str = "quorate:memory";
+pub const MEMORY_KEY: &str = "quorate:memory";
 /// The record of format 1.
-pub const RECORD: &str = "quorate:{orders}:record";
+pub const FORMAT_1_RECORD_KEY: &str = "quorate:{orders}:record";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
@@ -85,17 +85,17 @@ pub fn released(commit: &str) -> Option<PathBuf> {
     );
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
     let built = Command::new(script).arg(commit).output().unwrap();
-    let said = String::from_utf8_lossy(&built.stderr);
+    let printed = String::from_utf8_lossy(&built.stderr);
     if built.status.code() == Some(3) {
-        quorate_testkit::not_tested(&format!("upgrades: {said}"));
+        quorate_testkit::not_tested(&format!("upgrades: {printed}"));
         return None;
     }
-    assert!(built.status.success(), "{said}");
+    assert!(built.status.success(), "{printed}");
     Some(PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end()))
 }
 
 impl Program {
-    pub fn are_there() -> bool {
+    pub fn releases_available() -> bool {
         Self::Last.built().is_some()
     }
 
@@ -112,7 +112,7 @@ impl Program {
     }
 
     /// This release and the present program, in both orders.
-    pub fn and_present(self) -> [[Self; 2]; 2] {
+    pub fn both_orders(self) -> [[Self; 2]; 2] {
         [[self, Self::Present], [Self::Present, self]]
     }
 }
@@ -130,7 +130,7 @@ pub struct Rollout {
 impl Rollout {
     /// On one server of each version; `None` without the released programs.
     pub fn new(ttl: Duration) -> Option<Self> {
-        Program::are_there().then(|| {
+        Program::releases_available().then(|| {
             let servers = [Version::Redis62, Version::Redis70, Version::Valkey81].map(Version::start).into();
             Self::on(Voters { servers }, ttl)
         })
@@ -144,7 +144,7 @@ impl Rollout {
     pub fn start(&mut self, program: Program) {
         self.started += 1;
         let launch = Launch::new(&format!("{program:?}-{}", self.started), self.voters.urls(), self.ttl);
-        let agent = launch.environment("QUORATE_ON_EPOCH_RESET", "halt").by(program.path()).start();
+        let agent = launch.environment("QUORATE_ON_EPOCH_RESET", "halt").with_program(program.path()).start();
         eventually("it takes part", || agent.code("/readyz") == 200);
         self.agents.push(agent);
     }
@@ -171,12 +171,12 @@ impl Rollout {
     }
 
     /// Checks that the last leadership goes on.
-    pub fn is_undisturbed(&self) {
+    pub fn assert_same_term(&self) {
         assert_eq!(self.leader().term(), self.terms.last().copied());
     }
 
-    pub fn onlookers(&self) -> Onlookers {
-        Onlookers::watch(&self.agents.iter().collect::<Vec<_>>())
+    pub fn sampler(&self) -> LeaderSampler {
+        LeaderSampler::watch(&self.agents.iter().collect::<Vec<_>>())
     }
 
     /// Waits, because after a stall of the machine the leader is in jeopardy for a moment, and says no.
@@ -190,53 +190,53 @@ impl Rollout {
     }
 
     /// Ends a candidate cleanly.
-    pub fn end(&mut self, index: usize) {
-        let (code, log) = self.agents.remove(index).end();
+    pub fn terminate(&mut self, index: usize) {
+        let (code, log) = self.agents.remove(index).terminate();
         assert_eq!((code, count(&log, "lost")), (Some(0), 0), "{log}");
-        raised_no_alarm(&log);
+        assert_no_data_loss_logged(&log);
     }
 
     /// Kills the leader. Returns an instant until which it was entitled to lead, on `CLOCK_BOOTTIME`.
     pub fn crash(&mut self) -> Duration {
         let leader = self.agents.remove(self.leading());
-        let asked = boot();
+        let requested_at = boot_time();
         let validity = leader.status()["validityRemainingMs"].as_u64().unwrap();
-        raised_no_alarm(&leader.log());
+        assert_no_data_loss_logged(&leader.log());
         leader.crash();
-        asked + Duration::from_millis(validity)
+        requested_at + Duration::from_millis(validity)
     }
 
     /// Waits for the successor of a crashed leader, who must not lead before `until`.
     pub fn await_successor(&mut self, until: Duration) {
-        let onlookers = self.onlookers();
+        let sampler = self.sampler();
         self.await_leader();
-        let first = onlookers.finish().iter().map(|yes| yes.received).min().unwrap();
+        let first = sampler.finish().iter().map(|sample| sample.received).min().unwrap();
         assert!(first > until, "it led {:?} too early", until.saturating_sub(first));
     }
 
     /// As a rolling update does: the next candidate is ready before one of another program ends, the leader first.
     pub fn replace(&mut self, program: Program) {
         self.start(program);
-        let onlookers = self.onlookers();
+        let sampler = self.sampler();
         let is_replaced = |agent: &Agent| !agent.identity.starts_with(&format!("{program:?}"));
         let leader = Some(self.leading()).filter(|&leader| is_replaced(&self.agents[leader]));
         let ended_us = clock::now().wall_us.cast_signed();
-        self.end(leader.or_else(|| self.agents.iter().position(is_replaced)).unwrap());
+        self.terminate(leader.or_else(|| self.agents.iter().position(is_replaced)).unwrap());
         if leader.is_some() {
             self.await_leader();
             // By the successor's log, which leaves out how long a process takes to end and this one to ask.
-            let elected = self.leader().logged("elected");
+            let elected = self.leader().wait_for_log("elected");
             let gap = Duration::from_micros(logged_us(elected.last().unwrap()).abs_diff(ended_us));
             assert!(gap < self.ttl / 2, "nobody led for {gap:?}");
         }
-        self.is_undisturbed();
-        onlookers.finish();
+        self.assert_same_term();
+        sampler.finish();
     }
 
     /// Ends all candidates cleanly, the leader last.
     pub fn end_all(&mut self) {
         while !self.agents.is_empty() {
-            self.end(self.agents.iter().position(|agent| !agent.leads()).unwrap_or_default());
+            self.terminate(self.agents.iter().position(|agent| !agent.leads()).unwrap_or_default());
         }
     }
 
@@ -246,7 +246,7 @@ impl Rollout {
     }
 
     pub fn records_of_format_1(&self) -> usize {
-        self.redis(&["EXISTS", RECORD]).iter().filter(|exists| *exists == "1").count()
+        self.redis(&["EXISTS", FORMAT_1_RECORD_KEY]).iter().filter(|exists| *exists == "1").count()
     }
 
     /// Runs a command about the election. Returns its exit code and all that it printed.
@@ -262,16 +262,16 @@ impl Rollout {
 
     /// The JSON of `status` or `check`.
     pub fn json(&self, program: Program, command: &str) -> Value {
-        let (_, said) = self.command(program, &[command, "-o", "json"]);
-        let first = serde_json::Deserializer::from_str(&said).into_iter().next();
-        assert!(matches!(first, Some(Ok(_))), "{said}");
+        let (_, printed) = self.command(program, &[command, "-o", "json"]);
+        let first = serde_json::Deserializer::from_str(&printed).into_iter().next();
+        assert!(matches!(first, Some(Ok(_))), "{printed}");
         first.unwrap().unwrap()
     }
 }
 
 /// An upgrade is not a loss of data.
-fn raised_no_alarm(log: &str) {
+fn assert_no_data_loss_logged(log: &str) {
     for alarm in ["epoch reset", "halted", "inert"] {
-        assert_eq!(lines(log, alarm), Vec::<Value>::new());
+        assert_eq!(log_lines(log, alarm), Vec::<Value>::new());
     }
 }

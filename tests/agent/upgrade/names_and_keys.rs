@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Launch, Voters, eventually, field, throughout};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::candidate::{Launch, Voters, eventually, memory_field, throughout};
+use quorate_testkit::onlookers::LeaderSampler;
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
 
 use super::harness::released;
@@ -18,18 +18,18 @@ fn voters_keep_their_names_while_a_leader_of_a473ba2_uses_them_and_serve_it_afte
     let voters = Voters::new(3);
     let mut crossed = voters.urls();
     (crossed[0].0, crossed[1].0) = ("b", "a");
-    let old = Launch::new("crossed", crossed, TTL).by(&program).start();
+    let old = Launch::new("crossed", crossed, TTL).with_program(&program).start();
     eventually("it holds all voters", || old.holds(3));
-    let names = || voters.servers.iter().map(|server| field(server, ":voter")).collect::<Vec<_>>();
+    let names = || voters.servers.iter().map(|server| memory_field(server, ":voter")).collect::<Vec<_>>();
     let present = Launch::new("present", voters.urls(), 2 * TTL).start();
-    let released = Launch::new("released", voters.urls(), TTL).by(&program).start();
-    let onlookers = Onlookers::watch(&[&old, &present, &released]);
+    let released = Launch::new("released", voters.urls(), TTL).with_program(&program).start();
+    let sampler = LeaderSampler::watch(&[&old, &present, &released]);
     throughout(5 * TTL, || assert_eq!(names(), ["b", "a", "c"]));
     old.crash();
     eventually("they are renamed", || names() == ["a", "b", "c"]);
-    assert_eq!(present.end().0, Some(0));
+    assert_eq!(present.terminate().0, Some(0));
     eventually("the released program holds all voters", || released.holds(3));
-    onlookers.finish();
+    sampler.finish();
 }
 
 #[test]
@@ -42,15 +42,15 @@ fn a473ba2_stays_out_once_a_database_was_sharded() {
         let launch = Launch::new(identity, [("a", endpoint.url())], TTL);
         launch.flag("--allow-single-voter", "true").flag("--trust-servers", "all")
     };
-    let old = launch("released").by(&program).start();
+    let old = launch("released").with_program(&program).start();
     eventually("it leads", || old.leads());
     let present = launch("present").start();
-    let onlookers = Onlookers::watch(&[&old, &present]);
+    let sampler = LeaderSampler::watch(&[&old, &present]);
     endpoint.reshard(Hashing::LastTag);
     eventually("the present program leads", || present.leads());
     endpoint.reshard(Hashing::Off);
     eventually("the released one names the format", || old.log().contains("2-all-sharded"));
-    assert_eq!(present.end().0, Some(0));
+    assert_eq!(present.terminate().0, Some(0));
     throughout(TTL, || assert!(!old.leads()));
-    onlookers.finish();
+    sampler.finish();
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use quorate_testkit::candidate::{Launch, Voters, eventually};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 use serde_json::Value;
 
 use super::harness::{LONG_TTL, Program, with_releases};
@@ -13,14 +13,16 @@ use super::harness::{LONG_TTL, Program, with_releases};
 fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Program) {
     let Some(old) = release.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let run = |program: &Path, words: &[&str]| -> Value {
         let mut line = Command::new(program);
         line.env_clear().env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-        serde_json::from_str(&said(line.args(quorate(words, voters.urls()).get_args()).arg("--output=json")))
-            .unwrap()
+        serde_json::from_str(&stdout_of(
+            line.args(quorate(words, voters.urls()).get_args()).arg("--output=json"),
+        ))
+        .unwrap()
     };
-    let agent = Launch::new("old", voters.urls(), LONG_TTL).by(old).start();
+    let agent = Launch::new("old", voters.urls(), LONG_TTL).with_program(old).start();
     eventually("it leads", || agent.leads());
     run(old, &["pause", "--election=orders", "--for=1h"]);
     // With a leader, so that `resume` need not wait for one.
@@ -49,8 +51,8 @@ with_releases!(each_program_keeps_the_pauses_and_reads_the_history_of_the_other,
 
 fn rivals_of_two_versions_switch_over_and_show_each_others_leaderships(release: Program) {
     let Some(old) = release.built() else { return };
-    let voters = Voters::experienced(3, LONG_TTL);
-    let earlier = Launch::new("old", voters.urls(), LONG_TTL).by(old).start();
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let earlier = Launch::new("old", voters.urls(), LONG_TTL).with_program(old).start();
     eventually("it leads", || earlier.leads());
     let later = Launch::new("new", voters.urls(), LONG_TTL).start();
     for to in ["--to=new", "--to=old"] {

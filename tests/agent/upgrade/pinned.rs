@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use quorate_testkit::candidate::{Launch, Voters};
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::harness::{LONG_TTL, Program, released, with_releases};
@@ -13,14 +13,14 @@ use super::work::workloads;
 
 /// The tag of the program's image.
 fn tag(program: &Path) -> String {
-    said(Command::new(program).arg("version")).split(' ').nth(1).unwrap().to_owned()
+    stdout_of(Command::new(program).arg("version")).split(' ').nth(1).unwrap().to_owned()
 }
 
 /// What a program prints if a file with this text follows its arguments.
 fn with_file(program: impl AsRef<OsStr>, arguments: &[&str], text: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
-    said(Command::new(program).args(arguments).arg(file.path()))
+    stdout_of(Command::new(program).args(arguments).arg(file.path()))
 }
 
 /// With the defaults of Kubernetes 1.38. The delay of the startup probe keeps all probes from being sent.
@@ -37,7 +37,7 @@ fn proxy() -> Value {
 }
 
 /// Starts the program with the options of a Deployment, as the kubelet would expand them.
-fn starts_the_work(release: Program, deployment: &str) {
+fn assert_starts_work(release: Program, deployment: &str) {
     let program = release.path();
     let state = tempfile::tempdir().unwrap();
     let known = [
@@ -51,10 +51,11 @@ fn starts_the_work(release: Program, deployment: &str) {
     let words = deployment["spec"]["template"]["spec"]["containers"][0]["command"].as_array().unwrap();
     let options: Vec<&str> =
         words.iter().skip(2).filter_map(Value::as_str).take_while(|word| *word != "--").collect();
-    let voters = Voters::experienced(3, LONG_TTL);
-    let agent =
-        Launch::exec("pinned", voters.urls(), LONG_TTL, &options, &["sleep", "600"]).by(program).start();
-    agent.logged("command started");
+    let voters = Voters::warmed_up(3, LONG_TTL);
+    let agent = Launch::exec("pinned", voters.urls(), LONG_TTL, &options, &["sleep", "600"])
+        .with_program(program)
+        .start();
+    agent.wait_for_log("command started");
     let only_opens_port = options.contains(&r#"--other-container-probe={"tcpSocket":{"port":81}}"#);
     assert_eq!(only_opens_port, release == Program::Version02, "{options:?}");
 }
@@ -71,7 +72,7 @@ fn it_runs_what_inject_writes_for_a_later_kubernetes(release: Program) {
     let (wrapping, _patch) = tag.rsplit_once('.').unwrap();
     for pin in [format!("--image=quorate:{tag}"), format!("--wrapping={wrapping}")] {
         let flags = ["inject", "--release=leader", "--container=work", &pin];
-        starts_the_work(release, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
+        assert_starts_work(release, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
     }
 }
 with_releases!(it_runs_what_inject_writes_for_a_later_kubernetes);
@@ -83,7 +84,7 @@ fn it_runs_what_the_chart_writes_for_a_later_kubernetes(release: Program) {
     let values = json!({"mode": "exec", "image": {"tag": tag(program)}, "work": handlers(), "extraContainers": [proxy()]});
     let more = "--set=bundledVoters.enabled=true,work.image.repository=work,work.image.tag=v1";
     let flags = ["template", CHART, "--show-only=templates/deployment.yaml", more, "--values"];
-    starts_the_work(release, &with_file(HELM, &flags, &values.to_string()));
+    assert_starts_work(release, &with_file(HELM, &flags, &values.to_string()));
 }
 with_releases!(it_runs_what_the_chart_writes_for_a_later_kubernetes);
 
@@ -124,7 +125,7 @@ fn an_injection_at_zero_has_the_pods_of_00119d87_and_both_versions_remove_it() {
 fn each_flag_of_exec_that_it_lacks_is_refused(release: Program) {
     let Some(program) = release.built() else { return };
     let flags = |program: &Path| -> Vec<String> {
-        let help = said(Command::new(program).args(["exec", "--help"]));
+        let help = stdout_of(Command::new(program).args(["exec", "--help"]));
         let words = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
         words.map(|name| format!("--{name}")).collect()
     };

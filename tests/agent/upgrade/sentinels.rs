@@ -1,7 +1,7 @@
 //! Releases under Sentinel. That of commit a473ba2 neither stores which server its Sentinels name, nor discovers any.
 
-use quorate_testkit::candidate::{Launch, eventually, field};
-use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::candidate::{Launch, eventually, memory_field};
+use quorate_testkit::onlookers::LeaderSampler;
 use quorate_testkit::{Sentinels, Version};
 
 use super::harness::{Program, TTL, with_releases};
@@ -16,21 +16,21 @@ fn a_trusted_memory_is_shared_and_this_version_notices_a_failover_by_hand(releas
             .environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
             .flag("--trust-servers", "data")
     };
-    let old = launch("old").by(program).start();
+    let old = launch("old").with_program(program).start();
     eventually("the released program leads", || old.leads());
-    let instance = field(&group.servers[0], ":instance");
+    let instance = memory_field(&group.servers[0], ":instance");
     let new = launch("new").start();
-    eventually("the replica knows its primary", || !field(&group.servers[1], ":primary").is_empty());
-    old.end();
+    eventually("the replica knows its primary", || !memory_field(&group.servers[1], ":primary").is_empty());
+    old.terminate();
     eventually("the present program leads", || new.leads());
-    let old = launch("old").by(program).start();
-    eventually("the released program follows", || old.sees("new"));
-    assert_eq!(field(&group.servers[0], ":instance"), instance);
+    let old = launch("old").with_program(program).start();
+    eventually("the released program follows", || old.sees_leader("new"));
+    assert_eq!(memory_field(&group.servers[0], ":instance"), instance);
 
-    let onlookers = Onlookers::watch(&[&old, &new]);
+    let sampler = LeaderSampler::watch(&[&old, &new]);
     let term = new.term();
     group.fail_over_by_hand(1);
     eventually("a later term", || old.term().max(new.term()) > term);
-    assert_ne!(field(&group.servers[1], ":instance"), instance);
-    onlookers.finish();
+    assert_ne!(memory_field(&group.servers[1], ":instance"), instance);
+    sampler.finish();
 }

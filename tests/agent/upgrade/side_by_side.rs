@@ -1,10 +1,10 @@
 //! This version and an earlier one, in any mixture.
 
 use quorate_local_redis::RestartData;
-use quorate_testkit::candidate::{Launch, eventually, field, record, throughout};
+use quorate_testkit::candidate::{Launch, eventually, memory_field, record, throughout};
 
 use crate::upgrade::harness::Program::{Format1, Format2, Present};
-use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL, with_releases};
+use crate::upgrade::harness::{LONG_TTL, MEMORY_KEY, Program, Rollout, TTL, with_releases};
 
 fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     for _ in 0..3 {
@@ -50,23 +50,23 @@ fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(leader);
     rollout.start(standby);
-    let onlookers = rollout.onlookers();
+    let sampler = rollout.sampler();
     for (index, data) in [RestartData::Empty, RestartData::Saved, RestartData::Empty].into_iter().enumerate()
     {
-        let before = field(&rollout.voters.servers[index], ":instance");
+        let before = memory_field(&rollout.voters.servers[index], ":instance");
         rollout.voters.servers[index].restart(data).unwrap();
         let server = &rollout.voters.servers[index];
         eventually("it has rejoined", || {
-            field(server, ":instance") != before
-                && !field(server, ":floor").is_empty()
+            memory_field(server, ":instance") != before
+                && !memory_field(server, ":floor").is_empty()
                 && record(server).is_some()
                 && rollout.leader().holds(3)
         });
-        rollout.is_undisturbed();
+        rollout.assert_same_term();
     }
-    rollout.end(0);
+    rollout.terminate(0);
     rollout.await_leader();
-    onlookers.finish();
+    sampler.finish();
     rollout.end_all();
 }
 
@@ -90,18 +90,18 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
     rollout.start(Format2);
     assert_eq!(rollout.records_of_format_1(), 3);
     rollout.start(Present);
-    let onlookers = rollout.onlookers();
+    let sampler = rollout.sampler();
     eventually("all are converted", || rollout.records_of_format_1() == 0);
-    throughout(2 * TTL, || rollout.is_undisturbed());
+    throughout(2 * TTL, || rollout.assert_same_term());
     eventually("all see the leader", || {
-        rollout.agents.iter().all(|agent| agent.sees(&rollout.agents[0].identity))
+        rollout.agents.iter().all(|agent| agent.sees_leader(&rollout.agents[0].identity))
     });
     eventually("it holds all voters", || rollout.leader().holds(3));
-    rollout.is_undisturbed();
+    rollout.assert_same_term();
     assert_eq!(rollout.records_of_format_1(), 0);
-    onlookers.finish();
+    sampler.finish();
     // The standby of 8712a15 has seen the record move, too.
-    rollout.end(2);
+    rollout.terminate(2);
     let until = rollout.crash();
     rollout.await_successor(until);
     rollout.end_all();
@@ -111,7 +111,8 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
 #[ignore = "needs a released program"]
 fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
-    let has = |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY, name]).iter().any(|is| is == "1");
+    let has =
+        |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY_KEY, name]).iter().any(|is| is == "1");
     rollout.lead(Present);
     rollout.start(Format2);
     let until = rollout.crash();

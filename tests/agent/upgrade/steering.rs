@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, log_lines};
 use quorate_testkit::process;
 
 use crate::upgrade::harness::Program::Present;
@@ -12,9 +12,9 @@ use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
 fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either(release: Program) {
     /// The shortest with the longest voter timeout of tests. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
-    for [first, second] in release.and_present() {
+    for [first, second] in release.both_orders() {
         let Some(mut rollout) = Rollout::new(TTL) else { return };
-        rollout.voters.educate(TTL);
+        rollout.voters.warm_up(TTL);
         rollout.lead(first);
         rollout.start(second);
         for (program, next) in [(Present, 1), (release, 0), (release, 1), (Present, 0)] {
@@ -22,12 +22,12 @@ fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either(relea
             eventually("it is able", || {
                 rollout.command(program, &["switchover", "--dry-run", &to]).0 == Some(0)
             });
-            let (code, said) = rollout.command(program, &["switchover", &to]);
-            assert!(code == Some(0) && rollout.agents[next].leads(), "{said}");
+            let (code, printed) = rollout.command(program, &["switchover", &to]);
+            assert!(code == Some(0) && rollout.agents[next].leads(), "{printed}");
         }
-        for [pausing, resuming] in release.and_present() {
-            let (code, said) = rollout.command(pausing, &["pause", "--for=1h"]);
-            assert!(code == Some(0) && !rollout.agents.iter().any(Agent::leads), "{said}");
+        for [pausing, resuming] in release.both_orders() {
+            let (code, printed) = rollout.command(pausing, &["pause", "--for=1h"]);
+            assert!(code == Some(0) && !rollout.agents.iter().any(Agent::leads), "{printed}");
             assert_eq!(rollout.command(resuming, &["resume"]).0, Some(0));
             eventually("one leads again", || rollout.agents.iter().any(Agent::leads));
         }
@@ -42,19 +42,22 @@ fn led(agent: &Agent) -> usize {
 fn shares_and_pauses_a_set(first: Program, second: Program) {
     /// A command asks only once. The default ttl has room for this much.
     const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
-    if !Program::are_there() {
+    if !Program::releases_available() {
         return;
     }
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::warmed_up(3, TTL);
     let start = |identity, program: Program| {
-        Launch::new(identity, voters.urls(), TTL).election("shard-{0..3}").by(program.path()).start()
+        Launch::new(identity, voters.urls(), TTL)
+            .election("shard-{0..3}")
+            .with_program(program.path())
+            .start()
     };
     let one = start("one", first);
     eventually("it leads all", || led(&one) == 4);
     let both = [one, start("two", second)];
     eventually("each leads two", || both.iter().all(|agent| led(agent) == 2));
 
-    let elected = || both.each_ref().map(|agent| lines(&agent.log(), "elected").len());
+    let elected = || both.each_ref().map(|agent| log_lines(&agent.log(), "elected").len());
     eventually("both have logged it", || elected()[0] >= 4 && elected()[1] >= 2);
     let before = elected();
     let line = process::quorate(&["pause", "--all", "--for=1h"], voters.urls());
@@ -62,11 +65,11 @@ fn shares_and_pauses_a_set(first: Program, second: Program) {
     pause.args(line.get_args()).arg("--election=shard-0").envs([LONG_VOTER_TIMEOUT]);
     process::outcome(pause.output().unwrap()).unwrap();
     assert_eq!((both.each_ref().map(led), elected()), ([0, 0], before), "nobody takes over in the pause");
-    process::said(process::quorate(&["resume", "--all"], voters.urls()).envs([LONG_VOTER_TIMEOUT]));
+    process::stdout_of(process::quorate(&["resume", "--all"], voters.urls()).envs([LONG_VOTER_TIMEOUT]));
     eventually("all are led", || both.iter().map(led).sum::<usize>() == 4);
 
     let [one, two] = both;
-    one.end();
+    one.terminate();
     eventually("the other leads all", || led(&two) == 4);
 }
 

@@ -22,13 +22,13 @@ fn good(voters: &Voters, revision: &str) -> Launch {
     pod(voters, revision, &[QUICK], &["sleep", "600"])
 }
 
-fn answering(launch: Launch, text: &str) -> Agent {
+fn start_until_readyz_contains(launch: Launch, text: &str) -> Agent {
     let agent = launch.start();
     eventually(text, || agent.send_request("/readyz").1.contains(text));
     agent
 }
 
-fn proven(launch: Launch) -> Agent {
+fn start_proven(launch: Launch) -> Agent {
     let agent = launch.start();
     eventually("it leads, and is Ready", || agent.leads() && agent.code("/readyz") == 200);
     agent
@@ -36,35 +36,36 @@ fn proven(launch: Launch) -> Agent {
 
 fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other(release: Program) {
     let Some(program) = release.built() else { return };
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let volumes = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let crashing = |voters: &Voters, number: usize| {
         let volume = format!("--state-dir={}", volumes[number].path().display());
         pod(voters, &format!("broken{number}"), &[&volume, "--min-ready=1h"], &["false"])
     };
-    let old = proven(good(&voters, "old").by(program));
-    let broken = answering(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
+    let old = start_proven(good(&voters, "old").with_program(program));
+    let broken =
+        start_until_readyz_contains(crashing(&voters, 0), "did not stay ready in 1 try (exit code 1)");
     // Two minutes and the probe's timeout. Without the leader's start time it is four times as long, as in a third trial.
     let timeout_s = if release == Program::Version02 { 4 * 140 } else { 140 };
-    assert_eq!(broken.logged("asking the leader to hand over")[0]["timeout_s"], timeout_s);
+    assert_eq!(broken.wait_for_log("asking the leader to hand over")[0]["timeout_s"], timeout_s);
     eventually("the released one leads again, and reads the verdict", || {
         old.leads() && old.status()["candidates"][0]["revision"]["standing"] == "failed"
     });
-    broken.end();
+    broken.terminate();
 
-    let new = proven(good(&voters, "new"));
-    old.end();
+    let new = start_proven(good(&voters, "new"));
+    old.terminate();
     let term = new.term();
     let verdict = if release == Program::Version02 { "is not proven after" } else { "did not stay ready" };
-    let broken = answering(crashing(&voters, 1).by(program), verdict);
+    let broken = start_until_readyz_contains(crashing(&voters, 1).with_program(program), verdict);
     eventually("the present one leads again", || new.term() > term);
-    broken.end();
-    proven(good(&voters, "back").by(program));
+    broken.terminate();
+    start_proven(good(&voters, "back").with_program(program));
 
     // Here only the files know of the trials, and the priority prevents further ones.
-    let elsewhere = Voters::experienced(3, LONG_TTL);
-    let _leader = proven(good(&elsewhere, "leader").environment("QUORATE_PRIORITY", "1"));
-    answering(crashing(&elsewhere, 0).by(program), "has failed");
-    answering(crashing(&elsewhere, 1), "has failed");
+    let elsewhere = Voters::warmed_up(3, LONG_TTL);
+    let _leader = start_proven(good(&elsewhere, "leader").environment("QUORATE_PRIORITY", "1"));
+    start_until_readyz_contains(crashing(&elsewhere, 0).with_program(program), "has failed");
+    start_until_readyz_contains(crashing(&elsewhere, 1), "has failed");
 }
 with_releases!(trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other);

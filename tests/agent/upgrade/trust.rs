@@ -1,6 +1,6 @@
 //! The program of commit 8712a15 knows no `trustServers`, and stays out of the data of the two weaker modes.
 
-use quorate_testkit::candidate::{Launch, eventually, field, throughout};
+use quorate_testkit::candidate::{Launch, eventually, memory_field, throughout};
 
 use crate::upgrade::harness::{Program, Rollout, TTL};
 
@@ -12,11 +12,12 @@ fn the_program_of_8712a15_neither_leads_nor_writes_where_servers_are_trusted() {
         let launch = |identity| Launch::new(identity, voters.urls(), TTL / 2);
         let leader = launch("present").flag("--trust-servers", trust).start();
         eventually("it holds all voters", || leader.holds(3));
-        let stored = || voters.servers.iter().map(|server| field(server, ":instance")).collect::<Vec<_>>();
+        let stored =
+            || voters.servers.iter().map(|server| memory_field(server, ":instance")).collect::<Vec<_>>();
         let before = stored();
-        let released = launch("released").by(Program::Format2.path()).start();
+        let released = launch("released").with_program(Program::Format2.path()).start();
         eventually("it is inert", || released.log().contains(&format!("2-{trust}")));
-        assert_eq!(leader.end().0, Some(0));
+        assert_eq!(leader.terminate().0, Some(0));
         throughout(TTL / 4, || assert!(!released.leads()));
         assert_eq!(stored(), before);
     }

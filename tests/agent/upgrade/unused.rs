@@ -5,34 +5,34 @@ use std::time::Duration;
 use quorate_proto::{Operation, PollOptions};
 use quorate_testkit::candidate::{Launch, eventually};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{Rig, Version, above, observation};
+use quorate_testkit::{Version, VoterFixture, high_water_at, observation};
 
-use crate::upgrade::harness::{MEMORY, Program, RECORD};
+use crate::upgrade::harness::{FORMAT_1_RECORD_KEY, MEMORY_KEY, Program};
 
-async fn is_unused(rig: &Rig) -> Option<bool> {
+async fn is_unused(rig: &VoterFixture) -> Option<bool> {
     let instance = rig.propose(1).await.memory.instance;
-    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(2), options };
-    observation(rig.put(poll, Some(above(instance, 0))).await.response)
+    observation(rig.send_with_high_water(poll, Some(high_water_at(instance, 0))).await.response)
         .server_use
         .map(|shown| shown != quorate_proto::ServerUse::Used)
 }
 
 /// How many of the scripts that this version looks for the server knows.
-fn known_scripts(rig: &Rig) -> usize {
+fn known_scripts(rig: &VoterFixture) -> usize {
     let texts = include_str!("../../../crates/library/redis/src/redis/marker.rs").split('"');
     let hashes = texts.filter(|text| text.len() == 40 && text.chars().all(|digit| digit.is_ascii_hexdigit()));
     hashes.filter(|hash| rig.redis(&["SCRIPT", "EXISTS", hash]).trim() == "1").count()
 }
 
 /// Lets the program lead, and removes its data in a way that no statistics show.
-fn used_by(program: Program, version: Version) -> Rig {
-    let rig = Rig::new(version);
+fn used_by(program: Program, version: Version) -> VoterFixture {
+    let rig = VoterFixture::new(version);
     let launch = Launch::new("released", [("a", rig.server.url())], Duration::from_secs(2));
-    let agent = launch.flag("--allow-single-voter", "true").by(program.path()).start();
+    let agent = launch.flag("--allow-single-voter", "true").with_program(program.path()).start();
     eventually("it leads", || agent.leads());
     agent.crash();
-    for key in [MEMORY, RECORD, rig.scope.lease_key()] {
+    for key in [MEMORY_KEY, FORMAT_1_RECORD_KEY, rig.scope.lease_key()] {
         rig.redis(&["PEXPIRE", key, "1"]);
         eventually("it is gone", || rig.redis(&["EXISTS", key]) == "0");
     }
@@ -42,10 +42,10 @@ fn used_by(program: Program, version: Version) -> Rig {
 on_every_server! {
     #[ignore = "needs a released program"]
     async fn a_server_that_1723ee8_or_8712a15_has_used_is_not_unused_without_its_data(version) {
-        if !Program::are_there() {
+        if !Program::releases_available() {
             return;
         }
-        assert_eq!(is_unused(&Rig::new(version)).await, Some(true));
+        assert_eq!(is_unused(&VoterFixture::new(version)).await, Some(true));
         for program in [Program::Format1, Program::Format2] {
             let rig = used_by(program, version);
             assert_eq!(is_unused(&rig).await, Some(false), "{program:?}");

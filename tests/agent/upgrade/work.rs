@@ -6,11 +6,11 @@ use std::process::Command;
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Launch, Voters, eventually, leader_and_standby};
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::harness::{LONG_TTL, Program, released, with_releases};
-use crate::verify::{promised_end, takes_over_by_release};
+use crate::verify::{assert_takes_over_by_release, promised_end};
 
 const COMMIT: &str = "a473ba2";
 
@@ -18,39 +18,39 @@ const COMMIT: &str = "a473ba2";
 #[ignore = "needs a released program"]
 fn a_leader_of_a473ba2_hands_over_for_a_trial_and_takes_the_work_back_from_a_broken_revision() {
     let Some(program) = released(COMMIT) else { return };
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let pod = |name: &str, options: &[&str]| {
         let launch =
             Launch::exec(&format!("billing-{name}"), voters.urls(), LONG_TTL, options, &["sleep", "600"]);
         launch.environment("QUORATE_CLUSTER", "east")
     };
-    let old = pod("old", &[]).by(&program).start();
+    let old = pod("old", &[]).with_program(&program).start();
     eventually("it leads", || old.leads());
     let term = old.term();
     let workload = "--workload=shop/deployment/billing";
     let never = r#"--readiness-probe={"exec": {"command": ["false"]}}"#;
     let broken = pod("broken", &[workload, "--revision=1", never, "--trial-timeout=1s"]).start();
-    broken.logged("command started");
+    broken.wait_for_log("command started");
     eventually("the released one leads again", || {
         assert_ne!(broken.code("/readyz"), 200);
         old.term() > term
     });
-    broken.end();
+    broken.terminate();
     let good = pod("good", &[workload, "--revision=2", "--min-ready=200ms"]).start();
     eventually("the good one leads, and is Ready", || good.leads() && good.code("/readyz") == 200);
-    eventually("the released one sees it", || old.sees("billing-good"));
+    eventually("the released one sees it", || old.sees_leader("billing-good"));
 }
 
 fn a_released_standby_does_not_lead_within_a_promise(release: Program) {
     let Some(program) = release.built() else { return };
-    let voters = Voters::experienced(3, LONG_TTL);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let [leader, standby] = leader_and_standby(|identity| {
         let launch = Launch::new(identity, voters.urls(), LONG_TTL);
-        if identity == "leader" { launch } else { launch.by(program) }
+        if identity == "leader" { launch } else { launch.with_program(program) }
     });
     let end = promised_end(&leader, leader.term().unwrap(), "&forMs=1500");
     leader.signal(Signal::SIGTERM);
-    takes_over_by_release(&standby, end);
+    assert_takes_over_by_release(&standby, end);
 }
 with_releases!(a_released_standby_does_not_lead_within_a_promise, of_a473ba2: Version01);
 
@@ -84,7 +84,7 @@ fn manifests_of_a473ba2_are_written_byte_for_byte_and_upgraded_and_undone() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let inject = |program: &Path, manifests: &str, flags: &[&str]| {
         fs::write(&file, manifests).unwrap();
-        said(Command::new(program).env_clear().arg("inject").args(flags).arg(file.path()))
+        stdout_of(Command::new(program).env_clear().arg("inject").args(flags).arg(file.path()))
     };
     let parsed = |text: &str| -> Vec<Value> {
         text.split("---\n").map(|one| serde_yaml::from_str(one).unwrap()).collect()

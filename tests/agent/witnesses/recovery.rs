@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use quorate_local_redis::{LocalServer, ReservedPort, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, eventually};
-use quorate_testkit::failover::follow;
+use quorate_testkit::failover::replicate_and_wait;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Cluster, Sentinels, Version};
 
@@ -31,7 +31,7 @@ impl Candidates {
 }
 
 /// The candidates that have run all along are confirmed after this call has begun, and so are new ones.
-fn lead_again(all: &[Candidates], after: &str) {
+fn assert_all_lead_again(all: &[Candidates], after: &str) {
     for Candidates { url, flags, running } in all {
         let new = Candidates::start(url, "new", flags);
         for (which, agent) in [("running", running), ("new", &new)] {
@@ -39,7 +39,7 @@ fn lead_again(all: &[Candidates], after: &str) {
                 agent.term().is_some_and(|term| agent.code(&format!("/verify?term={term}")) == 200)
             });
         }
-        new.end();
+        new.terminate();
     }
 }
 
@@ -51,7 +51,7 @@ fn service(ports: impl Iterator<Item = u16>) -> Forwarder {
 #[ignore = "takes long"]
 fn under_sentinel_somebody_leads_again_whichever_server_fails() {
     let mut group = Sentinels::new(Version::Redis70);
-    group.meet();
+    group.wait_for_peers();
     let endpoints: Vec<_> = group.sentinels.iter().map(|sentinel| Forwarder::to(sentinel.port())).collect();
     let service = service(endpoints.iter().map(Forwarder::port));
     let trusting = &[("--trust-servers", "data"), ("--key-prefix", "trusting")];
@@ -59,33 +59,33 @@ fn under_sentinel_somebody_leads_again_whichever_server_fails() {
         Candidates::new(group.url(), "listed", &[]),
         Candidates::new(Sentinels::url_at(service.port()), "behind", trusting),
     ];
-    lead_again(&all, "the start");
+    assert_all_lead_again(&all, "the start");
 
     group.servers[1].kill();
-    lead_again(&all, "the replica is down");
+    assert_all_lead_again(&all, "the replica is down");
     group.servers[0].restart(RestartData::Empty).unwrap();
     group.servers[1].restart(RestartData::Empty).unwrap();
-    follow(&group.servers[1], &group.servers[0]);
-    lead_again(&all, "primary and replica restart empty");
+    replicate_and_wait(&group.servers[1], &group.servers[0]);
+    assert_all_lead_again(&all, "primary and replica restart empty");
     group.lose_primary();
-    lead_again(&all, "the primary is down");
+    assert_all_lead_again(&all, "the primary is down");
     // Its port stays reserved.
     let _gone = std::mem::replace(&mut group.servers[0], Version::Redis70.start());
-    follow(&group.servers[0], &group.servers[1]);
-    lead_again(&all, "it is back as a replica at another address");
+    replicate_and_wait(&group.servers[0], &group.servers[1]);
+    assert_all_lead_again(&all, "it is back as a replica at another address");
     group.servers[1].kill();
     group.fail_over_by_hand(0);
-    lead_again(&all, "a failover by hand, which lowers the epoch");
+    assert_all_lead_again(&all, "a failover by hand, which lowers the epoch");
 
-    group.meet();
+    group.wait_for_peers();
     group.sentinels[0].kill();
-    lead_again(&all, "a Sentinel is down");
+    assert_all_lead_again(&all, "a Sentinel is down");
     // Its configuration names the first primary, which is gone.
     group.sentinels[0].restart(RestartData::Empty).unwrap();
-    lead_again(&all, "it restarts without its file");
+    assert_all_lead_again(&all, "it restarts without its file");
     group.replace_sentinel(0);
     endpoints[0].redirect(group.sentinels[0].port());
-    lead_again(&all, "it is back at another address");
+    assert_all_lead_again(&all, "it is back at another address");
 }
 
 /// The node keeps its id, and listens on another port for clients.
@@ -102,20 +102,20 @@ fn in_a_cluster_somebody_leads_again_whichever_node_fails() {
     let mut cluster = Cluster::of(Version::Redis70.options().line("cluster-require-full-coverage no"));
     let service = service(cluster.nodes.iter().map(LocalServer::port));
     let all = [Candidates::new(cluster.url(), "listed", &[]), Candidates::new(service.url(), "behind", &[])];
-    lead_again(&all, "the start");
+    assert_all_lead_again(&all, "the start");
     // Nodes tell each other their addresses when they ping, at half of this.
     cluster.configure("cluster-node-timeout", "4000");
 
     for (node, role) in [(3, "the replica"), (1, "a witness"), (0, "the primary")] {
         cluster.nodes[node].kill();
         if node != 0 {
-            lead_again(&all, &format!("{role} is down"));
+            assert_all_lead_again(&all, &format!("{role} is down"));
         }
         cluster.nodes[node].restart(RestartData::Empty).unwrap();
-        lead_again(&all, &format!("{role} restarts empty"));
+        assert_all_lead_again(&all, &format!("{role} restarts empty"));
         let port = ReservedPort::new().unwrap();
         move_to(&cluster.nodes[node], port.number());
-        lead_again(&all, &format!("{role} has another address"));
+        assert_all_lead_again(&all, &format!("{role} has another address"));
         move_to(&cluster.nodes[node], cluster.nodes[node].port());
     }
 
@@ -123,8 +123,8 @@ fn in_a_cluster_somebody_leads_again_whichever_node_fails() {
         cluster.nodes[3].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up")
     });
     cluster.lose_primary();
-    lead_again(&all, "the primary is down");
+    assert_all_lead_again(&all, "the primary is down");
     cluster.nodes[0].restart(RestartData::Empty).unwrap();
     cluster.nodes[2].command(&["CLUSTER", "RESET", "HARD"]).unwrap();
-    lead_again(&all, "it is back, and a witness has lost its id and its peers");
+    assert_all_lead_again(&all, "it is back, and a witness has lost its id and its peers");
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_local_redis::ReservedPort;
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, children, eventually};
+use quorate_testkit::candidate::{Agent, Launch, VOTER_NAMES, Voters, children, eventually};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::manual::blocks;
 use quorate_testkit::process::Process;
@@ -33,7 +33,7 @@ const WORK: [&str; 2] = ["sleep", "1000"];
 const SCRAPE_PAUSE: Duration = Duration::from_millis(400);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum RunMode {
     Run,
     Exec,
     /// `exec` for two elections.
@@ -45,7 +45,7 @@ pub enum Way {
 
 #[derive(Clone, Copy)]
 pub struct Setup {
-    pub way: Way,
+    pub mode: RunMode,
     /// The program of an earlier release, to run in place of the present one.
     pub released: Option<&'static Path>,
 }
@@ -61,7 +61,7 @@ struct Machine {
 }
 
 pub struct Service {
-    pub way: Way,
+    pub mode: RunMode,
     released: Option<&'static Path>,
     has_pods: bool,
     machines: [Machine; 2],
@@ -74,7 +74,7 @@ pub struct Service {
     folder: TempDir,
 }
 
-impl Way {
+impl RunMode {
     pub fn elections(self) -> &'static [&'static str] {
         match self {
             Self::Run | Self::Exec => &["orders"],
@@ -95,7 +95,7 @@ impl Service {
         Self::started(setup, ttl, true)
     }
 
-    fn started(Setup { way, released }: Setup, ttl: Duration, has_pods: bool) -> Self {
+    fn started(Setup { mode, released }: Setup, ttl: Duration, has_pods: bool) -> Self {
         let machine = || Machine {
             program: None,
             process: None,
@@ -104,13 +104,13 @@ impl Service {
             revision: 0,
         };
         let mut service = Self {
-            way,
+            mode,
             released,
             has_pods,
             machines: [machine(), machine()],
             neighbour: None,
             links: Vec::new(),
-            voters: Voters::experienced(3, ttl),
+            voters: Voters::warmed_up(3, ttl),
             ttl,
             folder: tempfile::tempdir().unwrap(),
         };
@@ -121,14 +121,14 @@ impl Service {
     }
 
     pub fn start(&mut self, index: usize) {
-        let links = LETTERS.into_iter().zip(self.links.iter().map(Forwarder::url));
+        let links = VOTER_NAMES.into_iter().zip(self.links.iter().map(Forwarder::url));
         let urls = if self.links.is_empty() { self.voters.urls() } else { links.collect() };
         let name = format!("host-{index}");
         let socket = self.folder.path().join(&name);
         let machine = &mut self.machines[index];
         let exec = |options: &[&str]| Launch::exec(&name, urls.clone(), self.ttl, options, &WORK);
-        let mut launch = match self.way {
-            Way::Run => {
+        let mut launch = match self.mode {
+            RunMode::Run => {
                 // A child that another thread has just forked keeps the former listener open until it runs its program.
                 eventually("the worker listens", || {
                     machine.worker = TcpListener::bind(machine.port.address()).ok();
@@ -140,10 +140,10 @@ impl Service {
                     .flag("--health-timeout", "10s")
                     .flag("--health-failures", "1")
             }
-            Way::Exec => exec(&[]),
-            Way::Set => exec(&[]).election("work-{0..1}"),
-            Way::Slots => exec(&["--limit=3"]).election("work"),
-            Way::Agent => {
+            RunMode::Exec => exec(&[]),
+            RunMode::Set => exec(&[]).election("work-{0..1}"),
+            RunMode::Slots => exec(&["--limit=3"]).election("work"),
+            RunMode::Agent => {
                 Launch::agent(&name, urls.clone(), self.ttl).flag("--socket", socket.to_str().unwrap())
             }
         };
@@ -151,10 +151,10 @@ impl Service {
             launch = launch.environment("POD_REVISION", &machine.revision.to_string());
         }
         if let Some(program) = self.released {
-            launch = launch.by(program);
+            launch = launch.with_program(program);
         }
         machine.process = Some(launch.environment("QUORATE_METRICS_SET_NAME", "orders").start());
-        if self.way == Way::Agent {
+        if self.mode == RunMode::Agent {
             let mut python = tool("python");
             python.args(["-S", "-c", &(blocks("libraries/http.md", "python").remove(0) + PROGRAM)]);
             machine.program =
@@ -175,7 +175,7 @@ impl Service {
             program.signal(Signal::SIGTERM);
             program.wait().unwrap();
         }
-        machine.process.take().unwrap().end();
+        machine.process.take().unwrap().terminate();
         machine.worker = None;
     }
 
@@ -199,7 +199,7 @@ impl Service {
 
     /// Kills the command that `exec` runs for the first election.
     pub fn kill_command(&self) {
-        let variable = format!("QUORATE_ELECTION={}\0", self.way.elections()[0]);
+        let variable = format!("QUORATE_ELECTION={}\0", self.mode.elections()[0]);
         let read =
             |pid: Pid, file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
         let is_it =
@@ -215,7 +215,7 @@ impl Service {
 
     /// The machine that leads the first election.
     pub fn leader(&self) -> usize {
-        let series = format!(r#"is_leader{{election="{}"}}"#, self.way.elections()[0]);
+        let series = format!(r#"is_leader{{election="{}"}}"#, self.mode.elections()[0]);
         let leads =
             |machine: &Machine| machine.process.iter().any(|process| Scrape::of(process).sum(&series) == 1);
         let mut leader = None;
@@ -228,7 +228,7 @@ impl Service {
 
     /// Whether each election has a leader with ready work, and all of these candidates know that.
     pub fn works(&self, scrapes: &[&Scrape]) -> bool {
-        let leaders = if self.way == Way::Slots { scrapes.len() } else { self.way.elections().len() };
+        let leaders = if self.mode == RunMode::Slots { scrapes.len() } else { self.mode.elections().len() };
         let leaders = u64::try_from(leaders).unwrap();
         let is_settled = |scrape: &&Scrape| {
             scrape.sum("observed_leader{") == leaders && scrape.sum("work_not_ready_seconds{") == 0
@@ -250,7 +250,7 @@ impl Service {
             condition(self, &scrapes.iter().flatten().collect::<Vec<_>>()).then_some(scrapes)
         };
         let mut found = None;
-        eventually(&format!("{what} ({:?})", self.way), || {
+        eventually(&format!("{what} ({:?})", self.mode), || {
             found = scrape_if_it_holds().and_then(|earlier| Some((earlier, scrape_if_it_holds()?)));
             if found.is_none() {
                 std::thread::sleep(SCRAPE_PAUSE);
@@ -259,7 +259,7 @@ impl Service {
         });
         let (earlier, later) = found.unwrap();
         // An earlier installation may have the optional job for sets.
-        let job = if self.released.is_none() || matches!(self.way, Way::Run | Way::Exec) {
+        let job = if self.released.is_none() || matches!(self.mode, RunMode::Run | RunMode::Exec) {
             "quorate"
         } else {
             "quorate-sets"

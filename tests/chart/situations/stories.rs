@@ -6,7 +6,7 @@ use quorate_local_redis::{LocalServer, RestartData};
 use quorate_testkit::TTL;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{quorate, stdout_of};
 
 use super::service::{Service, Setup};
 use super::timeline::{Scrape, Target, Timeline};
@@ -14,11 +14,11 @@ use super::timeline::{Scrape, Target, Timeline};
 /// For rows that wait until a lease has expired. It is long enough for a machine that is busy with other tests.
 const SHORT_TTL: Duration = Duration::from_secs(4);
 /// After so many minutes, the rules expect the standby and the program that they have seen.
-const ESTABLISHED: usize = 5;
+const WARM_UP_MINUTES: usize = 5;
 
 pub fn play(situation: &str, setup: Setup) -> Timeline {
     let story: fn(Setup) -> Timeline = match situation {
-        "Everything works." => |setup| begin(&Service::new(setup, TTL), 0),
+        "Everything works." => |setup| start_timeline(&Service::new(setup, TTL), 0),
         "The work is paused." => paused,
         "You deploy twice, and restart everything." => deployed_twice,
         "Kubernetes rolls out four times." => rolled_out_four_times,
@@ -56,11 +56,11 @@ fn is_leaderless(scrapes: &[&Scrape]) -> bool {
     all_show(scrapes, "observed_leader{", 0) && scrapes.iter().all(|scrape| scrape.sum("set_size{") > 0)
 }
 
-fn begin(service: &Service, quiet_minutes: usize) -> Timeline {
+fn start_timeline(service: &Service, quiet_minutes: usize) -> Timeline {
     Timeline::new(quiet_minutes, service.wait("all is well", is_healthy))
 }
 
-fn counted(service: &Service, changes: u32) -> Vec<Target> {
+fn wait_for_churn_count(service: &Service, changes: u32) -> Vec<Target> {
     let what = format!("change {changes} is counted");
     service.wait(&what, |service, all| is_healthy(service, all) && service.has_counted(all, changes))
 }
@@ -75,10 +75,10 @@ fn replace(service: &mut Service, machine: usize, start: fn(&mut Service, usize)
 
 fn paused(setup: Setup) -> Timeline {
     let service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
-    for election in setup.way.elections() {
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
+    for election in setup.mode.elections() {
         let mut pause = quorate(&["pause", "--for=1h", "--election", election], service.voters.urls());
-        said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
+        stdout_of(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
     }
     timeline.push(
         0,
@@ -90,7 +90,7 @@ fn paused(setup: Setup) -> Timeline {
 /// The leader is restarted first, so that each restart moves the work.
 fn deployed_twice(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     for (seconds, machine) in [(0, 0), (60, 1), (120, 0), (180, 1)] {
         timeline.push(seconds, replace(&mut service, machine, Service::start_next_revision));
     }
@@ -100,7 +100,7 @@ fn deployed_twice(setup: Setup) -> Timeline {
 /// Each identity stops four times, which would be a loop without revisions.
 fn rolled_out_four_times(setup: Setup) -> Timeline {
     let mut service = Service::of_pods(setup, TTL);
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     for (step, machine) in (0..8).zip([0, 1].into_iter().cycle()) {
         timeline.push(30 * step, replace(&mut service, machine, Service::start_next_revision));
     }
@@ -110,14 +110,14 @@ fn rolled_out_four_times(setup: Setup) -> Timeline {
 /// The rollout takes the first minute.
 fn evicted_after_rollout(setup: Setup) -> Timeline {
     let mut service = Service::of_pods(setup, TTL);
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     for (seconds, machine) in [(0, 1), (30, 0)] {
         timeline.push(seconds, replace(&mut service, machine, Service::start_next_revision));
     }
     for minute in 1..=4 {
         let leader = service.leader();
         replace(&mut service, leader, Service::start);
-        timeline.push(60 * minute, counted(&service, minute));
+        timeline.push(60 * minute, wait_for_churn_count(&service, minute));
     }
     timeline
 }
@@ -125,32 +125,32 @@ fn evicted_after_rollout(setup: Setup) -> Timeline {
 /// Of seven restarts, at least four are of the same identity.
 fn restart_loop(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     for step in 0..7 {
         let leader = service.leader();
         timeline.push(30 * step, replace(&mut service, leader, Service::start));
     }
-    timeline.push(195, counted(&service, 4));
+    timeline.push(195, wait_for_churn_count(&service, 4));
     timeline
 }
 
 fn crashes(setup: Setup, times: u32) -> Timeline {
     let mut service = Service::new(setup, SHORT_TTL);
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     for minute in 0..times {
         let leader = service.leader();
         service.crash(leader);
         service.wait("the lease has expired", Service::works);
         service.start(leader);
-        timeline.push(60 * minute, counted(&service, minute + 1));
+        timeline.push(60 * minute, wait_for_churn_count(&service, minute + 1));
     }
     timeline
 }
 
 fn failing_command(setup: Setup) -> Timeline {
     let service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, 0);
-    let series = format!(r#"term{{election="{}"}}"#, setup.way.elections()[0]);
+    let mut timeline = start_timeline(&service, 0);
+    let series = format!(r#"term{{election="{}"}}"#, setup.mode.elections()[0]);
     for minute in 0..4 {
         let before = service.wait("it works", Service::works);
         let term = before[0].scrapes.as_ref().unwrap()[1].sum(&series);
@@ -159,14 +159,14 @@ fn failing_command(setup: Setup) -> Timeline {
             is_healthy(service, all) && all.iter().all(|one| one.sum(&series) > term)
         };
         service.wait("the command runs again", is_next);
-        timeline.push(60 * minute, counted(&service, minute + 1));
+        timeline.push(60 * minute, wait_for_churn_count(&service, minute + 1));
     }
     timeline
 }
 
 fn standby_stopped(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.stop(1);
     timeline.push(0, service.wait("the other one works", is_healthy));
     timeline
@@ -178,7 +178,7 @@ fn standby_cut_off(setup: Setup) -> Timeline {
     service.stop(1);
     service.links = service.voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
     service.start(1);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.links.iter().for_each(Forwarder::cut);
     let is_cut_off = |service: &Service, all: &[&Scrape]| {
         is_healthy(service, &all[..1]) && is_leaderless(&all[1..]) && all[1].sum("voter_up{") == 0
@@ -190,7 +190,7 @@ fn standby_cut_off(setup: Setup) -> Timeline {
 
 fn standby_worker_dead(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.kill_worker(1);
     let is_noticed =
         |service: &Service, all: &[&Scrape]| is_healthy(service, &all[..1]) && all[1].sum("set_able{") == 0;
@@ -200,7 +200,7 @@ fn standby_worker_dead(setup: Setup) -> Timeline {
 
 fn all_workers_dead(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, SHORT_TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.kill_worker(1);
     service.kill_worker(0);
     let is_noticed =
@@ -212,7 +212,7 @@ fn all_workers_dead(setup: Setup) -> Timeline {
 /// The former leader is never scraped again. The other one is, for 30 s in every two minutes, before it has reached a voter.
 fn crash_loop(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.crash(0);
     service.voters.servers.iter_mut().for_each(LocalServer::kill);
     for seconds in (0..6_u32).map(|round| round * 120) {
@@ -228,7 +228,7 @@ fn crash_loop(setup: Setup) -> Timeline {
 
 fn all_down(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.crash(1);
     service.crash(0);
     timeline.push(0, service.wait("both are down", |_, _| true));
@@ -238,7 +238,7 @@ fn all_down(setup: Setup) -> Timeline {
 fn voter_restarts(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
     service.start_neighbour();
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     service.voters.servers[0].restart(RestartData::Empty).unwrap();
     let has_noticed =
         |scrape: &Scrape| scrape.sum("voter_amnesia_total{") > 0 && scrape.sum("voter_up{") == 3;
@@ -253,7 +253,7 @@ fn voter_restarts(setup: Setup) -> Timeline {
 fn one_voter_down(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, TTL);
     service.start_neighbour();
-    let mut timeline = begin(&service, 0);
+    let mut timeline = start_timeline(&service, 0);
     service.voters.servers[0].kill();
     eventually("the neighbour has noticed", || {
         Scrape::of(service.neighbour.as_ref().unwrap()).sum("voter_up{") == 2
@@ -267,7 +267,7 @@ fn one_voter_down(setup: Setup) -> Timeline {
 
 fn two_voters_down(setup: Setup) -> Timeline {
     let mut service = Service::new(setup, SHORT_TTL);
-    let mut timeline = begin(&service, ESTABLISHED);
+    let mut timeline = start_timeline(&service, WARM_UP_MINUTES);
     service.voters.servers[..2].iter_mut().for_each(LocalServer::kill);
     timeline
         .push(0, service.wait("nobody leads", |_, all| is_leaderless(all) && all_show(all, "voter_up{", 1)));

@@ -10,14 +10,14 @@ use serde_json::{Value, json};
 const SCRAPE_SECONDS: u32 = 15;
 /// For how long the alerts are watched after a situation has begun: longer than `QuorateNoStandby` waits.
 const WATCHED_MINUTES: usize = 12;
-const AGES: [&str; 3] =
+const AGE_METRICS: [&str; 3] =
     ["quorate_leader_tenure_seconds", "quorate_set_leaderless_seconds", "quorate_work_not_ready_seconds"];
 /// The timestamp of what happened before the timeline: outside of every window.
 const LONG_AGO: f64 = -86_400.0;
 
 /// Which labels the targets have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum TargetLabels {
     Hosts,
     /// The pods of a chart.
     Release,
@@ -69,15 +69,17 @@ impl Scrape {
 }
 
 impl Target {
-    fn labels(&self, place: Place) -> String {
+    fn labels(&self, place: TargetLabels) -> String {
         let Self { service, job, machine, revision, .. } = self;
         let pod = format!(r#"namespace="space",pod="{service}-5d4f6b7c8{revision}-x2k9{machine}""#);
         match place {
-            Place::Hosts => {
+            TargetLabels::Hosts => {
                 format!(r#"namespace="space",job="{job}",service="{service}",pod="{service}-{machine}:9797""#)
             }
-            Place::Release if *service == "orders" => pod,
-            Place::Release | Place::Injected => format!(r#"{pod},quorate_dev_release="release""#),
+            TargetLabels::Release if *service == "orders" => pod,
+            TargetLabels::Release | TargetLabels::Injected => {
+                format!(r#"{pod},quorate_dev_release="release""#)
+            }
         }
     }
 }
@@ -97,7 +99,7 @@ impl Timeline {
     }
 
     /// `up` and the series of these names, in promtool's notation.
-    pub fn input(&self, place: Place, names: &BTreeSet<String>) -> Value {
+    pub fn input(&self, place: TargetLabels, names: &BTreeSet<String>) -> Value {
         let end = scrapes_in(self.minutes()) + 1;
         let ends = self.states.iter().skip(1).map(|(first, _)| *first).chain([end]);
         let mut all = BTreeMap::<String, BTreeMap<u32, f64>>::new();
@@ -117,8 +119,8 @@ impl Timeline {
                     else {
                         continue;
                     };
-                    let grows =
-                        AGES.contains(&name) && earlier.0.get(series).is_some_and(|before| *before < value);
+                    let grows = AGE_METRICS.contains(&name)
+                        && earlier.0.get(series).is_some_and(|before| *before < value);
                     let is_timestamp = name.ends_with("_timestamp_seconds") && value > 0.0;
                     let value =
                         if is_timestamp { *moved.entry(value.to_bits()).or_insert(begun) } else { value };
@@ -131,7 +133,9 @@ impl Timeline {
             let is_later_rank = series.contains("rank=") && !series.contains(r#"rank="1""#);
             !(series.contains("_total{") || is_later_rank) || samples.values().any(|value| *value > 0.0)
         });
-        all.iter().map(|(series, samples)| json!({"series": series, "values": words(samples, end)})).collect()
+        all.iter()
+            .map(|(series, samples)| json!({"series": series, "values": promtool_values(samples, end)}))
+            .collect()
     }
 }
 
@@ -139,7 +143,7 @@ fn scrapes_in(minutes: usize) -> u32 {
     u32::try_from(minutes).unwrap() * 60 / SCRAPE_SECONDS
 }
 
-fn words(samples: &BTreeMap<u32, f64>, end: u32) -> String {
+fn promtool_values(samples: &BTreeMap<u32, f64>, end: u32) -> String {
     let word = |at: u32| match samples.get(&at) {
         Some(value) => value.to_string(),
         None if at > 0 && samples.contains_key(&(at - 1)) => "stale".to_owned(),

@@ -5,9 +5,9 @@ use std::fs;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
 
-use super::{Boxed, SERVERS, is_over, listener, members, script, stop_hook};
+use super::{BundledVoter, SERVERS, has_succeeded, script, start_joined_voters, start_subscriber, stop_hook};
 
-impl Boxed {
+impl BundledVoter {
     /// The kubelet brings these keys, and runs the probe.
     fn mount(&self, password: &str, previous: &str) {
         fs::write(self.folder.path().join("password"), password).unwrap();
@@ -33,8 +33,8 @@ impl Boxed {
 
 #[test]
 fn a_new_password_counts_at_once_and_a_replaced_one_for_three_minutes() {
-    for voter in members() {
-        let mut candidate = listener(&voter);
+    for voter in start_joined_voters() {
+        let mut candidate = start_subscriber(&voter);
         voter.probe_at(1000);
         voter.mount("second", "");
         voter.probe_at(1100);
@@ -56,7 +56,7 @@ fn a_new_password_counts_at_once_and_a_replaced_one_for_three_minutes() {
 
 #[test]
 fn an_unusable_secret_leaves_the_voter_as_it_was_and_is_logged_once() {
-    let voter = Boxed::start(Version::Valkey81);
+    let voter = BundledVoter::start(Version::Valkey81);
     voter.probe_at(0);
     for (later, password, previous, reason) in [
         (1000, "", "second", "the key password of the Secret is empty"),
@@ -73,7 +73,7 @@ fn an_unusable_secret_leaves_the_voter_as_it_was_and_is_logged_once() {
 
 #[test]
 fn only_the_pod_itself_may_change_its_server() {
-    let voters = SERVERS.map(Boxed::start);
+    let voters = SERVERS.map(BundledVoter::start);
     for voter in &voters {
         for user in ["quorate", "probe"] {
             for command in [["acl", "setuser", "other", "on"], ["config", "set", "maxmemory", "0"]] {
@@ -89,17 +89,17 @@ fn only_the_pod_itself_may_change_its_server() {
 
 #[test]
 fn a_voter_that_lacks_the_new_password_can_ask_one_that_has_started_with_it() {
-    let voters = members();
-    let _candidate = listener(&voters[0]);
+    let voters = start_joined_voters();
+    let _candidate = start_subscriber(&voters[0]);
     fs::write(voters[0].folder.path().join("password"), "abracadabra").unwrap();
     let mut hook = stop_hook(&voters, 0, 600);
-    eventually("it may stop", || is_over(&mut hook));
+    eventually("it may stop", || has_succeeded(&mut hook));
 }
 
 #[test]
 fn maxmemory_is_two_thirds_of_the_limit() {
-    let mut voter = Boxed::start(Version::Valkey81);
-    let has = |voter: &Boxed, size: &str| {
+    let mut voter = BundledVoter::start(Version::Valkey81);
+    let has = |voter: &BundledVoter, size: &str| {
         voter.cli("probe", "sesame", &["info", "memory"]).contains(&format!("maxmemory_human:{size}"))
     };
     assert!(has(&voter, "64.00M"));

@@ -3,21 +3,25 @@
 use quorate_testkit::candidate::{eventually, throughout};
 use quorate_testkit::forwarder::Forwarder;
 
-use super::harness::{Lists, Servers, TTL, says};
+use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
 /// The same lists, with wires to these voters that are cut.
-fn cut_off<const N: usize>(servers: &Servers, lists: Lists, names: [&str; N]) -> (Lists, [Forwarder; N]) {
-    let wires = names.map(|name| Forwarder::to(servers.get(name).port()));
-    wires.iter().for_each(Forwarder::cut);
-    let lists = names.iter().zip(&wires).fold(lists, |lists, (name, wire)| lists.with_url(name, &wire.url()));
-    (lists, wires)
+fn with_cut_links<const N: usize>(
+    servers: &Servers,
+    lists: VoterListsFixture,
+    names: [&str; N],
+) -> (VoterListsFixture, [Forwarder; N]) {
+    let links = names.map(|name| Forwarder::to(servers.get(name).port()));
+    links.iter().for_each(Forwarder::cut);
+    let lists = names.iter().zip(&links).fold(lists, |lists, (name, link)| lists.with_url(name, &link.url()));
+    (lists, links)
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn without_a_majority_of_the_new_list_a_candidate_does_not_lead_and_says_why_it_is_not_ready() {
     let servers = Servers::new("abc", "def", 2 * TTL);
-    let (lists, [d, _e]) = cut_off(&servers, servers.lists("abc", "def"), ["d", "e"]);
+    let (lists, [d, _e]) = with_cut_links(&servers, servers.lists("abc", "def"), ["d", "e"]);
     let candidate = lists.candidate("candidate").start();
     let agent = lists.agent("agent").start();
     let cause = "needs 2 of the new list d,e,f: no answer from d,e;";
@@ -25,9 +29,9 @@ fn without_a_majority_of_the_new_list_a_candidate_does_not_lead_and_says_why_it_
         eventually("it says why", || process.send_request("/readyz").1.contains(cause));
     }
     throughout(2 * TTL, || assert_eq!((candidate.code("/readyz"), candidate.leads()), (503, false)));
-    says(&candidate.log(), &["needs 2 of the new list d,e,f"]);
-    let (code, said) = lists.output(&["check", "--election=orders"]);
-    says(&said, &["voters of the new list answer, and 2 are needed"]);
+    assert_contains_all(&candidate.log(), &["needs 2 of the new list d,e,f"]);
+    let (code, printed) = lists.output(&["check", "--election=orders"]);
+    assert_contains_all(&printed, &["voters of the new list answer, and 2 are needed"]);
     assert_ne!(code, Some(0));
 
     d.heal();
@@ -44,10 +48,10 @@ fn empty_new_voters_delay_no_leader_if_all_answer_and_else_keep_a_candidate_from
     let mut servers = Servers::new("abc", "def", 300 * TTL);
     let first = servers.lists("abc", "def").candidate("first").start();
     eventually("it leads", || first.leads());
-    assert_eq!(first.end().0, Some(0));
+    assert_eq!(first.terminate().0, Some(0));
 
     servers.restart_empty("de");
-    servers.turn_off("f");
+    servers.kill_servers("f");
     let second = servers.lists("abc", "def").candidate("second").start();
     eventually("it waits", || second.send_request("/readyz").1.contains("waiting for d,e to join"));
     assert_eq!((second.code("/readyz"), second.leads()), (503, false));
@@ -57,15 +61,15 @@ fn empty_new_voters_delay_no_leader_if_all_answer_and_else_keep_a_candidate_from
 #[ignore = "needs other versions of the server"]
 fn retired_voters_that_a_forgotten_program_uses_again_elect_no_candidate_with_both_lists() {
     let mut servers = Servers::new("abc", "def", TTL);
-    servers.lists("abc", "def").changed(&[]);
+    servers.lists("abc", "def").change_voters(&[]);
     let leader = servers.lists("", "def").candidate("leader").start();
     servers.restart_empty("abc");
     let forgotten = servers.lists("", "abc").candidate("forgotten").election("reports").start();
     eventually("both lead their elections", || leader.leads() && forgotten.leads());
 
-    let (lists, wires) = cut_off(&servers, servers.lists("abc", "def"), ["d", "e", "f"]);
+    let (lists, links) = with_cut_links(&servers, servers.lists("abc", "def"), ["d", "e", "f"]);
     let late = lists.candidate("late").start();
     throughout(2 * TTL, || assert!(!late.leads()));
-    wires.iter().for_each(Forwarder::heal);
+    links.iter().for_each(Forwarder::heal);
     eventually("it follows the change", || late.status()["voterChange"]["stage"] == "finished");
 }

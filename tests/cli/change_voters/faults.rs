@@ -6,7 +6,7 @@ use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{Agent, eventually};
 use quorate_testkit::forwarder::Forwarder;
 
-use super::harness::{Lists, Servers};
+use super::harness::{Servers, VoterListsFixture};
 
 const TTL: Duration = Duration::from_secs(2);
 const RETIRED: &str = "a";
@@ -30,7 +30,7 @@ enum Fault {
 }
 
 /// Starts a candidate, and returns it with its term when it leads.
-fn elect(lists: &Lists, identity: &str) -> (Agent, u64) {
+fn elect(lists: &VoterListsFixture, identity: &str) -> (Agent, u64) {
     let candidate = lists.candidate(identity).start();
     let mut term = None;
     eventually(&format!("{identity} leads"), || {
@@ -40,21 +40,21 @@ fn elect(lists: &Lists, identity: &str) -> (Agent, u64) {
     (candidate, term.unwrap())
 }
 
-fn survives(step: Step, fault: Fault, victim: &str) {
+fn assert_survives_fault(step: Step, fault: Fault, victim: &str) {
     let mut servers = Servers::new("abc", "d", TTL);
     let old_address = Forwarder::to(servers.get(victim).port());
     let former = if step == Step::OnlyTheNewList { "" } else { "abc" };
     let both = servers.lists("abc", "bcd");
     match step {
         Step::Prepared => {}
-        Step::BothListsDecide => both.start(&[]).kill_at("for leases of the old list to end"),
-        Step::Finished | Step::OnlyTheNewList => drop(both.changed(&[])),
+        Step::BothListsDecide => both.start(&[]).kill_after_line("for leases of the old list to end"),
+        Step::Finished | Step::OnlyTheNewList => drop(both.change_voters(&[])),
     }
     let lists = servers.lists(former, "bcd");
     let (first, first_term) = elect(&lists.clone().with_url(victim, &old_address.url()), "first");
 
     match fault {
-        Fault::Down => servers.turn_off(victim),
+        Fault::Down => servers.kill_servers(victim),
         Fault::RestartsEmpty => servers.restart(victim, RestartData::Empty),
         Fault::Moves => {
             old_address.cut();
@@ -70,21 +70,21 @@ fn survives(step: Step, fault: Fault, victim: &str) {
         if fault == Fault::Down && !is_gone {
             servers.restart(victim, RestartData::Empty);
         }
-        both.changed(if is_gone { &["--gone", RETIRED] } else { &[] });
+        both.change_voters(if is_gone { &["--gone", RETIRED] } else { &[] });
     }
-    drop(second.end());
-    servers.turn_off(RETIRED);
+    drop(second.terminate());
+    servers.kill_servers(RETIRED);
     assert!(elect(&servers.lists("", "bcd"), "third").1 > second_term);
 }
 
-fn each_fault_at(step: Step) {
+fn assert_survives_each_fault_at(step: Step) {
     let victims = [RETIRED, STAYING, NEW];
     for fault in [Fault::Down, Fault::RestartsEmpty, Fault::Moves] {
         std::thread::scope(|scope| {
             for victim in victims.into_iter().filter(|&name| name != RETIRED || step != Step::OnlyTheNewList)
             {
                 let thread = std::thread::Builder::new().name(format!("{step:?}, {victim} {fault:?}"));
-                thread.spawn_scoped(scope, move || survives(step, fault, victim)).unwrap();
+                thread.spawn_scoped(scope, move || assert_survives_fault(step, fault, victim)).unwrap();
             }
         });
     }
@@ -93,23 +93,23 @@ fn each_fault_at(step: Step) {
 #[test]
 #[ignore = "needs other versions of the server"]
 fn before_the_command() {
-    each_fault_at(Step::Prepared);
+    assert_survives_each_fault_at(Step::Prepared);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn while_both_lists_decide() {
-    each_fault_at(Step::BothListsDecide);
+    assert_survives_each_fault_at(Step::BothListsDecide);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn after_the_command() {
-    each_fault_at(Step::Finished);
+    assert_survives_each_fault_at(Step::Finished);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn after_the_former_list_is_removed() {
-    each_fault_at(Step::OnlyTheNewList);
+    assert_survives_each_fault_at(Step::OnlyTheNewList);
 }

@@ -6,7 +6,7 @@ use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, RestartData};
-use quorate_testkit::candidate::{LETTERS, Launch, Voters, field, voter_timeout};
+use quorate_testkit::candidate::{Launch, VOTER_NAMES, Voters, memory_field, voter_timeout};
 use quorate_testkit::process::{Process, quorate};
 use quorate_testkit::{TEST_TIMEOUT, Version};
 
@@ -20,21 +20,21 @@ pub struct Servers {
 }
 
 #[derive(Clone)]
-pub struct Lists {
+pub struct VoterListsFixture {
     former: Vec<(String, String)>,
     present: Vec<(String, String)>,
     ttl: Duration,
 }
 
 /// The command while it runs.
-pub struct Running {
+pub struct RunningChange {
     process: Process,
     lines: Receiver<String>,
 }
 
-pub fn says(said: &str, all: &[&str]) {
+pub fn assert_contains_all(printed: &str, all: &[&str]) {
     for part in all {
-        assert!(said.contains(part), "no {part:?} in:\n{said}");
+        assert!(printed.contains(part), "no {part:?} in:\n{printed}");
     }
 }
 
@@ -46,9 +46,9 @@ impl Servers {
     /// The `former` voters, which begin at `a`, are in use. The others are empty, and of all versions.
     pub fn new(former: &str, others: &str, ttl: Duration) -> Self {
         let mut all: BTreeMap<_, _> =
-            LETTERS.into_iter().zip(Voters::experienced(former.len(), ttl).servers).collect();
+            VOTER_NAMES.into_iter().zip(Voters::warmed_up(former.len(), ttl).servers).collect();
         let versions = [Version::Valkey81, Version::Redis62, Version::Redis70].into_iter().cycle();
-        for (name, version) in LETTERS.into_iter().filter(|name| others.contains(name)).zip(versions) {
+        for (name, version) in VOTER_NAMES.into_iter().filter(|name| others.contains(name)).zip(versions) {
             all.entry(name).or_insert_with(|| version.start());
         }
         Self { all, ttl }
@@ -58,7 +58,7 @@ impl Servers {
         &self.all[name]
     }
 
-    pub fn turn_off(&mut self, list: &str) {
+    pub fn kill_servers(&mut self, list: &str) {
         for name in names(list) {
             self.all.get_mut(name).unwrap().kill();
         }
@@ -74,14 +74,14 @@ impl Servers {
         }
     }
 
-    pub fn lists(&self, former: &str, present: &str) -> Lists {
+    pub fn lists(&self, former: &str, present: &str) -> VoterListsFixture {
         let urls = |list| names(list).map(|name| (name.to_owned(), self.get(name).url())).collect();
-        Lists { former: urls(former), present: urls(present), ttl: self.ttl }
+        VoterListsFixture { former: urls(former), present: urls(present), ttl: self.ttl }
     }
 
     /// The values of `:voters`.
-    pub fn values(&self, list: &str) -> Vec<String> {
-        names(list).map(|name| field(self.get(name), ":voters")).collect()
+    pub fn stored_lists(&self, list: &str) -> Vec<String> {
+        names(list).map(|name| memory_field(self.get(name), ":voters")).collect()
     }
 
     /// How many writes each server has had.
@@ -94,7 +94,7 @@ impl Servers {
     }
 }
 
-impl Lists {
+impl VoterListsFixture {
     pub fn with_url(self, name: &str, url: &str) -> Self {
         self.with_urls(|voter, own| if voter == name { url } else { own }.to_owned())
     }
@@ -142,9 +142,9 @@ impl Lists {
     }
 
     pub fn succeeds(&self, words: &[&str]) -> String {
-        let (code, said) = self.output(words);
-        assert_eq!(code, Some(0), "{said}");
-        said
+        let (code, printed) = self.output(words);
+        assert_eq!(code, Some(0), "{printed}");
+        printed
     }
 
     /// Runs `change-voters` with just these options.
@@ -153,29 +153,29 @@ impl Lists {
     }
 
     /// Changes the voters, which must succeed.
-    pub fn changed(&self, options: &[&str]) -> String {
+    pub fn change_voters(&self, options: &[&str]) -> String {
         self.succeeds(&[&CHANGE[..], &["--yes"], options].concat())
     }
 
-    pub fn start(&self, options: &[&str]) -> Running {
+    pub fn start(&self, options: &[&str]) -> RunningChange {
         let mut command = self.command(&[&CHANGE[..], &["--yes"], options].concat());
         let mut process = Process(command.stdout(Stdio::piped()).spawn().unwrap());
-        Running { lines: process.lines(), process }
+        RunningChange { lines: process.lines(), process }
     }
 }
 
-impl Running {
+impl RunningChange {
     /// Waits for a line with this text.
-    pub fn says(&mut self, text: &str) {
-        let mut said = Vec::new();
-        while !said.last().is_some_and(|line: &String| line.contains(text)) {
+    pub fn wait_for_line(&mut self, text: &str) {
+        let mut printed = Vec::new();
+        while !printed.last().is_some_and(|line: &String| line.contains(text)) {
             let line = self.lines.recv_timeout(2 * TEST_TIMEOUT);
-            said.push(line.unwrap_or_else(|_| panic!("no {text:?} after {said:#?}")));
+            printed.push(line.unwrap_or_else(|_| panic!("no {text:?} after {printed:#?}")));
         }
     }
 
-    pub fn kill_at(mut self, text: &str) {
-        self.says(text);
+    pub fn kill_after_line(mut self, text: &str) {
+        self.wait_for_line(text);
     }
 
     pub fn code(mut self) -> Option<i32> {

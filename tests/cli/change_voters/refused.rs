@@ -3,18 +3,18 @@
 use quorate_testkit::candidate::{Voters, eventually};
 use quorate_testkit::forwarder::Forwarder;
 
-use super::harness::{Lists, MEMORY, Servers, TTL, says};
+use super::harness::{MEMORY, Servers, TTL, VoterListsFixture, assert_contains_all};
 
 #[test]
 #[ignore = "needs other versions of the server"]
 fn each_refusal_has_its_cause_and_writes_nothing() {
     let servers = Servers::new("abc", "def", TTL);
-    let refuses = |lists: &Lists, options: &[&str], cause: &str| {
+    let refuses = |lists: &VoterListsFixture, options: &[&str], cause: &str| {
         let before = servers.writes();
-        let (code, said) = lists.run(&[&["--yes", "--timeout=30s"], options].concat());
-        says(&said, &[cause]);
-        assert_eq!(servers.writes(), before, "{said}");
-        assert_eq!(code, Some(if cause.contains("no formerVoters") { 64 } else { 1 }), "{said}");
+        let (code, printed) = lists.run(&[&["--yes", "--timeout=30s"], options].concat());
+        assert_contains_all(&printed, &[cause]);
+        assert_eq!(servers.writes(), before, "{printed}");
+        assert_eq!(code, Some(if cause.contains("no formerVoters") { 64 } else { 1 }), "{printed}");
     };
     let lists = servers.lists("abc", "cde");
     refuses(&servers.lists("", "abc"), &[], "there is no formerVoters");
@@ -36,7 +36,7 @@ fn each_refusal_has_its_cause_and_writes_nothing() {
     set("b", "2 a,b,c>a,b,f");
     refuses(&lists, &[], "another change is under way at b, from a,b,c to a,b,f");
     set("b", "1 a,b,c");
-    let other = Voters::experienced(1, TTL);
+    let other = Voters::warmed_up(1, TTL);
     let of_other = lists.clone().with_url("d", &other.servers[0].url());
     refuses(&of_other, &[], "the new voter d holds the data of another installation (voters a)");
 
@@ -65,16 +65,16 @@ fn of_two_different_changes_at_once_one_is_made() {
     eventually("it leads", || old.leads());
     let mut rivals = ["abd", "abe"].map(|present| servers.lists("abc", present).start(&[]));
     for rival in &mut rivals {
-        rival.says("to get both lists");
+        rival.wait_for_line("to get both lists");
     }
-    eventually("both new voters have joined", || servers.values("de") == ["1 a,b,c"; 2]);
-    assert_eq!(old.end().0, Some(0));
-    let codes = rivals.map(super::harness::Running::code);
+    eventually("both new voters have joined", || servers.stored_lists("de") == ["1 a,b,c"; 2]);
+    assert_eq!(old.terminate().0, Some(0));
+    let codes = rivals.map(super::harness::RunningChange::code);
     let (winner, loser, value) = match codes {
         [Some(0), Some(1)] => ("abcd", "e", "3 a,b,d"),
         [Some(1), Some(0)] => ("abce", "d", "3 a,b,e"),
         _ => panic!("{codes:?}"),
     };
-    assert_eq!(servers.values(winner), [value; 4]);
-    assert_eq!(servers.values(loser), ["1 a,b,c"]);
+    assert_eq!(servers.stored_lists(winner), [value; 4]);
+    assert_eq!(servers.stored_lists(loser), ["1 a,b,c"]);
 }

@@ -4,9 +4,9 @@ use std::io::{BufRead, BufReader, Write};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use quorate_testkit::candidate::{eventually, throughout};
-use quorate_testkit::{FORMER_RIGHTS, RIGHTS};
+use quorate_testkit::{ACL_RULES, LEGACY_ACL_RULES};
 
-use super::harness::{Lists, Servers, TTL, says};
+use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
 #[test]
 #[ignore = "needs other versions of the server"]
@@ -19,10 +19,10 @@ fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed() {
     let term = new.term();
 
     let mut command = lists.start(&[]);
-    command.says("to get both lists: it holds billing");
-    throughout(3 * TTL, || assert_eq!(servers.values("a"), ["1 a,b,c"]));
+    command.wait_for_line("to get both lists: it holds billing");
+    throughout(3 * TTL, || assert_eq!(servers.stored_lists("a"), ["1 a,b,c"]));
     old.crash();
-    command.says("the one holder has both lists");
+    command.wait_for_line("the one holder has both lists");
     assert_eq!((command.code(), new.term()), (Some(0), term));
 }
 
@@ -32,7 +32,7 @@ fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_
     let mut servers = Servers::new("abc", "def", 60 * TTL);
     let lists = servers.lists("abc", "def");
     for name in ["a", "b", "c", "d", "e", "f"] {
-        for (user, rights) in [("usual", RIGHTS), ("modest", FORMER_RIGHTS)] {
+        for (user, rights) in [("usual", ACL_RULES), ("modest", LEGACY_ACL_RULES)] {
             let words =
                 ["ACL", "SETUSER", user, "on", ">secret"].into_iter().chain(rights.split_whitespace());
             servers.get(name).command(&words.collect::<Vec<_>>()).unwrap();
@@ -50,28 +50,28 @@ fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_
     eventually("its connections are closed", settled);
     let before = servers.writes();
 
-    let said = of("usual").succeeds(&["change-voters", "--dry-run"]);
-    says(
-        &said,
+    let printed = of("usual").succeeds(&["change-voters", "--dry-run"]);
+    assert_contains_all(
+        &printed,
         &["would wait for d, e and f to join", "would wait for old (", "(needs +scan): records of format 1"],
     );
-    says(&said, &["dry run: nothing was written", "access to a, b and c"]);
-    assert!(!said.contains("+hscan") && !said.contains("secret"), "{said}");
-    let said = of("modest").succeeds(&["change-voters", "--dry-run", "--election=orders"]);
-    says(&said, &["not checked at a, b and c (needs +hscan)", "would wait for old ("]);
-    says(&said, &["unable to lead once the change begins: old"]);
+    assert_contains_all(&printed, &["dry run: nothing was written", "access to a, b and c"]);
+    assert!(!printed.contains("+hscan") && !printed.contains("secret"), "{printed}");
+    let printed = of("modest").succeeds(&["change-voters", "--dry-run", "--election=orders"]);
+    assert_contains_all(&printed, &["not checked at a, b and c (needs +hscan)", "would wait for old ("]);
+    assert_contains_all(&printed, &["unable to lead once the change begins: old"]);
     assert_eq!(servers.writes(), before);
 
-    servers.turn_off("c");
-    let (code, said) = lists.run(&["--dry-run"]);
-    says(&said, &["the voter c: nothing listens", "give --gone c"]);
+    servers.kill_servers("c");
+    let (code, printed) = lists.run(&["--dry-run"]);
+    assert_contains_all(&printed, &["the voter c: nothing listens", "give --gone c"]);
     assert_eq!(code, Some(1));
-    servers.turn_off("b");
+    servers.kill_servers("b");
     assert_eq!(lists.run(&["--yes", "--timeout=100ms"]).0, Some(69));
 }
 
 /// Runs the command at a terminal, and returns its exit code. `answer` is called when it asks.
-fn at_a_terminal(lists: &Lists, answer: impl FnOnce() -> &'static str) -> u32 {
+fn run_in_terminal(lists: &VoterListsFixture, answer: impl FnOnce() -> &'static str) -> u32 {
     let line = lists.command(&["change-voters", "--timeout=1m"]);
     let mut command = CommandBuilder::new(line.get_program());
     command.args(line.get_args());
@@ -79,10 +79,14 @@ fn at_a_terminal(lists: &Lists, answer: impl FnOnce() -> &'static str) -> u32 {
     let pair = native_pty_system().openpty(PtySize::default()).unwrap();
     let mut child = pair.slave.spawn_command(command).unwrap();
     drop(pair.slave);
-    let mut said = Vec::new();
+    let mut printed = Vec::new();
     let mut reader = BufReader::new(pair.master.try_clone_reader().unwrap());
-    while !said.ends_with(b"[y/N]") {
-        assert!(reader.read_until(b']', &mut said).is_ok_and(|count| count > 0), "{}", said.escape_ascii());
+    while !printed.ends_with(b"[y/N]") {
+        assert!(
+            reader.read_until(b']', &mut printed).is_ok_and(|count| count > 0),
+            "{}",
+            printed.escape_ascii()
+        );
     }
     let mut writer = pair.master.take_writer().unwrap();
     writeln!(writer, "{}", answer()).unwrap();
@@ -95,13 +99,13 @@ fn nothing_is_written_until_the_user_has_agreed() {
     let servers = Servers::new("a", "bc", TTL);
     let lists = servers.lists("a", "abc");
     let before = servers.writes();
-    let (code, said) = lists.run(&[]);
-    says(&said, &["there is no terminal; give --yes"]);
-    assert_eq!((code, at_a_terminal(&lists, || "")), (Some(2), 1));
+    let (code, printed) = lists.run(&[]);
+    assert_contains_all(&printed, &["there is no terminal; give --yes"]);
+    assert_eq!((code, run_in_terminal(&lists, || "")), (Some(2), 1));
     let agree = || {
         assert_eq!(servers.writes(), before);
         "y"
     };
-    assert_eq!(at_a_terminal(&lists, agree), 0);
-    assert_eq!(servers.values("abc"), ["3 a,b,c"; 3]);
+    assert_eq!(run_in_terminal(&lists, agree), 0);
+    assert_eq!(servers.stored_lists("abc"), ["3 a,b,c"; 3]);
 }

@@ -4,23 +4,23 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
-use quorate_testkit::failover::follow;
+use quorate_testkit::failover::replicate_and_wait;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::mock::Mock;
-use quorate_testkit::wall_clock::compiled;
-use quorate_testkit::{Version, port_that_says};
+use quorate_testkit::wall_clock::compile_preload_library;
+use quorate_testkit::{Version, serve_fixed_response};
 use serde_json::Value;
 
-use super::{alone, command, found, is_found, json};
+use super::{assert_finding, check_single_voter, command, find_finding, json};
 
 #[test]
 fn an_address_with_several_servers_behind_it_fails() {
     let [one, two] = [(); 2].map(|()| Version::Redis70.start());
     let any_port = (Ipv4Addr::LOCALHOST, 0).into();
     let balancer = Forwarder::balancing(any_port, &[one.port(), one.port(), two.port()]);
-    let (verdict, code) = alone(&balancer.url(), &[]);
-    is_found(
-        &verdict,
+    let (report, code) = check_single_voter(&balancer.url(), &[]);
+    assert_finding(
+        &report,
         "a",
         "distinct",
         "failure",
@@ -28,22 +28,28 @@ fn an_address_with_several_servers_behind_it_fails() {
     );
     assert_eq!(code, Some(1));
     let proxy = Forwarder::to(one.port());
-    assert_eq!(alone(&proxy.url(), &[]).1, Some(0), "a TCP proxy to one server is fine");
+    assert_eq!(check_single_voter(&proxy.url(), &[]).1, Some(0), "a TCP proxy to one server is fine");
 
     // A host name with two addresses, as a headless Service has.
     let _second = Forwarder::balancing(([127, 0, 0, 2], one.port()).into(), &[two.port()]);
     let mut command =
         command(&[format!("redis://two.example:{}", one.port())], &["--allow-single-voter", "-o", "json"]);
-    let output = command.env("LD_PRELOAD", compiled("slow_names")).output().unwrap();
-    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
-    is_found(&verdict, "a", "distinct", "failure", "its host name stands for 127.0.0.1, 127.0.0.2");
+    let output = command.env("LD_PRELOAD", compile_preload_library("slow_names")).output().unwrap();
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_finding(&report, "a", "distinct", "failure", "its host name stands for 127.0.0.1, 127.0.0.2");
 
-    follow(&two, &one);
-    is_found(&alone(&balancer.url(), &[]).0, "a", "distinct", "failure", "1 of them a replica");
+    replicate_and_wait(&two, &one);
+    assert_finding(
+        &check_single_voter(&balancer.url(), &[]).0,
+        "a",
+        "distinct",
+        "failure",
+        "1 of them a replica",
+    );
 }
 
 /// Behaves as twemproxy 0.5.0 was seen to: it answers `PING`, and hangs up at a command that it does not know.
-fn like_twemproxy() -> String {
+fn start_twemproxy_mock() -> String {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let url = format!("redis://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
@@ -61,21 +67,24 @@ fn like_twemproxy() -> String {
 /// Mocks, because Debian has no Envoy, and the package of twemproxy starts a service.
 #[test]
 fn a_proxy_is_named_as_one() {
-    let saying = |reply: &'static str| Mock::new(move |_, _| Some(format!("-{reply}\r\n"))).url();
+    let mock_with_error = |reply: &'static str| Mock::new(move |_, _| Some(format!("-{reply}\r\n"))).url();
     let urls = [
-        like_twemproxy(),
-        saying("unsupported command 'HELLO'"),
-        saying("NOPROTO unsupported protocol version"),
-        format!("redis://127.0.0.1:{}", port_that_says(b"HTTP/1.1 400 Bad request\r\n\r\n".to_vec(), false)),
-        format!("redis://127.0.0.1:{}", port_that_says(Vec::new(), false)),
+        start_twemproxy_mock(),
+        mock_with_error("unsupported command 'HELLO'"),
+        mock_with_error("NOPROTO unsupported protocol version"),
+        format!(
+            "redis://127.0.0.1:{}",
+            serve_fixed_response(b"HTTP/1.1 400 Bad request\r\n\r\n".to_vec(), false)
+        ),
+        format!("redis://127.0.0.1:{}", serve_fixed_response(Vec::new(), false)),
     ];
-    let (verdict, code) = json(&urls, &[]);
+    let (report, code) = json(&urls, &[]);
     for voter in ["a", "b", "c"] {
-        is_found(&verdict, voter, "version", "failure", "redis_proxy");
-        is_found(&verdict, voter, "version", "failure", "| give the address of the server itself");
+        assert_finding(&report, voter, "version", "failure", "redis_proxy");
+        assert_finding(&report, voter, "version", "failure", "| give the address of the server itself");
     }
-    is_found(&verdict, "d", "connection", "failure", "an HTTP server or proxy");
-    is_found(&verdict, "e", "connection", "failure", "a proxy or balancer that reaches no server");
+    assert_finding(&report, "d", "connection", "failure", "an HTTP server or proxy");
+    assert_finding(&report, "e", "connection", "failure", "a proxy or balancer that reaches no server");
     assert_eq!(code, Some(69));
 }
 
@@ -85,12 +94,12 @@ fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
     let slow = Forwarder::slow(far.port(), Duration::from_millis(400));
     stopped.suspend().unwrap();
     paused.command(&["CLIENT", "PAUSE", "600000", "WRITE"]).unwrap();
-    let (verdict, _) = json(&[slow.url(), stopped.url(), paused.url()], &[]);
-    is_found(&verdict, "a", "roundTrip", "warning", "a round trip takes");
-    is_found(&verdict, "b", "connection", "failure", "although the server accepts connections");
+    let (report, _) = json(&[slow.url(), stopped.url(), paused.url()], &[]);
+    assert_finding(&report, "a", "roundTrip", "warning", "a round trip takes");
+    assert_finding(&report, "b", "connection", "failure", "although the server accepts connections");
     // On a busy machine the `PING` is slow, too.
-    assert!(found(&verdict, Some("c"), "connection").1.starts_with("the server answers"), "{verdict:#}");
-    assert!(!verdict.to_string().contains("scheme"), "{verdict:#}");
+    assert!(find_finding(&report, Some("c"), "connection").1.starts_with("the server answers"), "{report:#}");
+    assert!(!report.to_string().contains("scheme"), "{report:#}");
 }
 
 #[test]
@@ -100,7 +109,10 @@ fn a_connection_string_gets_the_url_to_write_and_its_password_is_not_shown() {
         [command(&[string.to_owned()], &[]), command(&[], &["--voter", string]), command(&[], &[])];
     ways[2].env("QUORATE_VOTERS", format!("a={string}"));
     for mut way in ways {
-        let said = String::from_utf8(way.arg("--allow-single-voter").output().unwrap().stderr).unwrap();
-        assert!(said.contains("rediss://:PASSWORD@cache.example:6380") && !said.contains("hunter"), "{said}");
+        let printed = String::from_utf8(way.arg("--allow-single-voter").output().unwrap().stderr).unwrap();
+        assert!(
+            printed.contains("rediss://:PASSWORD@cache.example:6380") && !printed.contains("hunter"),
+            "{printed}"
+        );
     }
 }

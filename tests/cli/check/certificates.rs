@@ -8,15 +8,15 @@ use quorate_local_redis::LocalServer;
 use quorate_testkit::{Version, start};
 use serde_json::Value;
 
-use super::{command, found, is_found};
+use super::{assert_finding, command, find_finding};
 
 const NEW_KEY: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
 const NAME: &str = "subjectAltName=DNS:localhost";
 
 /// A folder with an authority, `ca.crt`.
-struct Folder(tempfile::TempDir);
+struct CertificateFixture(tempfile::TempDir);
 
-impl Folder {
+impl CertificateFixture {
     fn new() -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
         folder.run(&format!("openssl req -x509 {NEW_KEY} -keyout ca.key -out ca.crt -subj /CN=ca"));
@@ -35,14 +35,14 @@ impl Folder {
         ));
     }
 
-    fn server(&self, certificate: &str, key: &str, asks_for_ours: &str) -> LocalServer {
+    fn server(&self, certificate: &str, key: &str, auth_clients: &str) -> LocalServer {
         let file = |name: &str| self.0.path().join(name).display().to_string();
         let mut options = Version::Redis70
             .options()
             .line(format!("tls-cert-file {}", file(certificate)))
             .line(format!("tls-key-file {}", file(key)))
             .line(format!("tls-ca-cert-file {}", file("ca.crt")))
-            .line(format!("tls-auth-clients {asks_for_ours}"));
+            .line(format!("tls-auth-clients {auth_clients}"));
         options.is_tls = true;
         start(options)
     }
@@ -61,16 +61,16 @@ fn url(server: &LocalServer) -> String {
     format!("rediss://localhost:{}", server.port())
 }
 
-fn passes(verdict: &Value) {
-    assert_eq!(verdict["failures"], 0, "{verdict:#}");
+fn assert_no_failures(report: &Value) {
+    assert_eq!(report["failures"], 0, "{report:#}");
 }
 
-fn fails(verdict: &Value, words: &str) {
-    is_found(verdict, "a", "connection", "failure", words);
+fn assert_connection_failure(report: &Value, words: &str) {
+    assert_finding(report, "a", "connection", "failure", words);
 }
 
 /// The first command in backticks that begins with these words.
-fn advised<'a>(text: &'a str, beginning: &str) -> &'a str {
+fn suggested_command<'a>(text: &'a str, beginning: &str) -> &'a str {
     text.split('`')
         .find(|part| part.starts_with(beginning))
         .unwrap_or_else(|| panic!("no {beginning} in {text}"))
@@ -80,11 +80,14 @@ fn advised<'a>(text: &'a str, beginning: &str) -> &'a str {
 #[test]
 #[ignore = "needs openssl"]
 fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
-    let folder = Folder::new();
+    let folder = CertificateFixture::new();
     folder.sign("server", "ca", "keyUsage=digitalSignature");
     let server = folder.server("server.crt", "server.key", "no");
-    fails(&folder.check(&url(&server), &[("CA_FILE", "ca.crt")]), "has no subjectAltName");
-    passes(&folder.check(&url(&server), &[("CA_FILE", "server.crt")]));
+    assert_connection_failure(
+        &folder.check(&url(&server), &[("CA_FILE", "ca.crt")]),
+        "has no subjectAltName",
+    );
+    assert_no_failures(&folder.check(&url(&server), &[("CA_FILE", "server.crt")]));
 
     // OpenSSL 3.2 and later make version 3 even so, except with this option.
     folder.run(&format!(
@@ -92,58 +95,69 @@ fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
          openssl req -config empty -x509 $v1 {NEW_KEY} -keyout server.key -CA ca.crt -CAkey ca.key -subj /CN=any -out server.crt"
     ));
     let server = folder.server("server.crt", "server.key", "no");
-    let verdict = folder.check(&url(&server), &[("CA_FILE", "ca.crt")]);
-    fails(&verdict, "X.509 version 1");
-    folder.run(&advised(&found(&verdict, Some("a"), "connection").1, "echo").replace("NAME", "localhost"));
+    let report = folder.check(&url(&server), &[("CA_FILE", "ca.crt")]);
+    assert_connection_failure(&report, "X.509 version 1");
+    folder.run(
+        &suggested_command(&find_finding(&report, Some("a"), "connection").1, "echo")
+            .replace("NAME", "localhost"),
+    );
     let server = folder.server("new.crt", "server.key", "yes");
     // A client may keep its certificate of version 1.
     let ours = [("CA_FILE", "ca.crt"), ("CERT_FILE", "server.crt"), ("KEY_FILE", "server.key")];
-    passes(&folder.check(&url(&server), &ours));
+    assert_no_failures(&folder.check(&url(&server), &ours));
 }
 
 #[test]
 #[ignore = "needs openssl"]
 fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
-    let folder = Folder::new();
+    let folder = CertificateFixture::new();
     folder.sign("middle", "ca", "basicConstraints=CA:TRUE");
     folder.sign("server", "middle", NAME);
     folder.sign("sibling", "middle", NAME);
     let server = folder.server("server.crt", "server.key", "no");
     let by_address = url(&server).replace("localhost", "127.0.0.1");
     for file in ["middle.crt", "server.crt"] {
-        passes(&folder.check(&url(&server), &[("CA_FILE", file)]));
-        fails(&folder.check(&by_address, &[("CA_FILE", file)]), "give it as tls.serverName");
+        assert_no_failures(&folder.check(&url(&server), &[("CA_FILE", file)]));
+        assert_connection_failure(
+            &folder.check(&by_address, &[("CA_FILE", file)]),
+            "give it as tls.serverName",
+        );
     }
-    passes(&folder.check(&by_address, &[("CA_FILE", "server.crt"), ("SERVER_NAME", "localhost")]));
-    fails(&folder.check(&url(&server), &[("CA_FILE", "ca.crt")]), "any intermediate one");
-    fails(&folder.check(&url(&server), &[("CA_FILE", "sibling.crt")]), "no trusted authority");
+    assert_no_failures(
+        &folder.check(&by_address, &[("CA_FILE", "server.crt"), ("SERVER_NAME", "localhost")]),
+    );
+    assert_connection_failure(&folder.check(&url(&server), &[("CA_FILE", "ca.crt")]), "any intermediate one");
+    assert_connection_failure(
+        &folder.check(&url(&server), &[("CA_FILE", "sibling.crt")]),
+        "no trusted authority",
+    );
 
     folder.run("openssl x509 -in middle.crt -outform der -out FILE");
     let refusal = folder.check(&url(&server), &[("CA_FILE", "FILE")]);
-    folder.run(advised(refusal.as_str().unwrap(), "openssl x509"));
-    passes(&folder.check(&url(&server), &[("CA_FILE", "NEW")]));
+    folder.run(suggested_command(refusal.as_str().unwrap(), "openssl x509"));
+    assert_no_failures(&folder.check(&url(&server), &[("CA_FILE", "NEW")]));
 }
 
 #[test]
 #[ignore = "needs openssl"]
 fn the_wrong_scheme_gets_the_url_to_write() {
-    let folder = Folder::new();
+    let folder = CertificateFixture::new();
     folder.sign("server", "ca", NAME);
     let secure = folder.server("server.crt", "server.key", "no");
     let plain = Version::Redis70.start();
-    let verdict = folder.check(&url(&secure).replace("rediss", "redis"), &[]);
-    fails(
-        &verdict,
+    let report = folder.check(&url(&secure).replace("rediss", "redis"), &[]);
+    assert_connection_failure(
+        &report,
         &format!("the server speaks TLS at this port, and the url does not | write {}", url(&secure)),
     );
-    let verdict = folder.check(&url(&plain), &[("CA_FILE", "ca.crt")]);
-    fails(&verdict, &format!("without TLS, write redis://localhost:{}", plain.port()));
+    let report = folder.check(&url(&plain), &[("CA_FILE", "ca.crt")]);
+    assert_connection_failure(&report, &format!("without TLS, write redis://localhost:{}", plain.port()));
 }
 
 #[test]
 #[ignore = "needs a server with TLS"]
 fn a_certificate_that_expires_soon_is_a_warning_unless_it_is_short_lived() {
-    let folder = Folder(tempfile::tempdir().unwrap());
+    let folder = CertificateFixture(tempfile::tempdir().unwrap());
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_micros(quorate_host::clock::now().wall_us);
     for (days_old, days_left, severity) in [(360, 5, Some("warning")), (2, 5, Some("note")), (360, 31, None)]
     {
@@ -155,12 +169,12 @@ fn a_certificate_that_expires_soon_is_a_warning_unless_it_is_short_lived() {
         fs::write(folder.0.path().join("ca.key"), key.serialize_pem()).unwrap();
         let server = folder.server("ca.crt", "ca.key", "yes");
         let ours = [("CA_FILE", "ca.crt"), ("CERT_FILE", "ca.crt"), ("KEY_FILE", "ca.key")];
-        let verdict = folder.check(&url(&server), &ours);
-        passes(&verdict);
+        let report = folder.check(&url(&server), &ours);
+        assert_no_failures(&report);
         for name in ["the server's certificate", "the certificate in tls.certFile"] {
             let what = format!("{name} expires in {days_left} days");
-            let finding = verdict["findings"].as_array().unwrap().iter().find(|one| one["what"] == what);
-            assert_eq!(finding.and_then(|one| one["severity"].as_str()), severity, "{verdict:#}");
+            let finding = report["findings"].as_array().unwrap().iter().find(|one| one["what"] == what);
+            assert_eq!(finding.and_then(|one| one["severity"].as_str()), severity, "{report:#}");
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Commands that a hardened server has disabled. Servers log nothing about them.
 
-use quorate_testkit::candidate::LETTERS;
+use quorate_testkit::candidate::VOTER_NAMES;
 use quorate_testkit::{Version, start};
 
-use super::{is_found, json};
+use super::{assert_finding, json};
 
 #[test]
 #[ignore = "needs other versions of the server"]
@@ -25,18 +25,24 @@ fn a_disabled_command_is_named_and_is_as_bad_as_its_absence() {
         };
         let servers: Vec<_> = cases.iter().map(without).collect();
         let urls: Vec<_> = servers.iter().map(|server| server.url().replace("://", "://:s3cret@")).collect();
-        let (verdict, _) = json(&urls, &[]);
-        for (voter, (_, command, severity)) in LETTERS.iter().zip(cases) {
-            is_found(
-                &verdict,
+        let (report, _) = json(&urls, &[]);
+        for (voter, (_, command, severity)) in VOTER_NAMES.iter().zip(cases) {
+            assert_finding(
+                &report,
                 voter,
                 "commands",
                 severity,
                 &format!("the command {command} is disabled or renamed"),
             );
-            is_found(&verdict, voter, "commands", severity, &format!("remove `rename-command {command} "));
+            assert_finding(
+                &report,
+                voter,
+                "commands",
+                severity,
+                &format!("remove `rename-command {command} "),
+            );
         }
-        let text = verdict.to_string();
-        assert!(!text.contains("server's log") && !text.contains("s3cret"), "{verdict:#}");
+        let text = report.to_string();
+        assert!(!text.contains("server's log") && !text.contains("s3cret"), "{report:#}");
     }
 }

@@ -1,36 +1,38 @@
 //! Voters under Sentinel, and clusters: `check`, `status` and `reset`.
 
-use quorate_testkit::candidate::{LETTERS, Launch, eventually};
+use quorate_testkit::candidate::{Launch, VOTER_NAMES, eventually};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{Cluster, RIGHTS, Sentinels, Version};
+use quorate_testkit::{ACL_RULES, Cluster, Sentinels, Version};
 use serde_json::Value;
 
-use super::{alone, found, is_found, json};
+use super::{assert_finding, check_single_voter, find_finding, json};
 
 /// What is found about the witnesses, as `severity: what | remedy`.
-fn about_witnesses(verdict: &Value) -> String {
+fn witness_findings(report: &Value) -> String {
     let findings =
-        verdict["findings"].as_array().unwrap().iter().filter(|finding| finding["topic"] == "witnesses");
+        report["findings"].as_array().unwrap().iter().filter(|finding| finding["topic"] == "witnesses");
     let line =
         |one: &Value| format!("{}: {} | {}\n", one["severity"], one["what"], one["remedy"]).replace('"', "");
     findings.map(line).collect()
 }
 
-fn says(text: &str, part: &str) {
+fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "no {part:?} in:\n{text}");
 }
 
 /// The URL in a remedy.
-fn advised(text: &str, scheme: &str) -> String {
+fn suggested_url(text: &str, scheme: &str) -> String {
     let url = text.split_whitespace().find(|word| word.starts_with(scheme));
     url.unwrap_or_else(|| panic!("no {scheme} in {text}")).trim_end_matches('.').to_owned()
 }
 
 /// What another command prints, and its exit code.
 fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
-    let mut command =
-        quorate(&[words, &["--election=orders", "--allow-single-voter"]].concat(), LETTERS.iter().zip([url]));
+    let mut command = quorate(
+        &[words, &["--election=orders", "--allow-single-voter"]].concat(),
+        VOTER_NAMES.iter().zip([url]),
+    );
     let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", timeout).output().unwrap();
     (String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(), output.status.code())
 }
@@ -45,27 +47,31 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
     eventually("the Sentinels know each other", || group.sentinels.iter().all(knows_all));
     let [one, two, three] = [0, 1, 2].map(|index| format!("127.0.0.1:{}", group.sentinels[index].port()));
     let primary = format!("127.0.0.1:{}", group.servers[0].port());
-    let check = |hosts: &[&str]| alone(&format!("redis+sentinel://{}/main", hosts.join(",")), &[]);
+    let check =
+        |hosts: &[&str]| check_single_voter(&format!("redis+sentinel://{}/main", hosts.join(",")), &[]);
 
-    let url = advised(
-        &found(&alone(&group.sentinels[0].url(), &[]).0, Some("a"), "cluster").1,
+    let url = suggested_url(
+        &find_finding(&check_single_voter(&group.sentinels[0].url(), &[]).0, Some("a"), "cluster").1,
         "redis+sentinel://",
     );
-    let (verdict, code) = alone(&url, &[]);
-    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{url}");
-    assert!(!verdict.to_string().contains("no witnesses"), "{verdict:#}");
-    assert_eq!(verdict["groups"][0]["primary"], primary);
-    assert_eq!(verdict["groups"][0]["members"].as_array().unwrap().len(), 3);
+    let (report, code) = check_single_voter(&url, &[]);
+    assert_eq!((witness_findings(&report).as_str(), code), ("", Some(0)), "{url}");
+    assert!(!report.to_string().contains("no witnesses"), "{report:#}");
+    assert_eq!(report["groups"][0]["primary"], primary);
+    assert_eq!(report["groups"][0]["members"].as_array().unwrap().len(), 3);
 
-    says(&about_witnesses(&check(&[&one, &two]).0), "warning: the url names 2 of the 3 Sentinels");
+    assert_contains(
+        &witness_findings(&check(&[&one, &two]).0),
+        "warning: the url names 2 of the 3 Sentinels",
+    );
     let alias = Forwarder::to(group.sentinels[0].port());
     let alias = format!("127.0.0.1:{}", alias.port());
-    says(
-        &about_witnesses(&check(&[&one, &two, &alias]).0),
+    assert_contains(
+        &witness_findings(&check(&[&one, &two, &alias]).0),
         &format!("{one} and {alias} are the same Sentinel"),
     );
-    let (verdict, _) = json(&[group.url(), group.servers[0].url(), Version::Redis70.start().url()], &[]);
-    is_found(&verdict, "a", "distinct", "failure", "the same server as b");
+    let (report, _) = json(&[group.url(), group.servers[0].url(), Version::Redis70.start().url()], &[]);
+    assert_finding(&report, "a", "distinct", "failure", "the same server as b");
 
     // The third is told to watch another server.
     let stranger = Version::Redis70.start();
@@ -73,15 +79,15 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
     group.sentinels[2]
         .command(&["SENTINEL", "MONITOR", "main", "127.0.0.1", &stranger.port().to_string(), "2"])
         .unwrap();
-    let (verdict, code) = alone(&group.url(), &[]);
-    says(&about_witnesses(&verdict), &format!("warning: the Sentinel {three} disagrees"));
+    let (report, code) = check_single_voter(&group.url(), &[]);
+    assert_contains(&witness_findings(&report), &format!("warning: the Sentinel {three} disagrees"));
     assert_eq!(code, Some(0));
     let port = stranger.port().to_string();
     group.sentinels[2].command(&["SENTINEL", "MONITOR", "lone", "127.0.0.1", &port, "1"]).unwrap();
-    let (verdict, _) = alone(&format!("redis+sentinel://{three}/lone"), &[]);
-    says(&about_witnesses(&verdict), "warning: the url names only 1 Sentinel");
+    let (report, _) = check_single_voter(&format!("redis+sentinel://{three}/lone"), &[]);
+    assert_contains(&witness_findings(&report), "warning: the url names only 1 Sentinel");
     let (table, _) = run(&["status"], &group.url(), "2s");
-    says(&table, &format!("names 127.0.0.1:{}", stranger.port()));
+    assert_contains(&table, &format!("names 127.0.0.1:{}", stranger.port()));
     assert_eq!(
         table.lines().filter(|row| row.contains(&primary) && row.ends_with("agrees")).count(),
         2,
@@ -89,12 +95,12 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
     );
 
     group.sentinels[1].kill();
-    let (verdict, code) = alone(&group.url(), &[]);
-    says(
-        &about_witnesses(&verdict),
+    let (report, code) = check_single_voter(&group.url(), &[]);
+    assert_contains(
+        &witness_findings(&report),
         "failure: no majority of the Sentinels names one primary: 2 of 3 answer",
     );
-    says(&about_witnesses(&verdict), &format!("warning: the Sentinel {two}: nothing listens"));
+    assert_contains(&witness_findings(&report), &format!("warning: the Sentinel {two}: nothing listens"));
     assert_eq!(code, Some(69));
 }
 
@@ -102,19 +108,19 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
 #[ignore = "slow"]
 fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_asked() {
     let mut group = Sentinels::new(Version::Redis70);
-    group.meet();
+    group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
     let url = Sentinels::url_at(service.port());
-    let (verdict, code) = alone(&url, &[]);
-    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{verdict:#}");
-    assert_eq!(verdict["groups"][0]["members"].as_array().unwrap().len(), 3);
-    let of_one = alone(&Sentinels::url_at(group.sentinels[0].port()), &[]).0;
-    says(&about_witnesses(&of_one), "warning: the url names 1 of the 3 Sentinels");
+    let (report, code) = check_single_voter(&url, &[]);
+    assert_eq!((witness_findings(&report).as_str(), code), ("", Some(0)), "{report:#}");
+    assert_eq!(report["groups"][0]["members"].as_array().unwrap().len(), 3);
+    let of_one = check_single_voter(&Sentinels::url_at(group.sentinels[0].port()), &[]).0;
+    assert_contains(&witness_findings(&of_one), "warning: the url names 1 of the 3 Sentinels");
     let set_quorum =
         |quorum| group.sentinels[0].command(&["SENTINEL", "SET", "main", "quorum", quorum]).unwrap();
     set_quorum("1");
-    says(
-        &about_witnesses(&alone(&url, &[]).0),
+    assert_contains(
+        &witness_findings(&check_single_voter(&url, &[]).0),
         "warning: the Sentinels' quorum is 1, which is not a majority of 3",
     );
     set_quorum("2");
@@ -125,15 +131,15 @@ fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_
         group.sentinels[0].command(&["ACL", "SETUSER", "only-here", right]).unwrap();
         // A Sentinel that has been starved of the processor vouches for nobody.
         eventually(problem, || {
-            let (verdict, code) = alone(&with_login, &[]);
-            let found = about_witnesses(&verdict);
+            let (report, code) = check_single_voter(&with_login, &[]);
+            let found = witness_findings(&report);
             code == Some(1) && found.starts_with("failure") && found.contains(problem)
         });
     }
 
     group.sentinels[2].kill();
-    let (verdict, code) = alone(&url, &[]);
-    says(&about_witnesses(&verdict), "SENTINEL RESET main");
+    let (report, code) = check_single_voter(&url, &[]);
+    assert_contains(&witness_findings(&report), "SENTINEL RESET main");
     assert_eq!(code, Some(0));
 }
 
@@ -141,17 +147,17 @@ fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_
 #[ignore = "needs other versions of the server"]
 fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
     let cluster = Cluster::new(Version::Valkey81);
-    let (verdict, code) = alone(&cluster.nodes[1].url(), &["--key-prefix", "other"]);
-    let warning = about_witnesses(&verdict);
-    says(&warning, "a forced failover during a partition may make two leaders");
-    assert_eq!(code, Some(0), "{verdict:#}");
-    let (verdict, code) = alone(&advised(&warning, "redis+cluster://"), &[]);
-    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{verdict:#}");
-    assert_eq!(verdict["groups"][0]["primary"], format!("127.0.0.1:{}", cluster.nodes[0].port()));
+    let (report, code) = check_single_voter(&cluster.nodes[1].url(), &["--key-prefix", "other"]);
+    let warning = witness_findings(&report);
+    assert_contains(&warning, "a forced failover during a partition may make two leaders");
+    assert_eq!(code, Some(0), "{report:#}");
+    let (report, code) = check_single_voter(&suggested_url(&warning, "redis+cluster://"), &[]);
+    assert_eq!((witness_findings(&report).as_str(), code), ("", Some(0)), "{report:#}");
+    assert_eq!(report["groups"][0]["primary"], format!("127.0.0.1:{}", cluster.nodes[0].port()));
 
-    let (verdict, _) =
+    let (report, _) =
         json(&[cluster.nodes[1].url(), cluster.nodes[2].url(), Version::Redis70.start().url()], &[]);
-    is_found(&verdict, "a", "distinct", "failure", "the same cluster as b");
+    assert_finding(&report, "a", "distinct", "failure", "the same cluster as b");
 
     // With the rights for a standalone server, the printed commands lead to a user that works.
     let type_at_all = |line: &str| {
@@ -159,22 +165,22 @@ fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
             node.command(&line.split(' ').collect::<Vec<_>>()).unwrap();
         }
     };
-    type_at_all(&format!("ACL SETUSER quorate on >secret {RIGHTS}"));
+    type_at_all(&format!("ACL SETUSER quorate on >secret {ACL_RULES}"));
     let url = cluster.url().replace("://", "://quorate:secret@");
     for right in ["+cluster|nodes", "~{quorate}:*"] {
         let line = format!("ACL SETUSER quorate {right}");
-        is_found(&alone(&url, &[]).0, "a", "rights", "failure", &line);
+        assert_finding(&check_single_voter(&url, &[]).0, "a", "rights", "failure", &line);
         type_at_all(&line);
     }
-    assert_eq!(alone(&url, &[]).1, Some(0));
+    assert_eq!(check_single_voter(&url, &[]).1, Some(0));
 
     let candidate = Launch::new("leader", [("a", &url)], std::time::Duration::from_secs(4))
         .environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
         .start();
     let has_memory = || cluster.nodes[0].command(&["EXISTS", "{quorate}:memory"]).unwrap() == "1";
     eventually("a leader", || candidate.leads());
-    says(&run(&["reset", "--yes", "--ttl=4s"], &cluster.url(), "900ms").0, "nothing was removed");
-    assert!(candidate.end().0 == Some(0) && has_memory());
-    let (said, code) = run(&["reset", "--yes", "--ttl=4s"], &cluster.nodes[2].url(), "900ms");
-    assert_eq!((code, has_memory()), (Some(0), false), "{said}");
+    assert_contains(&run(&["reset", "--yes", "--ttl=4s"], &cluster.url(), "900ms").0, "nothing was removed");
+    assert!(candidate.terminate().0 == Some(0) && has_memory());
+    let (printed, code) = run(&["reset", "--yes", "--ttl=4s"], &cluster.nodes[2].url(), "900ms");
+    assert_eq!((code, has_memory()), (Some(0), false), "{printed}");
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::harness::{PASSWORD, Setting, VOTERS};
+use super::harness::{ConfigFixture, PASSWORD, VOTERS};
 
 /// The names in `voters` and in `formerVoters` of a printed configuration.
 fn lists(yaml: &str) -> [String; 2] {
@@ -14,21 +14,21 @@ fn lists(yaml: &str) -> [String; 2] {
 
 #[test]
 fn a_later_source_replaces_the_former_voters_and_an_empty_list_counts_as_absent() {
-    let file = || Setting::valid_and("formerVoters: [{name: a, url: 'redis://ONE'}]\n");
-    assert_eq!(lists(&file().accepted()), ["abc", "a"], "one needs no allowSingleVoter");
+    let file = || ConfigFixture::valid_with("formerVoters: [{name: a, url: 'redis://ONE'}]\n");
+    assert_eq!(lists(&file().assert_accepted()), ["abc", "a"], "one needs no allowSingleVoter");
     let variable =
         || file().variable("QUORATE_FORMER_VOTERS", "x=redis://x,\nc=redis://three\ny=redis://y\n");
-    assert_eq!(lists(&variable().accepted()), ["abc", "cxy"]);
-    assert_eq!(lists(&variable().flags(&["--former-voter=z=redis://z"]).accepted()), ["abc", "z"]);
-    let without = Setting::valid_and("").accepted();
+    assert_eq!(lists(&variable().assert_accepted()), ["abc", "cxy"]);
+    assert_eq!(lists(&variable().flags(&["--former-voter=z=redis://z"]).assert_accepted()), ["abc", "z"]);
+    let without = ConfigFixture::valid_with("").assert_accepted();
     assert!(!without.contains("former"), "{without}");
     for empty in [
-        Setting::valid_and("formerVoters: []\n"),
-        Setting::valid_and("formerVoters:\n"),
-        Setting::valid_and("").variable("QUORATE_FORMER_VOTERS", ""),
+        ConfigFixture::valid_with("formerVoters: []\n"),
+        ConfigFixture::valid_with("formerVoters:\n"),
+        ConfigFixture::valid_with("").variable("QUORATE_FORMER_VOTERS", ""),
         variable().flags(&["--former-voter="]),
     ] {
-        assert_eq!(empty.accepted(), without);
+        assert_eq!(empty.assert_accepted(), without);
     }
 }
 
@@ -37,15 +37,16 @@ fn each_voter_keeps_its_own_login_and_what_is_printed_loads_again() {
     let voters = VOTERS.replace("redis://one:6379\"", "redis://me@one:6379\", auth: {passwordEnv: NEW}");
     let former = "formerVoters:\n- {name: a, url: 'redis://me@one'}\n- {name: x, url: 'redis://x', auth: {passwordEnv: OLD}}\n\
         - {name: y, url: 'redis://y'}\n";
-    let setting = Setting::file(&format!("election: orders\nauth: {{passwordEnv: ALL}}\n{voters}{former}"));
-    let setting =
-        ["NEW", "OLD", "ALL"].iter().fold(setting, |setting, name| setting.variable(name, PASSWORD));
-    let first = setting.accepted();
+    let fixture =
+        ConfigFixture::file(&format!("election: orders\nauth: {{passwordEnv: ALL}}\n{voters}{former}"));
+    let fixture =
+        ["NEW", "OLD", "ALL"].iter().fold(fixture, |fixture, name| fixture.variable(name, PASSWORD));
+    let first = fixture.assert_accepted();
     let printed: Value = serde_yaml::from_str(&first).unwrap();
     let logins = [0, 1, 2].map(|index| printed["formerVoters"][index]["auth"]["passwordEnv"].as_str());
     assert_eq!(logins, ["NEW", "OLD", "ALL"].map(Some));
-    setting.write("quorate.yaml", first.as_bytes());
-    assert_eq!(setting.accepted(), first);
+    fixture.write("quorate.yaml", first.as_bytes());
+    assert_eq!(fixture.assert_accepted(), first);
 }
 
 #[test]
@@ -65,13 +66,16 @@ fn lists_that_do_not_fit_together_are_refused() {
         (&format!("redis://:{PASSWORD}@x,redis://y,redis://z"), ["needs a name", "have had so far"]),
         (&format!("x=redis://x?password=a,{PASSWORD}"), ["may be part of a password", "%2C"]),
     ] {
-        let printed = Setting::valid_and("").variable("QUORATE_FORMER_VOTERS", former).print();
-        printed.refused_with(&["quorate: QUORATE_FORMER_VOTERS ", fragments[0], fragments[1]]);
+        let printed = ConfigFixture::valid_with("").variable("QUORATE_FORMER_VOTERS", former).print();
+        printed.assert_refused_with(&["quorate: QUORATE_FORMER_VOTERS ", fragments[0], fragments[1]]);
     }
-    Setting::valid_and("formerVoters: a\n").refused_with(&["must be a list", "write `formerVoters:`"]);
-    Setting::valid_and("formerVoters: [{name: x, uri: y}]\n").refused_with(&["formerVoters[0].uri"]);
-    Setting::valid_and("former_voters: []\n").refused_with(&["nearest known one is `formerVoters`"]);
-    Setting::file("election: orders\n")
+    ConfigFixture::valid_with("formerVoters: a\n")
+        .assert_refused_with(&["must be a list", "write `formerVoters:`"]);
+    ConfigFixture::valid_with("formerVoters: [{name: x, uri: y}]\n")
+        .assert_refused_with(&["formerVoters[0].uri"]);
+    ConfigFixture::valid_with("former_voters: []\n")
+        .assert_refused_with(&["nearest known one is `formerVoters`"]);
+    ConfigFixture::file("election: orders\n")
         .flags(&["--former-voter=a=redis://a"])
-        .refused_with(&["voters must be given"]);
+        .assert_refused_with(&["voters must be given"]);
 }

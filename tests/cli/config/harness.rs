@@ -14,30 +14,30 @@ pub const VOTERS: &str = "voters:\n\
 /// A password that no output may show.
 pub const PASSWORD: &str = "hunter2-7f3a";
 
-/// A directory with files, and what stands in the environment and on the command line.
-pub struct Setting {
+/// A directory of configuration files, with environment variables and flags.
+pub struct ConfigFixture {
     directory: TempDir,
     variables: Vec<(String, String)>,
     flags: Vec<String>,
 }
 
-impl Setting {
+impl ConfigFixture {
     /// A file with this text.
     pub fn file(text: &str) -> Self {
         Self::bytes(text.as_bytes())
     }
 
     /// A file with an election, three voters, and this text.
-    pub fn valid_and(text: &str) -> Self {
+    pub fn valid_with(text: &str) -> Self {
         Self::file(&format!("election: orders\n{VOTERS}{text}"))
     }
 
     /// A file with these bytes.
     pub fn bytes(bytes: &[u8]) -> Self {
-        let setting =
+        let fixture =
             Self { directory: tempfile::tempdir().unwrap(), variables: Vec::new(), flags: Vec::new() };
-        setting.write("quorate.yaml", bytes);
-        setting
+        fixture.write("quorate.yaml", bytes);
+        fixture
     }
 
     /// One more file next to it; answers its path.
@@ -62,7 +62,7 @@ impl Setting {
     }
 
     /// `quorate run --print-config`, in the directory of the file.
-    pub fn print(&self) -> Printed {
+    pub fn print(&self) -> PrintConfigOutput {
         let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .current_dir(self.directory.path())
             .env_clear()
@@ -71,31 +71,30 @@ impl Setting {
             .args(&self.flags)
             .output()
             .unwrap();
-        Printed::of(&output)
+        PrintConfigOutput::of(&output)
     }
 
     /// The YAML of this configuration, which must be accepted.
-    pub fn accepted(&self) -> String {
+    pub fn assert_accepted(&self) -> String {
         let printed = self.print();
         assert_eq!(printed.code, Some(0), "{}", printed.err);
         printed.out
     }
 
-    /// Like [`Printed::refused_with`].
-    pub fn refused_with(&self, fragments: &[&str]) {
-        self.print().refused_with(fragments);
+    /// Like [`PrintConfigOutput::assert_refused_with`].
+    pub fn assert_refused_with(&self, fragments: &[&str]) {
+        self.print().assert_refused_with(fragments);
     }
 }
 
-/// What the binary said.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Printed {
+pub struct PrintConfigOutput {
     pub code: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
-impl Printed {
+impl PrintConfigOutput {
     fn of(output: &Output) -> Self {
         let printed = Self {
             code: output.status.code(),
@@ -110,7 +109,7 @@ impl Printed {
     }
 
     /// Refused as a configuration, in messages with all these fragments, and nothing on standard output.
-    pub fn refused_with(&self, fragments: &[&str]) {
+    pub fn assert_refused_with(&self, fragments: &[&str]) {
         assert_eq!(self.code, Some(64), "{self:?}");
         assert_eq!(self.out, "");
         for fragment in fragments {

@@ -1,10 +1,10 @@
 //! Names that look like mistakes, and the size of a file of names.
 
-use super::harness::{Setting, VOTERS, line};
+use super::harness::{ConfigFixture, VOTERS, line};
 
 #[test]
 fn a_misspelt_range_stays_one_name_and_gets_a_warning() {
-    let printed = Setting::file(VOTERS).flags(&["--election", "shard-{0-3}"]).print();
+    let printed = ConfigFixture::file(VOTERS).flags(&["--election", "shard-{0-3}"]).print();
     assert_eq!(printed.code, Some(0));
     assert!(line(&printed.out, "election").contains("shard-{0-3}"), "{}", printed.out);
     assert!(
@@ -16,17 +16,17 @@ fn a_misspelt_range_stays_one_name_and_gets_a_warning() {
 
 #[test]
 fn a_remark_in_a_file_of_names_gets_a_warning_with_its_line() {
-    let setting = Setting::file(VOTERS).flags(&["--election-file", "names"]);
-    setting.write("names", b"orders\ninvoices # since May\n");
-    let printed = setting.print();
+    let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
+    fixture.write("names", b"orders\ninvoices # since May\n");
+    let printed = fixture.print();
     assert!(printed.code == Some(0) && printed.err.contains("(names:2) has a remark"), "{printed:?}");
 }
 
 #[test]
 #[ignore = "takes long"]
 fn a_file_has_room_for_the_most_and_longest_names() {
-    let setting = Setting::file(VOTERS).flags(&["--election-file", "names"]);
+    let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
     let text = (0..10_000).map(|number| format!("{number:0200}\r\n")).collect::<Vec<_>>().concat();
-    setting.write("names", &text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
-    setting.accepted();
+    fixture.write("names", &text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
+    fixture.assert_accepted();
 }

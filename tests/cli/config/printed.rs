@@ -2,44 +2,46 @@
 
 use rcgen::generate_simple_self_signed;
 
-use super::harness::{PASSWORD, Setting, VOTERS, line};
+use super::harness::{ConfigFixture, PASSWORD, VOTERS, line};
 
 /// The example of docs/reference/configuration.md, its files made.
-pub fn example() -> Setting {
+pub fn example() -> ConfigFixture {
     let page = include_str!("../../../docs/reference/configuration.md");
     let yaml = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
-    let setting = Setting::file("");
-    let directory = setting.directory().to_str().unwrap();
+    let fixture = ConfigFixture::file("");
+    let directory = fixture.directory().to_str().unwrap();
     let yaml = yaml.replace("/secrets/", &format!("{directory}/")).replace("/tls/", &format!("{directory}/"));
-    setting.write("quorate.yaml", yaml.as_bytes());
+    fixture.write("quorate.yaml", yaml.as_bytes());
     for name in ["password", "previous", "c", "resign"] {
-        setting.write(name, format!("{PASSWORD}\n").as_bytes());
+        fixture.write(name, format!("{PASSWORD}\n").as_bytes());
     }
     let certified = generate_simple_self_signed(vec!["redis".to_owned()]).unwrap();
-    setting.write("ca.crt", certified.cert.pem().as_bytes());
-    setting.write("tls.crt", certified.cert.pem().as_bytes());
-    setting.write("tls.key", certified.signing_key.serialize_pem().as_bytes());
-    setting
+    fixture.write("ca.crt", certified.cert.pem().as_bytes());
+    fixture.write("tls.crt", certified.cert.pem().as_bytes());
+    fixture.write("tls.key", certified.signing_key.serialize_pem().as_bytes());
+    fixture
 }
 
 #[test]
 fn the_example_of_the_documentation_loads() {
-    let yaml = example().accepted();
+    let yaml = example().assert_accepted();
     assert_eq!(line(&yaml, "election"), "election: orders-writer");
     assert_eq!(line(&yaml, "serverName"), "serverName: redis");
 }
 
 #[test]
 fn what_is_printed_loads_again_and_prints_the_same() {
-    for setting in [
+    for fixture in [
         example(),
-        Setting::valid_and("timing: {ttl: 1001ms}\nonEpochReset: halt\nreadiness: leader\n"),
-        Setting::valid_and("identity: \"yes: #1 'x'\"\ncluster: \"007\"\nadvertise: \"null\"\n"),
-        Setting::file(&format!("election: ['shard-{{8..10}}', orders]\nbalance: none\nweight: 3\n{VOTERS}")),
+        ConfigFixture::valid_with("timing: {ttl: 1001ms}\nonEpochReset: halt\nreadiness: leader\n"),
+        ConfigFixture::valid_with("identity: \"yes: #1 'x'\"\ncluster: \"007\"\nadvertise: \"null\"\n"),
+        ConfigFixture::file(&format!(
+            "election: ['shard-{{8..10}}', orders]\nbalance: none\nweight: 3\n{VOTERS}"
+        )),
     ] {
-        let first = setting.accepted();
-        setting.write("quorate.yaml", first.as_bytes());
-        assert_eq!(setting.accepted(), first);
+        let first = fixture.assert_accepted();
+        fixture.write("quorate.yaml", first.as_bytes());
+        assert_eq!(fixture.assert_accepted(), first);
     }
 }
 
@@ -58,26 +60,26 @@ fn names_of_elections_are_printed_as_they_were_given() {
         r#"{"a": [b, 'c'], d\e} %"#,
     ] {
         let quoted = serde_json::to_string(name).unwrap();
-        for setting in [
-            Setting::file(&format!("election: {quoted}\n{VOTERS}")),
-            Setting::file(VOTERS).variable("QUORATE_ELECTION", name),
-            Setting::file(VOTERS).flags(&[&format!("--election={name}")]),
+        for fixture in [
+            ConfigFixture::file(&format!("election: {quoted}\n{VOTERS}")),
+            ConfigFixture::file(VOTERS).variable("QUORATE_ELECTION", name),
+            ConfigFixture::file(VOTERS).flags(&[&format!("--election={name}")]),
         ] {
-            let first = setting.accepted();
+            let first = fixture.assert_accepted();
             let printed: serde_json::Value = serde_yaml::from_str(&first).unwrap();
             assert_eq!(printed["election"], name);
-            setting.write("quorate.yaml", first.as_bytes());
-            assert_eq!(setting.accepted(), first);
+            fixture.write("quorate.yaml", first.as_bytes());
+            assert_eq!(fixture.assert_accepted(), first);
         }
-        let setting = Setting::file(&format!("election: {quoted}\n{VOTERS}"));
+        let fixture = ConfigFixture::file(&format!("election: {quoted}\n{VOTERS}"));
         let in_a_pod = [
             ("QUORATE_GATES_LEASE_MIRROR_ENABLED", "true"),
             ("KUBERNETES_SERVICE_HOST", "10.0.0.1"),
             ("POD_NAME", "a"),
             ("POD_NAMESPACE", "b"),
         ];
-        let setting = in_a_pod.iter().fold(setting, |setting, (name, value)| setting.variable(name, value));
-        let printed: serde_json::Value = serde_yaml::from_str(&setting.accepted()).unwrap();
+        let fixture = in_a_pod.iter().fold(fixture, |fixture, (name, value)| fixture.variable(name, value));
+        let printed: serde_json::Value = serde_yaml::from_str(&fixture.assert_accepted()).unwrap();
         assert_eq!(printed["gates"]["leaseMirror"]["name"], *quorate_redis::object_name(name));
     }
 }
@@ -85,8 +87,8 @@ fn names_of_elections_are_printed_as_they_were_given() {
 #[test]
 fn passwords_in_urls_are_masked_and_the_rest_of_the_url_is_not() {
     let list = format!("a=redis://:{PASSWORD}@one:1/2,b=rediss://u:{PASSWORD}@two:3,c=redis://three");
-    let setting = Setting::file("election: orders\n").variable("QUORATE_VOTERS", &list);
-    let yaml = setting.accepted();
+    let fixture = ConfigFixture::file("election: orders\n").variable("QUORATE_VOTERS", &list);
+    let yaml = fixture.assert_accepted();
     assert!(yaml.contains("redis://:***@one:1/2") && yaml.contains("rediss://:***@two:3"), "{yaml}");
-    Setting::file(&yaml).refused_with(&["voters[0].url", "has `***` in place of its password"]);
+    ConfigFixture::file(&yaml).assert_refused_with(&["voters[0].url", "has `***` in place of its password"]);
 }

@@ -2,37 +2,46 @@
 
 use proptest::prelude::*;
 
-use super::harness::{PASSWORD, Setting, VOTERS, line};
+use super::harness::{ConfigFixture, PASSWORD, VOTERS, line};
 
 fn voters(urls: &[&str]) -> String {
     let items = urls.iter().enumerate().map(|(index, url)| format!("- {{name: v{index}, url: \"{url}\"}}\n"));
     format!("election: orders\nvoters:\n{}", items.collect::<String>())
 }
 
-fn numbered(count: usize) -> String {
+fn config_with_voter_count(count: usize) -> String {
     let urls: Vec<String> = (0..count).map(|index| format!("redis://host-{index}:6379")).collect();
     voters(&urls.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 #[test]
 fn a_wrong_number_of_voters_is_refused() {
-    Setting::file("election: orders\n").refused_with(&[
+    ConfigFixture::file("election: orders\n").assert_refused_with(&[
         "voters",
         "3, 5, 7 or 9",
         "--voter",
         "QUORATE_VOTERS",
     ]);
-    Setting::file("election: orders\nvoters: []\n").refused_with(&["none is given"]);
+    ConfigFixture::file("election: orders\nvoters: []\n").assert_refused_with(&["none is given"]);
     for even in ["2", "4", "6", "8"] {
         let count = even.parse().unwrap();
-        let said = format!("{even} are given");
-        Setting::file(&numbered(count)).refused_with(&["odd", &said, "add or remove one"]);
+        let expected = format!("{even} are given");
+        ConfigFixture::file(&config_with_voter_count(count)).assert_refused_with(&[
+            "odd",
+            &expected,
+            "add or remove one",
+        ]);
     }
-    Setting::file(&numbered(11)).refused_with(&["11 are given", "3, 5, 7 or 9", "remove some"]);
-    Setting::file(&numbered(9)).accepted();
-    let yaml = Setting::file(&numbered(1)).flags(&["--allow-single-voter"]).accepted();
+    ConfigFixture::file(&config_with_voter_count(11)).assert_refused_with(&[
+        "11 are given",
+        "3, 5, 7 or 9",
+        "remove some",
+    ]);
+    ConfigFixture::file(&config_with_voter_count(9)).assert_accepted();
+    let yaml =
+        ConfigFixture::file(&config_with_voter_count(1)).flags(&["--allow-single-voter"]).assert_accepted();
     assert_eq!(line(&yaml, "allowSingleVoter"), "allowSingleVoter: true");
-    let yaml = Setting::valid_and("allowSingleVoter: true\n").accepted();
+    let yaml = ConfigFixture::valid_with("allowSingleVoter: true\n").assert_accepted();
     assert_eq!(line(&yaml, "allowSingleVoter"), "allowSingleVoter: true", "as it was written");
 }
 
@@ -49,17 +58,26 @@ fn the_same_server_twice_is_refused_whatever_its_scheme_database_or_spelling() {
         ("redis://[::1]:1", "redis://u:p@127.0.0.1:1", "(redis://[::1]:1 and redis://127.0.0.1:1)"),
     ] {
         let text = voters(&[one, other, "redis://third:6379"]);
-        Setting::file(&text).refused_with(&["v0 and v1", address, "vote twice", "server of its own"]);
+        ConfigFixture::file(&text).assert_refused_with(&[
+            "v0 and v1",
+            address,
+            "vote twice",
+            "server of its own",
+        ]);
     }
 }
 
 #[test]
 fn names_of_voters_are_plain_and_different() {
     let twice = VOTERS.replace("name: b", "name: a");
-    Setting::file(&format!("election: orders\n{twice}")).refused_with(&["different names", "\"a\"", ":4:3"]);
+    ConfigFixture::file(&format!("election: orders\n{twice}")).assert_refused_with(&[
+        "different names",
+        "\"a\"",
+        ":4:3",
+    ]);
     for bad in ["\"a b\"", "\"a,b\"", "\"\"", "\"a\\tb\"", "é", "a=b"] {
         let text = VOTERS.replace("name: b", &format!("name: {bad}"));
-        Setting::file(&format!("election: orders\n{text}")).refused_with(&[
+        ConfigFixture::file(&format!("election: orders\n{text}")).assert_refused_with(&[
             "voters[1].name",
             "1 to 63 letters",
             "quorate.yaml:4:10",
@@ -90,7 +108,7 @@ fn a_url_that_leads_nowhere_is_refused() {
         ("unix:///r.sock?ssl=true", "its scheme says the opposite"),
     ] {
         let text = voters(&["redis://one", "redis://two", url]);
-        Setting::file(&text).refused_with(&["voters[2].url", rule, "quorate.yaml:5:"]);
+        ConfigFixture::file(&text).assert_refused_with(&["voters[2].url", rule, "quorate.yaml:5:"]);
     }
 }
 
@@ -111,18 +129,20 @@ fn a_duration_outside_its_range_is_refused() {
         ("fenceMargin", "0s", ["10ms to 2s500ms", "at least 10ms"]),
         ("drainTimeout", "61m", ["0s to 1h", "at most 1h"]),
     ] {
-        let printed = Setting::valid_and(&format!("timing:\n  {key}: {value}\n")).print();
-        printed
-            .refused_with(&[&format!("timing.{key} = \"{}\"", value.trim_matches('"')), "quorate.yaml:7:"]);
-        printed.refused_with(&fragments);
+        let printed = ConfigFixture::valid_with(&format!("timing:\n  {key}: {value}\n")).print();
+        printed.assert_refused_with(&[
+            &format!("timing.{key} = \"{}\"", value.trim_matches('"')),
+            "quorate.yaml:7:",
+        ]);
+        printed.assert_refused_with(&fragments);
     }
-    Setting::valid_and("").flags(&["--ttl", "-5s"]).refused_with(&["--ttl = \"-5s\""]);
+    ConfigFixture::valid_with("").flags(&["--ttl", "-5s"]).assert_refused_with(&["--ttl = \"-5s\""]);
 }
 
 #[test]
 fn timing_that_leaves_no_room_for_one_missed_renewal_is_refused_with_every_key_and_value() {
     let timing = "timing: {ttl: 10s, renewInterval: 3s, stopGrace: 4s, voterTimeout: 1s}\n";
-    Setting::valid_and(timing).refused_with(&[
+    ConfigFixture::valid_with(timing).assert_refused_with(&[
         "2 × timing.renewInterval (3s, quorate.yaml:6:35)",
         "timing.voterTimeout (1s, quorate.yaml:6:",
         "timing.stopGrace (4s, quorate.yaml:6:",
@@ -145,10 +165,10 @@ fn unknown_keys_are_refused_with_the_nearest_known_one() {
         ("auth: {pasword_file: x}\n", ["auth.pasword_file", "`auth.passwordFile`"]),
         ("gates: {podLabels: {enabled: false}}\n", ["gates.podLabels", "`gates.podLabel"]),
     ] {
-        Setting::valid_and(text).refused_with(&fragments);
+        ConfigFixture::valid_with(text).assert_refused_with(&fragments);
     }
     let text = VOTERS.replace("url: \"redis://two", "uri: \"redis://two");
-    Setting::file(&format!("election: orders\n{text}")).refused_with(&[
+    ConfigFixture::file(&format!("election: orders\n{text}")).assert_refused_with(&[
         "voters[1].uri",
         "nearest known one is `url`",
         "voters[1].url",
@@ -158,16 +178,19 @@ fn unknown_keys_are_refused_with_the_nearest_known_one() {
 
 #[test]
 fn an_unknown_key_that_no_key_is_like_is_given_no_neighbour() {
-    let printed = Setting::valid_and("daemon: 1\n").print();
-    printed.refused_with(&["daemon (quorate.yaml:6:1) is an unknown key", "docs/reference/configuration.md"]);
+    let printed = ConfigFixture::valid_with("daemon: 1\n").print();
+    printed.assert_refused_with(&[
+        "daemon (quorate.yaml:6:1) is an unknown key",
+        "docs/reference/configuration.md",
+    ]);
     assert!(!printed.err.contains("nearest"), "{}", printed.err);
 }
 
 #[test]
 fn a_wrong_ttl_does_not_hide_what_else_is_wrong_with_the_durations() {
     let text = "timing: {ttl: 10, observeInterval: 1ns, drainTimeout: -1s, voterTimeout: 9ms}\n";
-    let printed = Setting::valid_and(text).print();
-    printed.refused_with(&[
+    let printed = ConfigFixture::valid_with(text).print();
+    printed.assert_refused_with(&[
         "timing.ttl",
         "timing.observeInterval",
         "timing.drainTimeout",
@@ -179,8 +202,8 @@ fn a_wrong_ttl_does_not_hide_what_else_is_wrong_with_the_durations() {
 #[test]
 fn an_unknown_key_shows_its_name_and_never_its_value() {
     let text = format!("auth: {{password: {PASSWORD}}}\n");
-    Setting::valid_and(&text).refused_with(&["auth.password", "`auth.password"]);
-    Setting::valid_and(&format!("auth: {PASSWORD}\n")).refused_with(&["auth", "passwordFile"]);
+    ConfigFixture::valid_with(&text).assert_refused_with(&["auth.password", "`auth.password"]);
+    ConfigFixture::valid_with(&format!("auth: {PASSWORD}\n")).assert_refused_with(&["auth", "passwordFile"]);
 }
 
 #[test]
@@ -197,26 +220,26 @@ fn unreadable_files_are_refused() {
         ("tls: {certFile: missing, keyFile: missing}\n", "tls.certFile = \"missing\""),
         ("tls: {certFile: missing, keyFile: missing}\n", "tls.keyFile = \"missing\""),
     ] {
-        let printed = Setting::valid_and(text).print();
-        printed.refused_with(&[key]);
-        printed.refused_with(&cannot);
+        let printed = ConfigFixture::valid_with(text).print();
+        printed.assert_refused_with(&[key]);
+        printed.assert_refused_with(&cannot);
     }
-    Setting::valid_and("auth: {passwordFile: /}\n").refused_with(&["not a regular file"]);
-    Setting::valid_and("tls: {caFile: quorate.yaml}\n")
-        .refused_with(&["no certificate in PEM", "path of a PEM file"]);
-    let empty = Setting::valid_and("auth: {passwordFile: empty}\n");
+    ConfigFixture::valid_with("auth: {passwordFile: /}\n").assert_refused_with(&["not a regular file"]);
+    ConfigFixture::valid_with("tls: {caFile: quorate.yaml}\n")
+        .assert_refused_with(&["no certificate in PEM", "path of a PEM file"]);
+    let empty = ConfigFixture::valid_with("auth: {passwordFile: empty}\n");
     empty.write("empty", b"\n");
-    empty.refused_with(&["auth.passwordFile", "is empty"]);
-    let pipe = Setting::valid_and("auth: {passwordFile: pipe}\n");
+    empty.assert_refused_with(&["auth.passwordFile", "is empty"]);
+    let pipe = ConfigFixture::valid_with("auth: {passwordFile: pipe}\n");
     nix::unistd::mkfifo(&pipe.directory().join("pipe"), nix::sys::stat::Mode::S_IRWXU).unwrap();
-    pipe.refused_with(&["auth.passwordFile", "read again at every connection", "write it to a file"]);
+    pipe.assert_refused_with(&["auth.passwordFile", "read again at every connection", "write it to a file"]);
     for key in [
         "-----BEGIN ENCRYPTED PRIVATE KEY-----\nMIIB\n-----END ENCRYPTED PRIVATE KEY-----\n",
         "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nMIIB\n-----END RSA PRIVATE KEY-----\n",
     ] {
-        let encrypted = Setting::valid_and("tls: {certFile: missing, keyFile: key}\n");
+        let encrypted = ConfigFixture::valid_with("tls: {certFile: missing, keyFile: key}\n");
         encrypted.write("key", key.as_bytes());
-        encrypted.refused_with(&["tls.keyFile = \"key\"", "is encrypted", "openssl pkey"]);
+        encrypted.assert_refused_with(&["tls.keyFile = \"key\"", "is encrypted", "openssl pkey"]);
     }
 }
 
@@ -224,7 +247,8 @@ fn unreadable_files_are_refused() {
 fn a_user_that_no_server_can_have_is_refused() {
     for name in ["orders writer", "orders\\n"] {
         let text = format!("auth: {{username: \"{name}\", passwordFile: quorate.yaml}}\n");
-        Setting::valid_and(&text).refused_with(&["auth.username", "Redis allows none in a username"]);
+        ConfigFixture::valid_with(&text)
+            .assert_refused_with(&["auth.username", "Redis allows none in a username"]);
     }
 }
 
@@ -257,41 +281,47 @@ fn names_that_the_voters_could_not_keep_are_refused() {
         (r"or\u00a0ders", "write an ordinary space"),
         (&"a".repeat(201), "at most 200 bytes"),
     ] {
-        Setting::file(&format!("election: \"{bad}\"\n{VOTERS}")).refused_with(&[
+        ConfigFixture::file(&format!("election: \"{bad}\"\n{VOTERS}")).assert_refused_with(&[
             "election = ",
             expected,
             ":1:11",
         ]);
     }
-    Setting::file(VOTERS).refused_with(&["election must be given", "--election"]);
+    ConfigFixture::file(VOTERS).assert_refused_with(&["election must be given", "--election"]);
     for bad in ["a{b}", "a b", "", "a*", &"a".repeat(65)] {
-        Setting::valid_and(&format!("keyPrefix: \"{bad}\"\n")).refused_with(&["keyPrefix = ", "1 to 64"]);
+        ConfigFixture::valid_with(&format!("keyPrefix: \"{bad}\"\n"))
+            .assert_refused_with(&["keyPrefix = ", "1 to 64"]);
     }
-    Setting::valid_and("identity: \"a\\nb\"\n").refused_with(&["identity = \"a\\nb\"", "control characters"]);
+    ConfigFixture::valid_with("identity: \"a\\nb\"\n")
+        .assert_refused_with(&["identity = \"a\\nb\"", "control characters"]);
 }
 
 #[test]
 fn credentials_that_contradict_are_refused() {
     let with = |more: &str, url: &str| {
-        let setting = Setting::file(&format!("{}{more}", voters(&["redis://one", "redis://two", url])));
-        setting.write("password", PASSWORD.as_bytes());
-        setting
+        let fixture = ConfigFixture::file(&format!("{}{more}", voters(&["redis://one", "redis://two", url])));
+        fixture.write("password", PASSWORD.as_bytes());
+        fixture
     };
     let url = format!("redis://:{PASSWORD}@three");
-    with("auth: {passwordFile: password}\n", &url).refused_with(&["voters[2].url", "auth has one too"]);
+    with("auth: {passwordFile: password}\n", &url)
+        .assert_refused_with(&["voters[2].url", "auth has one too"]);
     with("auth: {username: u, passwordFile: password}\n", "redis://u@three")
-        .refused_with(&["username", "remove"]);
+        .assert_refused_with(&["username", "remove"]);
     let printed = with("auth: {username: u}\n", "redis://three").print();
-    printed.refused_with(&["auth.username = \"u\"", "needs a password"]);
+    printed.assert_refused_with(&["auth.username = \"u\"", "needs a password"]);
     assert_eq!(printed.err.lines().count(), 1, "once, not for each voter: {}", printed.err);
-    with("auth: {previousPasswordFile: password}\n", "redis://three").refused_with(&["current password"]);
-    with("auth: {passwordFile: password, passwordEnv: P}\n", "redis://three").refused_with(&["keep one"]);
-    with("auth: {passwordEnv: P}\n", "redis://three").refused_with(&["passwordEnv = \"P\"", "not set"]);
+    with("auth: {previousPasswordFile: password}\n", "redis://three")
+        .assert_refused_with(&["current password"]);
+    with("auth: {passwordFile: password, passwordEnv: P}\n", "redis://three")
+        .assert_refused_with(&["keep one"]);
+    with("auth: {passwordEnv: P}\n", "redis://three")
+        .assert_refused_with(&["passwordEnv = \"P\"", "not set"]);
     let text = format!("auth: {{passwordEnv: {PASSWORD}}}\n");
-    with(&text, "redis://three").refused_with(&["must be the name of an environment variable"]);
+    with(&text, "redis://three").assert_refused_with(&["must be the name of an environment variable"]);
     for key in ["passwordFile", "previousPasswordFile"] {
         let text = format!("auth: {{{key}: {PASSWORD}}}\n");
-        with(&text, "redis://three").refused_with(&[key, "names a file that cannot be read"]);
+        with(&text, "redis://three").assert_refused_with(&[key, "names a file that cannot be read"]);
     }
 }
 
@@ -305,50 +335,63 @@ fn a_password_in_a_url_that_is_refused_is_not_repeated() {
         format!("redis://host?password={PASSWORD}&db=x"),
         format!("redis://:{PASSWORD}%zz@host"),
     ] {
-        Setting::file(&voters(&["redis://one", "redis://two", &url])).refused_with(&["voters[2].url", "***"]);
+        ConfigFixture::file(&voters(&["redis://one", "redis://two", &url]))
+            .assert_refused_with(&["voters[2].url", "***"]);
         let list = format!("a=redis://one,b=redis://two,c={url}");
-        Setting::file("election: orders\n")
+        ConfigFixture::file("election: orders\n")
             .variable("QUORATE_VOTERS", &list)
-            .refused_with(&["QUORATE_VOTERS"]);
+            .assert_refused_with(&["QUORATE_VOTERS"]);
         let flag = format!("{url}=c");
-        Setting::file("election: orders\n").flags(&["--voter", &flag]).refused_with(&["--voter"]);
+        ConfigFixture::file("election: orders\n")
+            .flags(&["--voter", &flag])
+            .assert_refused_with(&["--voter"]);
     }
     for rest in ["", "=1"] {
-        Setting::file("election: orders\n")
+        ConfigFixture::file("election: orders\n")
             .variable("QUORATE_VOTERS", &format!("a=redis://host?password=x,{PASSWORD}{rest}"))
-            .refused_with(&["%2C"]);
+            .assert_refused_with(&["%2C"]);
     }
-    Setting::file(&format!("election: orders\nvoters: redis://one,redis://:{PASSWORD}@host\n"))
-        .refused_with(&["a list"]);
-    Setting::file(&format!("election: orders\nvoters: [\"me:{PASSWORD}@host\"]\n"))
-        .refused_with(&["name and url"]);
+    ConfigFixture::file(&format!("election: orders\nvoters: redis://one,redis://:{PASSWORD}@host\n"))
+        .assert_refused_with(&["a list"]);
+    ConfigFixture::file(&format!("election: orders\nvoters: [\"me:{PASSWORD}@host\"]\n"))
+        .assert_refused_with(&["name and url"]);
 }
 
 #[test]
 fn tls_where_it_cannot_work_is_refused() {
     let text = VOTERS.replace("redis://two:6379\"", "redis://two:6379\", tls: {serverName: redis}");
-    Setting::file(&format!("election: orders\n{text}")).refused_with(&["voters[1].tls", "not rediss://"]);
-    Setting::valid_and("tls: {serverName: \"a b\"}\n")
-        .refused_with(&["tls.serverName = \"a b\"", "DNS name"]);
-    let half = Setting::valid_and("tls: {certFile: cert}\n");
+    ConfigFixture::file(&format!("election: orders\n{text}"))
+        .assert_refused_with(&["voters[1].tls", "not rediss://"]);
+    ConfigFixture::valid_with("tls: {serverName: \"a b\"}\n")
+        .assert_refused_with(&["tls.serverName = \"a b\"", "DNS name"]);
+    let half = ConfigFixture::valid_with("tls: {certFile: cert}\n");
     half.write("cert", b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
-    half.refused_with(&["tls.certFile", "needs tls.keyFile", "give both"]);
+    half.assert_refused_with(&["tls.certFile", "needs tls.keyFile", "give both"]);
 }
 
 #[test]
 fn a_gate_needs_a_pod_to_be_in() {
-    Setting::valid_and("gates:\n  podLabel: {enabled: false, key: quorate.dev/role}\n").accepted();
+    ConfigFixture::valid_with("gates:\n  podLabel: {enabled: false, key: quorate.dev/role}\n")
+        .assert_accepted();
     let label = "gates: {podLabel: {enabled: true}}\n";
     let in_cluster = |text: &str| {
-        Setting::valid_and(text).variable("KUBERNETES_SERVICE_HOST", "10.0.0.1").variable("POD_NAME", "a")
+        ConfigFixture::valid_with(text)
+            .variable("KUBERNETES_SERVICE_HOST", "10.0.0.1")
+            .variable("POD_NAME", "a")
     };
-    Setting::valid_and(label).refused_with(&["gates.podLabel.enabled", "not in a pod", "set it to false"]);
-    in_cluster(label).refused_with(&["gates.podLabel.enabled", "POD_NAMESPACE", "downward API"]);
-    in_cluster(label).variable("POD_NAMESPACE", "b").accepted();
+    ConfigFixture::valid_with(label).assert_refused_with(&[
+        "gates.podLabel.enabled",
+        "not in a pod",
+        "set it to false",
+    ]);
+    in_cluster(label).assert_refused_with(&["gates.podLabel.enabled", "POD_NAMESPACE", "downward API"]);
+    in_cluster(label).variable("POD_NAMESPACE", "b").assert_accepted();
     let slice = "gates: {endpointSlice: {enabled: true, service: leader}}\n";
     let named = |text: &str| in_cluster(text).variable("POD_NAMESPACE", "b");
-    named(slice).variable("POD_IP", "nowhere").refused_with(&["gates.endpointSlice.enabled", "POD_IP"]);
-    named(slice).variable("POD_IP", "10.0.0.2").accepted();
+    named(slice)
+        .variable("POD_IP", "nowhere")
+        .assert_refused_with(&["gates.endpointSlice.enabled", "POD_IP"]);
+    named(slice).variable("POD_IP", "10.0.0.2").assert_accepted();
 }
 
 #[test]
@@ -366,46 +409,52 @@ fn what_gates_write_to_has_a_fit_name() {
         ("gates: {leaseMirror: {enabled: true, name: A}}\n", ["gates.leaseMirror.name = \"A\"", "subdomain"]),
         ("gates: {events: {enabled: yes}}\n", ["gates.events.enabled", "true, false"]),
     ] {
-        Setting::valid_and(text).refused_with(&fragments);
+        ConfigFixture::valid_with(text).assert_refused_with(&fragments);
     }
 }
 
 #[test]
 fn two_names_of_the_watchdog_are_one_key() {
-    let same = Setting::valid_and("watchdog: exit\nhardFence: exit\n").accepted();
+    let same = ConfigFixture::valid_with("watchdog: exit\nhardFence: exit\n").assert_accepted();
     assert!(same.contains("watchdog: exit\n") && !same.contains("hardFence"), "{same}");
-    let flag = Setting::valid_and("hardFence: exit\n").flags(&["--watchdog", "kill"]).accepted();
+    let flag =
+        ConfigFixture::valid_with("hardFence: exit\n").flags(&["--watchdog", "kill"]).assert_accepted();
     assert!(flag.contains("watchdog: kill\n") && !flag.contains("hardFence"), "{flag}");
-    let former = Setting::valid_and("watchdog: kill\n").variable("QUORATE_HARD_FENCE", "none").accepted();
+    let former = ConfigFixture::valid_with("watchdog: kill\n")
+        .variable("QUORATE_HARD_FENCE", "none")
+        .assert_accepted();
     assert!(former.contains("hardFence: none\n") && !former.contains("watchdog"), "{former}");
     let both = "watchdog: kill\nhardFence: none\n";
     let fragments = ["watchdog = \"kill\"", "contradicts hardFence = \"none\"", "keep one of the two"];
-    Setting::valid_and(both).refused_with(&fragments);
+    ConfigFixture::valid_with(both).assert_refused_with(&fragments);
     let flags = ["--watchdog", "kill", "--hard-fence", "none"];
-    Setting::valid_and("").flags(&flags).refused_with(&["--watchdog = ", "contradicts --hard-fence = "]);
-    Setting::valid_and("watchdog: hard\n").refused_with(&["watchdog = \"hard\"", "none, exit, kill"]);
+    ConfigFixture::valid_with("")
+        .flags(&flags)
+        .assert_refused_with(&["--watchdog = ", "contradicts --hard-fence = "]);
+    ConfigFixture::valid_with("watchdog: hard\n")
+        .assert_refused_with(&["watchdog = \"hard\"", "none, exit, kill"]);
 }
 
 #[test]
 fn the_fence_and_the_status_file_are_what_they_can_be() {
     for off in ["", "hardFence: none\nstatusFile: \"\"\n"] {
-        let printed = Setting::valid_and(off).accepted();
+        let printed = ConfigFixture::valid_with(off).assert_accepted();
         assert!(!printed.contains("statusFile"), "{printed}");
     }
-    let printed = Setting::valid_and("hardFence: kill\nstatusFile: /run/q/status\n").accepted();
+    let printed = ConfigFixture::valid_with("hardFence: kill\nstatusFile: /run/q/status\n").assert_accepted();
     assert!(
         printed.contains("hardFence: kill\n") && printed.contains("statusFile: /run/q/status\n"),
         "{printed}"
     );
     let flags = ["--hard-fence", "exit", "--status-file", "status"];
-    let printed = Setting::valid_and("hardFence: kill\n").flags(&flags).accepted();
+    let printed = ConfigFixture::valid_with("hardFence: kill\n").flags(&flags).assert_accepted();
     assert!(printed.contains("hardFence: exit\n") && printed.contains("statusFile: status\n"), "{printed}");
     for (text, fragments) in [
         ("hardFence: hard\n", ["hardFence = \"hard\"", "none, exit, kill"]),
         ("statusFile: /run/q/\n", ["statusFile = \"/run/q/\"", "the path of a file"]),
         ("statusFile: ..\n", ["statusFile = \"..\"", "the path of a file"]),
     ] {
-        Setting::valid_and(text).refused_with(&fragments);
+        ConfigFixture::valid_with(text).assert_refused_with(&fragments);
     }
 }
 
@@ -419,7 +468,7 @@ fn words_that_are_none_of_the_allowed_are_refused() {
         ("log: {format: xml}\n", ["log.format = \"xml\"", "json, plain, auto"]),
         ("http: {listen: \":http\"}\n", ["http.listen = \":http\"", "[::]:9797"]),
     ] {
-        Setting::valid_and(text).refused_with(&fragments);
+        ConfigFixture::valid_with(text).assert_refused_with(&fragments);
     }
 }
 
@@ -440,23 +489,23 @@ fn yaml_that_is_not_a_plain_mapping_is_refused_with_its_place() {
         (deep.as_str(), ["quorate.yaml:1:", "nest deeper"]),
         (wide.as_str(), ["quorate.yaml:65:1", "more than 64 entries"]),
     ] {
-        Setting::file(text).refused_with(&fragments);
+        ConfigFixture::file(text).assert_refused_with(&fragments);
     }
-    Setting::bytes(b"election: \xff\n").refused_with(&["not text in UTF-8"]);
-    Setting::bytes(&vec![b'#'; 1024 * 1024 + 1]).refused_with(&["longer than 1024 KiB"]);
+    ConfigFixture::bytes(b"election: \xff\n").assert_refused_with(&["not text in UTF-8"]);
+    ConfigFixture::bytes(&vec![b'#'; 1024 * 1024 + 1]).assert_refused_with(&["longer than 1024 KiB"]);
 }
 
 #[test]
 fn everything_that_is_wrong_is_reported_at_once() {
     let text = "election: \"orders \"\ntiming: {ttl: 1ms}\nlog: {level: x}\nelecton: y\nvoters: []\n";
-    let printed = Setting::file(text).print();
-    printed.refused_with(&["election = ", "timing.ttl = ", "log.level = ", "electon", "voters"]);
+    let printed = ConfigFixture::file(text).print();
+    printed.assert_refused_with(&["election = ", "timing.ttl = ", "log.level = ", "electon", "voters"]);
     assert_eq!(printed.err.lines().count(), 5);
 }
 
 #[test]
 fn a_wrong_command_line_is_a_usage_error() {
-    let printed = Setting::valid_and("").flags(&["--no-such-flag"]).print();
+    let printed = ConfigFixture::valid_with("").flags(&["--no-such-flag"]).print();
     assert_eq!(printed.code, Some(2));
 }
 
@@ -475,9 +524,9 @@ proptest! {
 
 /// In this process, because a panic of the loader fails the test here as well, a thousand times faster.
 fn load(bytes: &[u8]) {
-    let setting = Setting::bytes(bytes);
+    let fixture = ConfigFixture::bytes(bytes);
     let flags = quorate_config::Flags {
-        file: Some(setting.directory().join("quorate.yaml")),
+        file: Some(fixture.directory().join("quorate.yaml")),
         ..quorate_config::Flags::default()
     };
     let _ = quorate_config::load(&flags, &quorate_config::Environment::default());

@@ -2,43 +2,43 @@
 
 use quorate_config::{Config, Environment, Flags, load};
 
-use super::harness::{PASSWORD, Setting, VOTERS, line};
+use super::harness::{ConfigFixture, PASSWORD, VOTERS, line};
 
 #[test]
 fn the_environment_beats_the_file_and_flags_beat_both() {
-    let setting = Setting::valid_and("cluster: from-file\nlog: {level: warn}\ntiming: {ttl: 20s}\n");
-    assert_eq!(line(&setting.accepted(), "cluster"), "cluster: from-file");
-    let setting =
-        setting.variable("QUORATE_CLUSTER", "from-environment").variable("QUORATE_TIMING_TTL", "1m30s");
-    let yaml = setting.accepted();
+    let fixture = ConfigFixture::valid_with("cluster: from-file\nlog: {level: warn}\ntiming: {ttl: 20s}\n");
+    assert_eq!(line(&fixture.assert_accepted(), "cluster"), "cluster: from-file");
+    let fixture =
+        fixture.variable("QUORATE_CLUSTER", "from-environment").variable("QUORATE_TIMING_TTL", "1m30s");
+    let yaml = fixture.assert_accepted();
     assert_eq!(line(&yaml, "cluster"), "cluster: from-environment");
     assert_eq!(line(&yaml, "ttl"), "ttl: 1m30s");
-    let yaml = setting.flags(&["--cluster", "from-flag"]).accepted();
+    let yaml = fixture.flags(&["--cluster", "from-flag"]).assert_accepted();
     assert_eq!(line(&yaml, "cluster"), "cluster: from-flag");
     assert_eq!(line(&yaml, "level"), "level: warn");
 }
 
 #[test]
 fn an_empty_variable_counts_as_not_set() {
-    let setting = Setting::valid_and("cluster: from-file\n").variable("QUORATE_CLUSTER", "");
-    assert_eq!(line(&setting.accepted(), "cluster"), "cluster: from-file");
+    let fixture = ConfigFixture::valid_with("cluster: from-file\n").variable("QUORATE_CLUSTER", "");
+    assert_eq!(line(&fixture.assert_accepted(), "cluster"), "cluster: from-file");
 }
 
 #[test]
 fn voters_of_a_later_source_replace_the_whole_list() {
-    let setting =
-        Setting::valid_and("").variable("QUORATE_VOTERS", "x=redis://x, y=redis://y ,z=unix:///r.sock?db=2");
-    let yaml = setting.accepted();
+    let fixture = ConfigFixture::valid_with("")
+        .variable("QUORATE_VOTERS", "x=redis://x, y=redis://y ,z=unix:///r.sock?db=2");
+    let yaml = fixture.assert_accepted();
     assert!(!yaml.contains("redis://one"), "{yaml}");
     assert!(yaml.contains("redis://y:6379") && yaml.contains("unix:///r.sock?db=2"), "{yaml}");
-    let yaml = setting.flags(&["--voter", "k=redis://k:1", "--allow-single-voter"]).accepted();
+    let yaml = fixture.flags(&["--voter", "k=redis://k:1", "--allow-single-voter"]).assert_accepted();
     assert!(yaml.contains("redis://k:1") && !yaml.contains("redis://x"), "{yaml}");
 }
 
 #[test]
 fn voters_in_a_variable_may_stand_one_a_line_with_secrets_that_end_their_lines() {
     let list = "x=redis://one\n:secret\n@x,\r\ny=redis://y\n\nz=redis://z\n";
-    let yaml = Setting::valid_and("").variable("QUORATE_VOTERS", list).accepted();
+    let yaml = ConfigFixture::valid_with("").variable("QUORATE_VOTERS", list).assert_accepted();
     assert!(["@x:6379", "redis://y:6379", "redis://z:6379"].iter().all(|url| yaml.contains(url)), "{yaml}");
     assert!(!yaml.contains("secret"), "{yaml}");
 }
@@ -46,19 +46,19 @@ fn voters_in_a_variable_may_stand_one_a_line_with_secrets_that_end_their_lines()
 #[test]
 fn a_preset_is_a_ttl_and_the_later_of_the_two_wins() {
     for (preset, ttl) in [("fast", "5s"), ("lan", "10s"), ("regions", "30s")] {
-        let yaml = Setting::valid_and(&format!("timing: {{preset: {preset}}}\n")).accepted();
+        let yaml = ConfigFixture::valid_with(&format!("timing: {{preset: {preset}}}\n")).assert_accepted();
         assert_eq!(line(&yaml, "ttl"), format!("ttl: {ttl}"));
     }
-    let both = Setting::valid_and("timing: {preset: fast, ttl: 20s}\n");
-    assert_eq!(line(&both.accepted(), "ttl"), "ttl: 20s");
+    let both = ConfigFixture::valid_with("timing: {preset: fast, ttl: 20s}\n");
+    assert_eq!(line(&both.assert_accepted(), "ttl"), "ttl: 20s");
     let both = both.variable("QUORATE_TIMING_PRESET", "regions");
-    assert_eq!(line(&both.accepted(), "ttl"), "ttl: 30s");
-    assert_eq!(line(&both.flags(&["--ttl", "7s"]).accepted(), "ttl"), "ttl: 7s");
+    assert_eq!(line(&both.assert_accepted(), "ttl"), "ttl: 30s");
+    assert_eq!(line(&both.flags(&["--ttl", "7s"]).assert_accepted(), "ttl"), "ttl: 7s");
 }
 
 #[test]
 fn what_is_not_given_is_derived_from_the_ttl() {
-    let yaml = Setting::valid_and("timing: {ttl: 20s}\n").accepted();
+    let yaml = ConfigFixture::valid_with("timing: {ttl: 20s}\n").assert_accepted();
     for expected in [
         "renewInterval: 4s",
         "observeInterval: 1s",
@@ -72,8 +72,8 @@ fn what_is_not_given_is_derived_from_the_ttl() {
 }
 
 fn loaded(variables: &[(&str, &str)], host_name: Option<&str>) -> Config {
-    let setting = Setting::valid_and("");
-    let flags = Flags { file: Some(setting.directory().join("quorate.yaml")), ..Flags::default() };
+    let fixture = ConfigFixture::valid_with("");
+    let flags = Flags { file: Some(fixture.directory().join("quorate.yaml")), ..Flags::default() };
     load(&flags, &Environment::new(variables.iter().copied(), host_name)).unwrap().config
 }
 
@@ -88,7 +88,7 @@ fn the_pod_is_preferred_to_the_host_for_what_people_are_told() {
 
 #[test]
 fn an_unknown_name_in_the_environment_only_warns_with_the_nearest_known_one() {
-    let printed = Setting::valid_and("").variable("QUORATE_LOG_LEVLE", "warn").print();
+    let printed = ConfigFixture::valid_with("").variable("QUORATE_LOG_LEVLE", "warn").print();
     assert!(
         printed.err.contains("QUORATE_LOG_LEVLE") && printed.err.contains("QUORATE_LOG_LEVEL"),
         "{}",
@@ -99,7 +99,7 @@ fn an_unknown_name_in_the_environment_only_warns_with_the_nearest_known_one() {
 
 #[test]
 fn what_kubernetes_and_exec_put_into_the_environment_is_ignored() {
-    let printed = Setting::valid_and("")
+    let printed = ConfigFixture::valid_with("")
         .variable("QUORATE_PORT", "tcp://10.0.0.1:9797")
         .variable("QUORATE_SERVICE_HOST", "10.0.0.1")
         .variable("QUORATE_PORT_9797_TCP_ADDR", "10.0.0.1")
@@ -114,10 +114,10 @@ fn what_kubernetes_and_exec_put_into_the_environment_is_ignored() {
 fn a_voters_own_credentials_override_the_common_ones_and_its_password_goes_nowhere_else() {
     let text = VOTERS.replace("redis://three:6379\"", "redis://three:6379\", auth: {passwordEnv: C}");
     let common = "auth: {username: quorate, passwordFile: now, previousPasswordFile: before}\n";
-    let setting = Setting::file(&format!("election: orders\n{text}{common}")).variable("C", PASSWORD);
-    setting.write("now", PASSWORD.as_bytes());
-    setting.write("before", PASSWORD.as_bytes());
-    let yaml = setting.accepted();
+    let fixture = ConfigFixture::file(&format!("election: orders\n{text}{common}")).variable("C", PASSWORD);
+    fixture.write("now", PASSWORD.as_bytes());
+    fixture.write("before", PASSWORD.as_bytes());
+    let yaml = fixture.assert_accepted();
     let (common, own) = yaml.split_at(yaml.find("three").unwrap());
     assert!(
         common.contains("passwordFile: now") && common.contains("previousPasswordFile: before"),
@@ -129,43 +129,44 @@ fn a_voters_own_credentials_override_the_common_ones_and_its_password_goes_nowhe
 
 #[test]
 fn a_missing_previous_password_is_accepted_and_its_path_kept_for_the_next_rotation() {
-    let setting = Setting::valid_and("auth: {passwordFile: now, previousPasswordFile: ./before}\n");
-    setting.write("now", PASSWORD.as_bytes());
-    assert!(line(&setting.accepted(), "previousPasswordFile").contains("./before"));
-    setting.write("before", b"\xff\xff\xff");
-    setting.refused_with(&["auth.previousPasswordFile", "is not text"]);
+    let fixture = ConfigFixture::valid_with("auth: {passwordFile: now, previousPasswordFile: ./before}\n");
+    fixture.write("now", PASSWORD.as_bytes());
+    assert!(line(&fixture.assert_accepted(), "previousPasswordFile").contains("./before"));
+    fixture.write("before", b"\xff\xff\xff");
+    fixture.assert_refused_with(&["auth.previousPasswordFile", "is not text"]);
 }
 
 #[test]
 fn a_password_named_by_a_later_source_replaces_that_of_an_earlier() {
-    let setting = Setting::valid_and("auth: {passwordFile: now}\n");
-    setting.write("now", b"from file");
-    let setting = setting.variable("QUORATE_AUTH_PASSWORD_ENV", "P").variable("P", PASSWORD);
-    let yaml = setting.accepted();
+    let fixture = ConfigFixture::valid_with("auth: {passwordFile: now}\n");
+    fixture.write("now", b"from file");
+    let fixture = fixture.variable("QUORATE_AUTH_PASSWORD_ENV", "P").variable("P", PASSWORD);
+    let yaml = fixture.assert_accepted();
     assert!(yaml.contains("passwordEnv: P") && !yaml.contains("passwordFile"), "{yaml}");
 }
 
 #[test]
 fn tls_that_no_voter_uses_is_worth_a_warning() {
-    let printed = Setting::valid_and("tls: {serverName: redis}\n").print();
+    let printed = ConfigFixture::valid_with("tls: {serverName: redis}\n").print();
     assert!(printed.err.contains("nothing is encrypted"), "{}", printed.err);
     assert_eq!(printed.code, Some(0));
 }
 
 #[test]
 fn a_line_end_after_a_variable_does_not_belong_to_it() {
-    let setting = Setting::valid_and("auth: {passwordEnv: REDIS_PASSWORD}\n")
+    let fixture = ConfigFixture::valid_with("auth: {passwordEnv: REDIS_PASSWORD}\n")
         .variable("REDIS_PASSWORD", &format!("{PASSWORD}\n"))
         .variable("QUORATE_AUTH_USERNAME", "orders\r\n")
         .variable("QUORATE_CLUSTER", "eu\n")
         .variable("QUORATE_TIMING_TTL", "20s\n")
         .variable("QUORATE_LOG_LEVEL", "\n");
-    let yaml = setting.accepted();
+    let yaml = fixture.assert_accepted();
     for expected in ["username: orders", "cluster: eu", "ttl: 20s", "level: info"] {
         assert!(yaml.lines().any(|line| line.trim() == expected), "no {expected} in {yaml}");
     }
-    let empty = Setting::valid_and("auth: {passwordEnv: REDIS_PASSWORD}\n").variable("REDIS_PASSWORD", "\n");
-    empty.refused_with(&["auth.passwordEnv", "not set"]);
+    let empty =
+        ConfigFixture::valid_with("auth: {passwordEnv: REDIS_PASSWORD}\n").variable("REDIS_PASSWORD", "\n");
+    empty.assert_refused_with(&["auth.passwordEnv", "not set"]);
 }
 
 #[test]
@@ -180,7 +181,7 @@ fn a_file_in_any_encoding_of_yaml_is_read() {
         wide(u16::to_be_bytes, "\u{feff}"),
         wide(u16::to_le_bytes, ""),
     ] {
-        let yaml = Setting::bytes(&bytes).accepted();
+        let yaml = ConfigFixture::bytes(&bytes).assert_accepted();
         assert_eq!(line(&yaml, "election"), "election: Zürich");
     }
 }

@@ -1,76 +1,83 @@
 //! Voters that are given by their URLs alone, and errors in the form of the setting.
 
-use super::harness::{PASSWORD, Setting};
+use super::harness::{ConfigFixture, PASSWORD};
 
 const ELECTION: &str = "election: orders\n";
 
-fn with_voters(urls: &[&str]) -> Setting {
-    urls.iter().fold(Setting::file(ELECTION), |setting, url| setting.flags(&["--voter", url]))
+fn with_voters(urls: &[&str]) -> ConfigFixture {
+    urls.iter().fold(ConfigFixture::file(ELECTION), |fixture, url| fixture.flags(&["--voter", url]))
 }
 
 #[test]
 fn a_lone_voter_is_called_a_in_every_source() {
-    let named = with_voters(&["a=redis://one?db=2"]).flags(&["--allow-single-voter"]).accepted();
-    let in_file = |voters: &str| Setting::file(&format!("{ELECTION}voters: {voters}\n"));
-    for setting in [
+    let named = with_voters(&["a=redis://one?db=2"]).flags(&["--allow-single-voter"]).assert_accepted();
+    let in_file = |voters: &str| ConfigFixture::file(&format!("{ELECTION}voters: {voters}\n"));
+    for fixture in [
         with_voters(&["redis://one?db=2"]),
-        Setting::file(ELECTION).variable("QUORATE_VOTERS", " redis://one/2\r\n"),
+        ConfigFixture::file(ELECTION).variable("QUORATE_VOTERS", " redis://one/2\r\n"),
         in_file("redis://one?db=2"),
         in_file("['a=redis://one/2']"),
         in_file("['redis://one/2']"),
         in_file("[{url: 'redis://one/2'}]"),
-        Setting::file(&named),
+        ConfigFixture::file(&named),
     ] {
-        assert_eq!(setting.accepted(), named);
+        assert_eq!(fixture.assert_accepted(), named);
     }
 }
 
 #[test]
 fn a_lone_voter_is_refused_in_place_of_a_longer_list_or_if_it_is_forbidden() {
-    let by_variable = || Setting::valid_and("").variable("QUORATE_VOTERS", "redis://one");
-    by_variable().refused_with(&["quorate.yaml:2:1", "second leader", "QUORATE_ALLOW_SINGLE_VOTER to true"]);
+    let by_variable = || ConfigFixture::valid_with("").variable("QUORATE_VOTERS", "redis://one");
+    by_variable().assert_refused_with(&[
+        "quorate.yaml:2:1",
+        "second leader",
+        "QUORATE_ALLOW_SINGLE_VOTER to true",
+    ]);
     let by_both = by_variable().flags(&["--voter=a=redis://one"]);
-    by_both.refused_with(&["--voter has one server", "quorate.yaml:2:1", "--allow-single-voter"]);
-    by_both.flags(&["--allow-single-voter"]).accepted();
-    let forbidden = Setting::file("{election: orders, allowSingleVoter: false}");
-    forbidden.flags(&["--voter=redis://one"]).refused_with(&["allowSingleVoter is false"]);
+    by_both.assert_refused_with(&["--voter has one server", "quorate.yaml:2:1", "--allow-single-voter"]);
+    by_both.flags(&["--allow-single-voter"]).assert_accepted();
+    let forbidden = ConfigFixture::file("{election: orders, allowSingleVoter: false}");
+    forbidden.flags(&["--voter=redis://one"]).assert_refused_with(&["allowSingleVoter is false"]);
 }
 
 #[test]
 fn several_urls_get_the_same_named_line_in_any_order() {
     let refused = with_voters(&["redis://y", "redis://z", "redis://x/1"]).print();
     let line = "--voter a=redis://x/1 --voter b=redis://y --voter c=redis://z";
-    refused.refused_with(&["a voter is identified by its name", line, "as --former-voter"]);
+    refused.assert_refused_with(&["a voter is identified by its name", line, "as --former-voter"]);
     assert_eq!(refused.err.lines().count(), 3);
     assert_eq!(with_voters(&["redis://z", "redis://x/1", "redis://y"]).print(), refused);
 
     let list = format!("redis://:{PASSWORD}@z,a=redis://y?password={PASSWORD},redis://x");
     let line = "QUORATE_VOTERS=a=redis://y?***,b=redis://x,c=redis://***@z";
-    Setting::file(ELECTION).variable("QUORATE_VOTERS", &list).refused_with(&[line, "in place of ***"]);
+    ConfigFixture::file(ELECTION)
+        .variable("QUORATE_VOTERS", &list)
+        .assert_refused_with(&[line, "in place of ***"]);
 
-    let refused = Setting::file(&format!("{ELECTION}voters:\n- redis://z\n- redis://y\n- redis://x")).print();
+    let refused =
+        ConfigFixture::file(&format!("{ELECTION}voters:\n- redis://z\n- redis://y\n- redis://x")).print();
     let suggested = refused.err.lines().nth(1).unwrap().trim_start_matches("quorate:").trim();
-    Setting::file(&format!("{ELECTION}{suggested}")).accepted();
+    ConfigFixture::file(&format!("{ELECTION}{suggested}")).assert_accepted();
 }
 
 #[test]
 fn the_named_line_keeps_the_name_of_a_former_voter() {
     let three = || with_voters(&["redis://x", "redis://y", "redis://z"]);
-    three().refused_with(&["if none of these servers has voted yet", "a lone URL is called a"]);
-    three().flags(&["--former-voter=redis://z"]).refused_with(&["a=redis://z --voter b=redis://x"]);
-    three().flags(&["--former-voter=redis://old"]).refused_with(&["  --voter b=redis://x"]);
+    three().assert_refused_with(&["if none of these servers has voted yet", "a lone URL is called a"]);
+    three().flags(&["--former-voter=redis://z"]).assert_refused_with(&["a=redis://z --voter b=redis://x"]);
+    three().flags(&["--former-voter=redis://old"]).assert_refused_with(&["  --voter b=redis://x"]);
 }
 
 #[test]
 fn an_error_names_each_setting_as_it_was_given() {
-    let valid = || Setting::valid_and("");
+    let valid = || ConfigFixture::valid_with("");
     valid()
         .flags(&["--username=me"])
-        .refused_with(&[": --username = ", "give --password-file or --password-env"]);
+        .assert_refused_with(&[": --username = ", "give --password-file or --password-env"]);
     let by_variable = valid().variable("QUORATE_AUTH_USERNAME", "me");
-    by_variable.refused_with(&[": QUORATE_AUTH_USERNAME = ", "give QUORATE_AUTH_PASSWORD_FILE or"]);
-    Setting::valid_and("auth: {username: me}")
-        .refused_with(&[": auth.username = ", "give auth.passwordFile or"]);
-    let mixed = Setting::valid_and("timing: {stopGrace: 3s}").flags(&["--ttl=2s"]);
-    mixed.refused_with(&[": timing.stopGrace = ", "(half of --ttl)"]);
+    by_variable.assert_refused_with(&[": QUORATE_AUTH_USERNAME = ", "give QUORATE_AUTH_PASSWORD_FILE or"]);
+    ConfigFixture::valid_with("auth: {username: me}")
+        .assert_refused_with(&[": auth.username = ", "give auth.passwordFile or"]);
+    let mixed = ConfigFixture::valid_with("timing: {stopGrace: 3s}").flags(&["--ttl=2s"]);
+    mixed.assert_refused_with(&[": timing.stopGrace = ", "(half of --ttl)"]);
 }

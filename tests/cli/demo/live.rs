@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::demo::remains::Place;
-use crate::demo::terminal::{LIMIT, Terminal, run_and_close};
+use crate::demo::remains::DemoDirectory;
+use crate::demo::terminal::{Terminal, WAIT_TIMEOUT, run_and_close};
 
 /// Who leads, as the screen shows it.
 fn leader(seen: &str) -> Option<String> {
@@ -21,12 +21,12 @@ fn row(seen: &str, name: &str) -> Option<String> {
     rows.find(|line| line.starts_with(name)).map(str::to_owned)
 }
 
-/// A demo that somebody has begun, with a leader.
-fn begun(place: &Place) -> (Terminal, String) {
-    let mut terminal = Terminal::run(80, 24, place.path());
-    terminal.shows("Any key begins, q quits.");
+/// Starts the demo, waits for a leader, and returns the leader's name.
+fn start_with_leader(demo_directory: &DemoDirectory) -> (Terminal, String) {
+    let mut terminal = Terminal::run(80, 24, demo_directory.path());
+    terminal.wait_for_text("Any key begins, q quits.");
     terminal.press(" ");
-    let first = terminal.until("a leader", leader);
+    let first = terminal.wait_until("a leader", leader);
     (terminal, first)
 }
 
@@ -38,79 +38,79 @@ fn signal(terminal: &Terminal, signal: Signal) {
 #[test]
 #[ignore = "takes long"]
 fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
-    let place = Place::alone();
-    let (mut terminal, first) = begun(&place);
+    let demo_directory = DemoDirectory::exclusive();
+    let (mut terminal, first) = start_with_leader(&demo_directory);
     let pid = terminal.child.process_id().unwrap();
-    assert_eq!(place.servers(pid).len(), 5);
+    assert_eq!(demo_directory.servers(pid).len(), 5);
 
     terminal.press("k");
     let is_other = |seen: &str| leader(seen).filter(|name| *name != first);
-    terminal.until("another leader", is_other);
-    terminal.until("the dead one is down", |seen| row(seen, &first)?.contains(" down ").then_some(()));
+    terminal.wait_until("another leader", is_other);
+    terminal.wait_until("the dead one is down", |seen| row(seen, &first)?.contains(" down ").then_some(()));
     terminal.press("n");
-    terminal.until("it is back", |seen| row(seen, &first)?.contains(" standby ").then_some(()));
+    terminal.wait_until("it is back", |seen| row(seen, &first)?.contains(" standby ").then_some(()));
 
     terminal.press("1d");
-    terminal.shows("You restarted v1 with its data");
-    terminal.shows("v1 votes again");
+    terminal.wait_for_text("You restarted v1 with its data");
+    terminal.wait_for_text("v1 votes again");
     terminal.press("2e");
-    terminal.shows("You restarted v2 empty");
-    terminal.shows("v2 votes again");
+    terminal.wait_for_text("You restarted v2 empty");
+    terminal.wait_for_text("v2 votes again");
 
     terminal.resize(60, 12);
-    terminal.shows("This needs 80 columns and 22 lines, and there are 60 and 12");
+    terminal.wait_for_text("This needs 80 columns and 22 lines, and there are 60 and 12");
     terminal.resize(100, 30);
-    terminal.until("a leader", leader);
+    terminal.wait_until("a leader", leader);
 
     terminal.press("q");
-    let status = terminal.ends();
-    assert_eq!(status.exit_code(), 0, "{}", terminal.seen());
+    let status = terminal.wait_for_exit();
+    assert_eq!(status.exit_code(), 0, "{}", terminal.screen_text());
     assert!(terminal.is_restored());
     // Two terms, or more if a busy machine has cost a lease.
-    terminal.has_shown("terms, each larger than the last");
-    place.has_nothing(pid);
+    terminal.wait_for_final_text("terms, each larger than the last");
+    demo_directory.assert_cleaned_up(pid);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
-    let place = Place::alone();
-    let (mut terminal, first) = begun(&place);
+    let demo_directory = DemoDirectory::exclusive();
+    let (mut terminal, first) = start_with_leader(&demo_directory);
     terminal.press("s");
-    terminal.shows(&format!("You stopped {first}"));
+    terminal.wait_for_text(&format!("You stopped {first}"));
     let is_other = |seen: &str| leader(seen).filter(|name| *name != first);
-    terminal.until("another leader", is_other);
+    terminal.wait_until("another leader", is_other);
     // Chosen by the first letter of its name: the leader is somebody else by now.
     let letter = &first[..1];
     terminal.press(&format!("{letter}r"));
-    terminal.shows(&format!("{first} leads no more"));
-    terminal.until("it stands by", |seen| row(seen, &first)?.contains(" standby ").then_some(()));
+    terminal.wait_for_text(&format!("{first} leads no more"));
+    terminal.wait_until("it stands by", |seen| row(seen, &first)?.contains(" standby ").then_some(()));
     terminal.press("\u{3}");
-    assert_eq!(terminal.ends().exit_code(), 0);
+    assert_eq!(terminal.wait_for_exit().exit_code(), 0);
     assert!(terminal.is_restored());
-    place.has_nothing(terminal.child.process_id().unwrap());
+    demo_directory.assert_cleaned_up(terminal.child.process_id().unwrap());
 }
 
 #[test]
 #[ignore = "takes long"]
 fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
     for ending in [Signal::SIGTERM, Signal::SIGHUP] {
-        let place = Place::alone();
-        let (mut terminal, _) = begun(&place);
+        let demo_directory = DemoDirectory::exclusive();
+        let (mut terminal, _) = start_with_leader(&demo_directory);
         signal(&terminal, ending);
-        assert_eq!(terminal.ends().exit_code(), 0, "{ending}");
+        assert_eq!(terminal.wait_for_exit().exit_code(), 0, "{ending}");
         assert!(terminal.is_restored(), "{ending}");
-        place.has_nothing(terminal.child.process_id().unwrap());
+        demo_directory.assert_cleaned_up(terminal.child.process_id().unwrap());
     }
 }
 
 #[test]
 #[ignore = "takes long"]
 fn a_closed_terminal_ends_it_and_leaves_nothing() {
-    let place = Place::alone();
-    let mut demo = run_and_close(place.path());
+    let demo_directory = DemoDirectory::exclusive();
+    let mut demo = run_and_close(demo_directory.path());
     let pid = demo.process_id().unwrap();
-    let deadline = Instant::now() + LIMIT;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     while demo.try_wait().unwrap().is_none() {
         if Instant::now() > deadline {
             demo.kill().unwrap();
@@ -120,21 +120,21 @@ fn a_closed_terminal_ends_it_and_leaves_nothing() {
         kill(Pid::from_raw(pid.try_into().unwrap()), Signal::SIGHUP).unwrap();
         std::thread::sleep(Duration::from_millis(1));
     }
-    place.has_nothing(pid);
+    demo_directory.assert_cleaned_up(pid);
 }
 
 #[test]
 #[ignore = "takes long"]
 fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
-    let place = Place::alone();
-    let (mut terminal, _) = begun(&place);
+    let demo_directory = DemoDirectory::exclusive();
+    let (mut terminal, _) = start_with_leader(&demo_directory);
     signal(&terminal, Signal::SIGTERM);
     signal(&terminal, Signal::SIGINT);
     // The first one may have been enough by then.
-    let code = terminal.ends().exit_code();
+    let code = terminal.wait_for_exit().exit_code();
     assert!(matches!(code, 0 | 130 | 143), "{code}");
     assert!(terminal.is_restored());
-    place.has_no_process(terminal.child.process_id().unwrap());
+    demo_directory.assert_no_processes(terminal.child.process_id().unwrap());
 }
 
 #[test]

@@ -6,22 +6,22 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Each demo measures times over fifteen processes of its own: two at once would measure each other.
-static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+static DEMO_LOCK: Mutex<()> = Mutex::new(());
 /// Processes are gone within milliseconds; on a busy machine later.
-const ENDING: Duration = Duration::from_secs(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where a demo puts its files, if its `TMPDIR` is this.
-pub struct Place {
+pub struct DemoDirectory {
     directory: tempfile::TempDir,
-    _alone: MutexGuard<'static, ()>,
+    _exclusive: MutexGuard<'static, ()>,
 }
 
-impl Place {
-    pub fn alone() -> Self {
-        let alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+impl DemoDirectory {
+    pub fn exclusive() -> Self {
+        let exclusive = DEMO_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         // In memory, if it can be: the live demo's voters write each change to a file, and a busy disk would stop them all at once.
         let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
-        Self { directory, _alone: alone }
+        Self { directory, _exclusive: exclusive }
     }
 
     pub fn path(&self) -> &Path {
@@ -37,30 +37,30 @@ impl Place {
             // environment. A process may end while it is read.
             let read = |name| fs::read(process.join(name)).unwrap_or_default();
             let has = |bytes: &[u8]| bytes.windows(mark.len()).any(|window| window == mark);
-            has(&read("cmdline")) || has(&read("environ")) || self.works_here(process)
+            has(&read("cmdline")) || has(&read("environ")) || self.has_cwd_inside(process)
         };
         let all = fs::read_dir("/proc").unwrap().map(|entry| entry.unwrap().path());
         all.filter(|process| *process != own && has_mark(process)).collect()
     }
 
     pub fn servers(&self, demo: u32) -> Vec<PathBuf> {
-        self.processes(demo).into_iter().filter(|process| self.works_here(process)).collect()
+        self.processes(demo).into_iter().filter(|process| self.has_cwd_inside(process)).collect()
     }
 
-    fn works_here(&self, process: &Path) -> bool {
+    fn has_cwd_inside(&self, process: &Path) -> bool {
         fs::read_link(process.join("cwd")).is_ok_and(|cwd| cwd.starts_with(self.path()))
     }
 
-    pub fn has_no_process(&self, demo: u32) {
-        let deadline = Instant::now() + ENDING;
+    pub fn assert_no_processes(&self, demo: u32) {
+        let deadline = Instant::now() + EXIT_TIMEOUT;
         while !self.processes(demo).is_empty() {
             assert!(Instant::now() < deadline, "left behind: {:?}", self.processes(demo));
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
-    pub fn has_nothing(&self, demo: u32) {
-        self.has_no_process(demo);
+    pub fn assert_cleaned_up(&self, demo: u32) {
+        self.assert_no_processes(demo);
         assert_eq!(fs::read_dir(self.path()).unwrap().count(), 0, "files are left behind");
     }
 }

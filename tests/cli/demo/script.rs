@@ -6,25 +6,25 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 
-use crate::demo::remains::Place;
+use crate::demo::remains::DemoDirectory;
 
 /// It takes some twenty seconds, most of which it waits; on a busy machine somewhat more.
-const WHOLE: Duration = Duration::from_mins(3);
+const MAX_DEMO_DURATION: Duration = Duration::from_mins(3);
 
 struct Demo {
-    place: Place,
+    scratch: DemoDirectory,
     child: Child,
     out: BufReader<ChildStdout>,
 }
 
 impl Demo {
     fn start() -> Self {
-        let place = Place::alone();
+        let scratch = DemoDirectory::exclusive();
         let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(["demo", "--script"])
-            .env("TMPDIR", place.path())
+            .env("TMPDIR", scratch.path())
             // As somebody who has used Quorate may have it: it must not reach the candidates.
             .env("QUORATE_ELECTION", "somebody-elses")
             .stdin(Stdio::null())
@@ -33,23 +33,23 @@ impl Demo {
             .spawn()
             .unwrap();
         let out = BufReader::new(child.stdout.take().unwrap());
-        Self { place, child, out }
+        Self { scratch, child, out }
     }
 
     /// Reads on until a line contains this.
-    fn shows(&mut self, what: &str) {
+    fn wait_for_text(&mut self, what: &str) {
         let mut line = String::new();
         while !line.contains(what) {
             line.clear();
             assert!(
                 self.out.read_line(&mut line).unwrap() > 0,
                 "it ended without {what:?}: {}",
-                self.complaint()
+                self.read_stderr()
             );
         }
     }
 
-    fn complaint(&mut self) -> String {
+    fn read_stderr(&mut self) -> String {
         let mut text = String::new();
         self.child.stderr.as_mut().unwrap().read_to_string(&mut text).unwrap();
         text
@@ -59,15 +59,15 @@ impl Demo {
         kill(Pid::from_raw(self.child.id().try_into().unwrap()), signal).unwrap();
     }
 
-    /// What it still shows, and its exit code.
-    fn end(&mut self) -> (String, Option<i32>) {
+    /// Returns the remaining output and the exit code.
+    fn wait_with_output(&mut self) -> (String, Option<i32>) {
         let mut text = String::new();
         self.out.read_to_string(&mut text).unwrap();
         (text, self.child.wait().unwrap().code())
     }
 
-    fn leaves_nothing(&self) {
-        self.place.has_nothing(self.child.id());
+    fn assert_cleaned_up(&self) {
+        self.scratch.assert_cleaned_up(self.child.id());
     }
 }
 
@@ -84,9 +84,9 @@ impl Drop for Demo {
 fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
     let mut demo = Demo::start();
     let begun = Instant::now();
-    let (text, code) = demo.end();
-    assert_eq!(code, Some(0), "{text}\n{}", demo.complaint());
-    assert!(begun.elapsed() < WHOLE);
+    let (text, code) = demo.wait_with_output();
+    assert_eq!(code, Some(0), "{text}\n{}", demo.read_stderr());
+    assert!(begun.elapsed() < MAX_DEMO_DURATION);
     let titles = [
         "An election",
         "A clean handover: SIGTERM to ",
@@ -104,9 +104,9 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
     }
     assert_eq!(rest.matches("\n  ✔ ").count(), titles.len(), "{text}");
     assert!(text.contains("never two leaders at once; 4 terms") && !text.contains('✘'), "{text}");
-    Shown::on("start/quickstart.md", "demo").assert_is(&text);
+    DocumentedOutput::on("start/quickstart.md", "demo").assert_matches(&text);
     assert!(!text.contains('\x1b') && !text.contains('\r'), "colours and moving lines are for terminals");
-    demo.leaves_nothing();
+    demo.assert_cleaned_up();
 }
 
 #[test]
@@ -114,44 +114,44 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
 fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
     let mut demo = Demo::start();
     // On a busy machine it takes as long to find them as the second step lasts.
-    demo.shows("  1  An election");
-    let servers = demo.place.servers(demo.child.id());
+    demo.wait_for_text("  1  An election");
+    let servers = demo.scratch.servers(demo.child.id());
     assert_eq!(servers.len(), 5);
-    demo.shows("  2  A clean handover");
+    demo.wait_for_text("  2  A clean handover");
     for server in &servers[..3] {
         let pid = server.file_name().unwrap().to_str().unwrap().parse().unwrap();
         kill(Pid::from_raw(pid), Signal::SIGKILL).unwrap();
     }
-    let (text, code) = demo.end();
+    let (text, code) = demo.wait_with_output();
     assert_eq!(code, Some(1), "{text}");
     assert!(text.contains('✘') && text.contains("Not as promised: step 2 of 8"), "{text}");
     // Which lines are the last depends on how many timeouts there were.
     let first_line = text.split_once("the last that ann logged:\n").and_then(|(_, log)| log.lines().next());
     assert!(first_line.is_some_and(|line| line.contains(" INFO ") || line.contains(" WARN ")), "{text}");
-    demo.leaves_nothing();
+    demo.assert_cleaned_up();
 }
 
 #[test]
 #[ignore = "slow"]
 fn ctrl_c_ends_everything_that_was_started() {
     let mut demo = Demo::start();
-    demo.shows("  2  A clean handover");
-    let processes = demo.place.processes(demo.child.id());
+    demo.wait_for_text("  2  A clean handover");
+    let processes = demo.scratch.processes(demo.child.id());
     assert!(processes.len() >= 5 + 3, "{processes:?}");
     demo.signal(Signal::SIGINT);
-    let (text, code) = demo.end();
+    let (text, code) = demo.wait_with_output();
     assert_eq!(code, Some(1));
     assert!(text.contains("Interrupted"), "{text}");
-    demo.leaves_nothing();
+    demo.assert_cleaned_up();
 }
 
 #[test]
 fn a_demo_that_is_killed_leaves_no_process() {
     let mut demo = Demo::start();
-    demo.shows("  2  A clean handover");
+    demo.wait_for_text("  2  A clean handover");
     demo.signal(Signal::SIGKILL);
     demo.child.wait().unwrap();
-    demo.place.has_no_process(demo.child.id());
+    demo.scratch.assert_no_processes(demo.child.id());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native_pty_system};
 
 /// An election takes three seconds, a start less than one; on a busy machine all of it takes longer.
-pub const LIMIT: Duration = Duration::from_mins(1);
+pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct Terminal {
@@ -50,46 +50,46 @@ impl Terminal {
         self.master.resize(size(columns, rows)).unwrap();
     }
 
-    pub fn seen(&self) -> String {
+    pub fn screen_text(&self) -> String {
         self.screen.lock().unwrap().screen().contents()
     }
 
     /// Waits until something is found in what is seen.
-    pub fn until<T>(&mut self, what: &str, found: impl Fn(&str) -> Option<T>) -> T {
-        let deadline = Instant::now() + LIMIT;
+    pub fn wait_until<T>(&mut self, what: &str, found: impl Fn(&str) -> Option<T>) -> T {
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
-            let seen = self.seen();
+            let seen = self.screen_text();
             if let Some(found) = found(&seen) {
                 return found;
             }
             let ended = self.child.try_wait().unwrap();
             assert!(ended.is_none(), "it ended ({ended:?}) before {what}:\n{seen}");
-            assert!(Instant::now() < deadline, "no {what} within {LIMIT:?}:\n{seen}");
+            assert!(Instant::now() < deadline, "no {what} within {WAIT_TIMEOUT:?}:\n{seen}");
             std::thread::sleep(POLL_INTERVAL);
         }
     }
 
-    pub fn shows(&mut self, what: &str) {
-        self.until(what, |seen| seen.contains(what).then_some(()));
+    pub fn wait_for_text(&mut self, what: &str) {
+        self.wait_until(what, |seen| seen.contains(what).then_some(()));
     }
 
     /// Waits until something that it wrote before it ended has been read.
-    pub fn has_shown(&self, what: &str) {
-        let deadline = Instant::now() + LIMIT;
-        while !self.seen().contains(what) {
-            assert!(Instant::now() < deadline, "no {what:?} in:\n{}", self.seen());
+    pub fn wait_for_final_text(&self, what: &str) {
+        let deadline = Instant::now() + WAIT_TIMEOUT;
+        while !self.screen_text().contains(what) {
+            assert!(Instant::now() < deadline, "no {what:?} in:\n{}", self.screen_text());
             std::thread::sleep(POLL_INTERVAL);
         }
     }
 
     /// Waits until it ends, and until it is seen to have restored the screen.
-    pub fn ends(&mut self) -> ExitStatus {
-        let deadline = Instant::now() + LIMIT;
+    pub fn wait_for_exit(&mut self) -> ExitStatus {
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let status = loop {
             if let Some(status) = self.child.try_wait().unwrap() {
                 break status;
             }
-            assert!(Instant::now() < deadline, "it does not end:\n{}", self.seen());
+            assert!(Instant::now() < deadline, "it does not end:\n{}", self.screen_text());
             std::thread::sleep(POLL_INTERVAL);
         };
         while self.screen.lock().unwrap().screen().alternate_screen() {
@@ -101,7 +101,7 @@ impl Terminal {
 
     /// Whether lines, echo and cursor are as they were, once its last output has been read.
     pub fn is_restored(&self) -> bool {
-        let deadline = Instant::now() + LIMIT;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let is_hidden = || self.screen.lock().unwrap().screen().hide_cursor();
         while is_hidden() && Instant::now() < deadline {
             std::thread::sleep(POLL_INTERVAL);

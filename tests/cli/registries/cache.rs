@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use quorate_registry::{CachedRegistries, Credentials, Error};
 use quorate_testkit::TEST_TIMEOUT;
 
-use super::mock::{BASIC, Server, content, status};
+use super::mock::{BASIC_AUTH, MockServer, image_response, status};
 use super::{pull_secret, registries};
 
 fn cache(freshness: Duration) -> CachedRegistries {
@@ -17,9 +17,9 @@ fn cache(freshness: Duration) -> CachedRegistries {
 
 #[tokio::test]
 async fn many_pods_cost_one_read_and_only_those_with_the_login_get_its_answer() {
-    let registry = Server::new(|request| {
-        if request.authorization == BASIC {
-            content(request, "/work")
+    let registry = MockServer::new(|request| {
+        if request.authorization == BASIC_AUTH {
+            image_response(request, "/work")
         } else {
             status(401, "www-authenticate: Basic")
         }
@@ -27,13 +27,13 @@ async fn many_pods_cost_one_read_and_only_those_with_the_login_get_its_answer() 
     let cache = cache(Duration::from_hours(1));
     let read = async |credentials| cache.read(&registry.image(), &credentials).await;
     for _ in 0..2 {
-        let answers = join_all((0..10).map(|_| read(pull_secret(&registry.host, "sesame")))).await;
-        assert!(answers.iter().all(Result::is_ok), "{answers:?}");
+        let results = join_all((0..10).map(|_| read(pull_secret(&registry.host, "sesame")))).await;
+        assert!(results.iter().all(Result::is_ok), "{results:?}");
     }
     assert_eq!(registry.requests().len(), 3, "the challenge, the manifest and the configuration");
 
-    let answers = join_all((0..10).map(|_| read(Credentials::default()))).await;
-    assert!(answers.iter().all(|answer| matches!(answer, Err(Error::NoLogin(_)))), "{answers:?}");
+    let results = join_all((0..10).map(|_| read(Credentials::default()))).await;
+    assert!(results.iter().all(|result| matches!(result, Err(Error::NoLogin(_)))), "{results:?}");
     assert_eq!(registry.requests().len(), 4, "those that waited share the refusal");
     assert_eq!(read(pull_secret(&registry.host, "wrong")).await, Err(Error::Denied));
 }
@@ -43,8 +43,8 @@ async fn an_old_answer_serves_during_an_outage_but_not_after_a_refusal() {
     // Below 100 it is the version that the tag names, and else a status.
     let state = Arc::new(AtomicU16::new(0));
     let seen = Arc::clone(&state);
-    let registry = Server::new(move |request| match seen.load(Ordering::SeqCst) {
-        version @ ..100 => content(request, &format!("/v{version}")),
+    let registry = MockServer::new(move |request| match seen.load(Ordering::SeqCst) {
+        version @ ..100 => image_response(request, &format!("/v{version}")),
         code => status(code, ""),
     });
     let cache = cache(Duration::ZERO);
@@ -62,7 +62,7 @@ async fn an_old_answer_serves_during_an_outage_but_not_after_a_refusal() {
     for (next, program, requests) in steps {
         state.store(next, Ordering::SeqCst);
         let before = gets();
-        let answer = cache.read(&registry.image(), &Credentials::default()).await.unwrap_or_default();
-        assert_eq!((answer.entrypoint.concat().as_str(), gets() - before), (program, requests), "{next}");
+        let result = cache.read(&registry.image(), &Credentials::default()).await.unwrap_or_default();
+        assert_eq!((result.entrypoint.concat().as_str(), gets() - before), (program, requests), "{next}");
     }
 }

@@ -5,23 +5,23 @@ use std::time::Duration;
 
 use quorate_registry::{Credentials, Registries, RegistrySettings};
 
-use super::mock::{Server, content, status};
-use super::wrapped;
+use super::mock::{MockServer, image_response, status};
+use super::wrapped_command;
 
 #[test]
 fn mirrors_are_asked_in_their_order_with_the_name_of_the_registry_and_then_the_registry() {
     let home = tempfile::tempdir().unwrap();
-    let registry = Server::new(|request| content(request, "/of-registry"));
-    let [lacking, limited] = [404, 429].map(|code| Server::new(move |_| status(code, "")));
-    let mirror = Server::new(|request| content(request, "/of-mirror"));
-    let with = |mirrors: &[&Server], more: &[&str]| {
+    let registry = MockServer::new(|request| image_response(request, "/of-registry"));
+    let [lacking, limited] = [404, 429].map(|code| MockServer::new(move |_| status(code, "")));
+    let mirror = MockServer::new(|request| image_response(request, "/of-mirror"));
+    let with = |mirrors: &[&MockServer], more: &[&str]| {
         let flags: Vec<String> = mirrors
             .iter()
             .map(|one| format!("--registry-mirror={}={}/hub", registry.host, one.host))
             .collect();
         let flags: Vec<&str> =
             flags.iter().map(String::as_str).chain(["--insecure-registry=127.0.0.1"]).collect();
-        wrapped(&registry.image(), home.path(), &[&flags, more].concat())
+        wrapped_command(&registry.image(), home.path(), &[&flags, more].concat())
     };
     assert_eq!(with(&[&lacking, &limited, &mirror], &[]).unwrap(), ["/of-mirror"]);
     assert_eq!(
@@ -38,7 +38,7 @@ fn mirrors_are_asked_in_their_order_with_the_name_of_the_registry_and_then_the_r
 
 #[tokio::test]
 async fn a_mirror_that_hangs_leaves_time_for_the_registry() {
-    let registry = Server::new(|request| content(request, "/work"));
+    let registry = MockServer::new(|request| image_response(request, "/work"));
     let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
     let registries = Registries::new(RegistrySettings {
         insecure: vec!["127.0.0.1".into()],

@@ -8,7 +8,7 @@ use quorate_testkit::registry::{Image, digest_of};
 use serde_json::json;
 
 /// `user:sesame`.
-pub const BASIC: &str = "Basic dXNlcjpzZXNhbWU=";
+pub const BASIC_AUTH: &str = "Basic dXNlcjpzZXNhbWU=";
 
 #[derive(Clone, Debug)]
 pub struct Request {
@@ -23,12 +23,12 @@ pub struct Request {
 pub type Response = (u16, String, Vec<u8>);
 
 /// Ends with the process.
-pub struct Server {
+pub struct MockServer {
     pub host: String,
     requests: Arc<Mutex<Vec<Request>>>,
 }
 
-impl Server {
+impl MockServer {
     pub fn new(respond: impl Fn(&Request) -> Response + Send + 'static) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let server = Self { host: listener.local_addr().unwrap().to_string(), requests: Arc::default() };
@@ -83,7 +83,7 @@ pub fn status(status: u16, header: &str) -> Response {
 }
 
 /// The manifest or the configuration of an image that runs `program`.
-pub fn content(request: &Request, program: &str) -> Response {
+pub fn image_response(request: &Request, program: &str) -> Response {
     let image = Image::new(json!({"Entrypoint": [program]}));
     let body = if request.path.contains("/manifests/") { image.manifest() } else { image.config_blob() };
     (

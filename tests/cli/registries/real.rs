@@ -7,9 +7,9 @@ use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use serde_json::json;
 
-use super::{wrapped, write_docker_config};
+use super::{wrapped_command, write_docker_config};
 
-fn runs(program: &str) -> Image {
+fn image_with_entrypoint(program: &str) -> Image {
     Image::new(json!({"Entrypoint": [program], "Cmd": ["serve"]}))
 }
 
@@ -25,16 +25,16 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
         CertificateParams::new(["127.0.0.1".to_owned()]).unwrap().signed_by(&key, &authority).unwrap();
     let tls = Some((certificate.pem(), key.serialize_pem()));
     let registry = Registry::start(RegistryOptions { has_password: true, tls, address: None }).await;
-    let image = registry.push("team/work:1", &runs("/work"));
+    let image = registry.push("team/work:1", &image_with_entrypoint("/work"));
 
     let home = tempfile::tempdir().unwrap();
     let home = home.path();
     fs::write(home.join("ca.crt"), authority.pem()).unwrap();
     let trust = format!("--registry-ca={}", home.join("ca.crt").display());
-    let is_refused = |flags: &[&str], said: &str| {
-        let refusal = wrapped(&image, home, flags).unwrap_err();
+    let is_refused = |flags: &[&str], expected_text: &str| {
+        let refusal = wrapped_command(&image, home, flags).unwrap_err();
         assert!(
-            refusal.contains(said) && refusal.contains("--command") && !refusal.contains("hunter2"),
+            refusal.contains(expected_text) && refusal.contains("--command") && !refusal.contains("hunter2"),
             "{refusal}"
         );
     };
@@ -45,7 +45,7 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
     write_docker_config(home, &registry.docker_config("hunter2"));
     is_refused(&[&trust], "refuses the login");
     write_docker_config(home, &registry.docker_config(PASSWORD));
-    assert_eq!(wrapped(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
+    assert_eq!(wrapped_command(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
 
     write_docker_config(home, &json!({"credHelpers": {registry.host(): "own"}}).to_string());
     is_refused(&[&trust], "helper in Docker's config.json is missing");
@@ -57,7 +57,7 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
     helper("echo hunter2; exit 1");
     is_refused(&[&trust], "docker-credential-own has failed");
     helper(&format!("echo '{}'", json!({"Username": USER, "Secret": PASSWORD})));
-    assert_eq!(wrapped(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
+    assert_eq!(wrapped_command(&image, home, &[&trust]).unwrap(), ["/work", "serve"]);
 }
 
 #[tokio::test]
@@ -65,14 +65,16 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
 async fn an_image_of_several_platforms_counts_if_those_of_linux_agree() {
     let registry = Registry::start(RegistryOptions::default()).await;
     let home = tempfile::tempdir().unwrap();
-    let read = |image: String| wrapped(&image, home.path(), &[]);
-    let windows = runs("work.exe").on("windows/amd64");
+    let read = |image: String| wrapped_command(&image, home.path(), &[]);
+    let windows = image_with_entrypoint("work.exe").on("windows/amd64");
     let mut images = vec![windows.clone(), Image::new(json!({})).on("unknown/unknown")];
     let architectures = ["amd64", "arm64", "386", "s390x", "ppc64le"];
-    images.extend(architectures.map(|architecture| runs("/work").on(&format!("linux/{architecture}"))));
+    images.extend(
+        architectures.map(|architecture| image_with_entrypoint("/work").on(&format!("linux/{architecture}"))),
+    );
     assert_eq!(read(registry.push_index("work:same", &images)).unwrap(), ["/work", "serve"]);
 
-    let other = runs("/other").on("linux/riscv64");
+    let other = image_with_entrypoint("/other").on("linux/riscv64");
     images.push(other.clone());
     let differing = registry.push_index("work:differing", &images);
     let refusal = read(differing.clone()).unwrap_err();
@@ -102,7 +104,7 @@ async fn a_self_signed_certificate_counts_if_it_is_given_and_fits_the_name_and_t
         let key = KeyPair::generate().unwrap();
         (own.self_signed(&key).unwrap().pem(), key.serialize_pem())
     };
-    for (name, last_year, is_given, said) in [
+    for (name, last_year, is_given, expected_text) in [
         ("127.0.0.1", 4000, true, "/work"),
         ("127.0.0.1", 4000, false, "--registry-ca"),
         ("other.test", 4000, true, "not valid for name"),
@@ -112,8 +114,12 @@ async fn a_self_signed_certificate_counts_if_it_is_given_and_fits_the_name_and_t
         fs::write(&file, if is_given { tls.0.clone() } else { self_signed(name, last_year).0 }).unwrap();
         let registry =
             Registry::start(RegistryOptions { tls: Some(tls), ..RegistryOptions::default() }).await;
-        let read = wrapped(&registry.push("work:1", &runs("/work")), home.path(), &[&trust]);
-        let answer = read.map_or_else(|refusal| refusal.replace("/work", ""), |words| words.concat());
-        assert!(answer.contains(said), "{said}: {answer}");
+        let read = wrapped_command(
+            &registry.push("work:1", &image_with_entrypoint("/work")),
+            home.path(),
+            &[&trust],
+        );
+        let result = read.map_or_else(|refusal| refusal.replace("/work", ""), |words| words.concat());
+        assert!(result.contains(expected_text), "{expected_text}: {result}");
     }
 }

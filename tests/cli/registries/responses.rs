@@ -9,14 +9,17 @@ use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::registry::{Image, digest_of};
 use serde_json::json;
 
-use super::mock::{BASIC, Request, Response, Server, content, ok, status};
-use super::{pull_secret, registries, wrapped, write_docker_config};
+use super::mock::{BASIC_AUTH, MockServer, Request, Response, image_response, ok, status};
+use super::{pull_secret, registries, wrapped_command, write_docker_config};
 
 /// A registry that wants the token `granted` from this service.
-fn behind(tokens: &Server, respond: impl Fn(&Request) -> Response + Send + 'static) -> Server {
+fn registry_with_token_service(
+    tokens: &MockServer,
+    respond: impl Fn(&Request) -> Response + Send + 'static,
+) -> MockServer {
     let challenge =
         format!(r#"www-authenticate: Bearer realm="http://{}/token",service="mock""#, tokens.host);
-    Server::new(move |request| {
+    MockServer::new(move |request| {
         if request.authorization == "Bearer granted" { respond(request) } else { status(401, &challenge) }
     })
 }
@@ -27,11 +30,15 @@ fn token_if(is_granted: bool) -> Response {
 
 #[tokio::test]
 async fn a_login_goes_to_the_token_service_and_nothing_follows_a_redirect() {
-    let tokens = Server::new(|request| token_if(request.authorization == BASIC));
-    let storage = Server::new(|request| content(request, "/work"));
+    let tokens = MockServer::new(|request| token_if(request.authorization == BASIC_AUTH));
+    let storage = MockServer::new(|request| image_response(request, "/work"));
     let redirect = format!("location: http://{}/signed", storage.host);
-    let registry = behind(&tokens, move |request| {
-        if request.path.contains("/blobs/") { status(307, &redirect) } else { content(request, "/work") }
+    let registry = registry_with_token_service(&tokens, move |request| {
+        if request.path.contains("/blobs/") {
+            status(307, &redirect)
+        } else {
+            image_response(request, "/work")
+        }
     });
     let read = async |credentials| registries(TEST_TIMEOUT).read(&registry.image(), &credentials).await;
     assert_eq!(read(pull_secret(&registry.host, "sesame")).await.unwrap().entrypoint, ["/work"]);
@@ -44,10 +51,10 @@ async fn a_login_goes_to_the_token_service_and_nothing_follows_a_redirect() {
 
 #[tokio::test]
 async fn the_target_of_a_redirect_cannot_ask_for_the_login() {
-    let tokens = Server::new(|request| token_if(request.authorization == BASIC));
-    let other = behind(&tokens, |request| content(request, "/work"));
+    let tokens = MockServer::new(|request| token_if(request.authorization == BASIC_AUTH));
+    let other = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let redirect = format!("location: http://{}/v2/team/work/manifests/1", other.host);
-    let registry = Server::new(move |_| status(302, &redirect));
+    let registry = MockServer::new(move |_| status(302, &redirect));
     let read = registries(TEST_TIMEOUT).read(&registry.image(), &pull_secret(&registry.host, "sesame")).await;
     assert_eq!(read, Err(Error::Status { host: other.host, status: 401 }));
     assert!(
@@ -57,21 +64,21 @@ async fn the_target_of_a_redirect_cannot_ask_for_the_login() {
 
 #[tokio::test]
 async fn the_target_of_a_redirect_gets_only_an_anonymous_token_of_its_own() {
-    for gateway_login in ["", BASIC] {
-        let tokens = Server::new(|request| token_if(request.path.contains("%3Amoved%3A")));
-        let storage = Server::new(|request| content(request, "/work"));
+    for gateway_login in ["", BASIC_AUTH] {
+        let tokens = MockServer::new(|request| token_if(request.path.contains("%3Amoved%3A")));
+        let storage = MockServer::new(|request| image_response(request, "/work"));
         let signed = format!("location: http://{}/signed", storage.host);
         let challenge = format!(
             r#"www-authenticate: Bearer realm="http://{}/",scope="repository:moved:pull""#,
             tokens.host
         );
-        let moved = Server::new(move |request| match request.authorization.as_str() {
+        let moved = MockServer::new(move |request| match request.authorization.as_str() {
             "Bearer granted" if request.path.contains("/blobs/") => status(307, &signed),
-            "Bearer granted" => content(request, "/work"),
+            "Bearer granted" => image_response(request, "/work"),
             _ => status(401, &challenge),
         });
         let host = moved.host.clone();
-        let gateway = Server::new(move |request| {
+        let gateway = MockServer::new(move |request| {
             if request.authorization == gateway_login {
                 status(307, &format!("location: http://{host}{}", request.path.replace("team/work", "moved")))
             } else {
@@ -81,8 +88,9 @@ async fn the_target_of_a_redirect_gets_only_an_anonymous_token_of_its_own() {
         let read =
             registries(TEST_TIMEOUT).read(&gateway.image(), &pull_secret(&gateway.host, "sesame")).await;
         assert_eq!(read.unwrap().entrypoint, ["/work"]);
-        let sent =
-            |to: &Server| to.requests().into_iter().map(|request| request.authorization).collect::<Vec<_>>();
+        let sent = |to: &MockServer| {
+            to.requests().into_iter().map(|request| request.authorization).collect::<Vec<_>>()
+        };
         assert_eq!([sent(&tokens), sent(&storage)], [[""], [""]]);
         assert_eq!(sent(&moved), ["", "Bearer granted", "", "Bearer granted"]);
     }
@@ -90,8 +98,8 @@ async fn the_target_of_a_redirect_gets_only_an_anonymous_token_of_its_own() {
 
 #[tokio::test]
 async fn an_expired_login_does_not_hide_a_public_image() {
-    let tokens = Server::new(|request| token_if(request.authorization.is_empty()));
-    let registry = behind(&tokens, |request| content(request, "/work"));
+    let tokens = MockServer::new(|request| token_if(request.authorization.is_empty()));
+    let registry = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let read =
         registries(TEST_TIMEOUT).read(&registry.image(), &pull_secret(&registry.host, "expired")).await;
     assert_eq!(read.unwrap().entrypoint, ["/work"]);
@@ -99,8 +107,8 @@ async fn an_expired_login_does_not_hide_a_public_image() {
 
 #[test]
 fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
-    let tokens = Server::new(|request| token_if(request.body.contains("refresh_token=a%2Bb")));
-    let registry = behind(&tokens, |request| content(request, "/work"));
+    let tokens = MockServer::new(|request| token_if(request.body.contains("refresh_token=a%2Bb")));
+    let registry = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let home = tempfile::tempdir().unwrap();
     write_docker_config(
         home.path(),
@@ -108,9 +116,9 @@ fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
     );
     let insecure = format!("--insecure-registry=HTTP://{}/", registry.host);
 
-    let refusal = wrapped(&registry.image(), home.path(), &[&insecure, "--no-registry"]).unwrap_err();
+    let refusal = wrapped_command(&registry.image(), home.path(), &[&insecure, "--no-registry"]).unwrap_err();
     assert!(refusal.contains("--command") && registry.requests().is_empty(), "{refusal}");
-    assert_eq!(wrapped(&registry.image(), home.path(), &[&insecure]).unwrap(), ["/work"]);
+    assert_eq!(wrapped_command(&registry.image(), home.path(), &[&insecure]).unwrap(), ["/work"]);
 }
 
 #[tokio::test]
@@ -123,20 +131,24 @@ async fn a_broken_response_is_refused_and_not_repeated() {
         (|_| ok(r#"{"config": "hunter2"}"#), "a response that is not the JSON"),
         (|_| ok(vec![b' '; 5 << 20]), "more than 4 MiB"),
         (|_| ok(r#"{"config": {"digest": "../../hunter2"}}"#), "invalid digest"),
-        (|request| content(request, &request.path), "does not match its digest"),
-        (|request| content(request, &"hunter2".repeat(5000)), "more than 32 KiB"),
+        (|request| image_response(request, &request.path), "does not match its digest"),
+        (|request| image_response(request, &"hunter2".repeat(5000)), "more than 32 KiB"),
     ];
     let registries = registries(TEST_TIMEOUT);
     let refusal =
         async |image: String| registries.read(&image, &Credentials::default()).await.unwrap_err().to_string();
-    for (respond, said) in broken {
-        let message = refusal(Server::new(respond).image()).await;
-        assert!(message.contains(said) && !message.contains("hunter2"), "{said}: {message}");
+    for (respond, expected_text) in broken {
+        let message = refusal(MockServer::new(respond).image()).await;
+        assert!(
+            message.contains(expected_text) && !message.contains("hunter2"),
+            "{expected_text}: {message}"
+        );
     }
-    let registry = Server::new(|request| content(request, "/work"));
+    let registry = MockServer::new(|request| image_response(request, "/work"));
     let message = refusal(format!("{}@{}", registry.image(), digest_of(b"another"))).await;
     assert!(message.contains("does not match its digest"), "{message}");
-    let wide = Server::new(|_| ok(json!({"manifests": vec![json!({"digest": "sha256:0"}); 65]}).to_string()));
+    let wide =
+        MockServer::new(|_| ok(json!({"manifests": vec![json!({"digest": "sha256:0"}); 65]}).to_string()));
     assert!(refusal(wide.image()).await.contains("more than 64") && wide.requests().len() == 1);
 }
 
@@ -152,7 +164,7 @@ async fn a_registry_that_never_answers_takes_only_the_timeout() {
 fn an_absent_registry_is_named_with_the_remedy() {
     let port = ReservedPort::new().unwrap();
     let home = tempfile::tempdir().unwrap();
-    let refusal = wrapped(&format!("{}/work", port.address()), home.path(), &[]).unwrap_err();
+    let refusal = wrapped_command(&format!("{}/work", port.address()), home.path(), &[]).unwrap_err();
     let cause = format!("{} cannot be reached: Connection refused", port.address());
     assert!(refusal.contains(&cause) && refusal.contains("--command"), "{refusal}");
 }
@@ -166,8 +178,12 @@ async fn unknown_fields_and_unknown_entries_of_an_index_are_skipped() {
         {"digest": "later:2", "artifactType": "application/vnd.later+json", "platform": linux},
         {"digest": image, "artifactType": "application/vnd.oci.image.config.v1+json", "platform": linux, "later": []},
     ]});
-    let registry = Server::new(move |request| {
-        if request.path.ends_with("/manifests/1") { ok(index.to_string()) } else { content(request, "/work") }
+    let registry = MockServer::new(move |request| {
+        if request.path.ends_with("/manifests/1") {
+            ok(index.to_string())
+        } else {
+            image_response(request, "/work")
+        }
     });
     let read = registries(TEST_TIMEOUT).read(&registry.image(), &Credentials::default()).await;
     assert_eq!(read.unwrap().entrypoint, ["/work"]);
@@ -180,10 +196,10 @@ async fn a_forbidden_platform_is_skipped_unless_it_is_the_only_one() {
         [(403, image.as_str(), true), (403, "sha256:0", false), (503, &image, false)]
     {
         let index = json!({"manifests": [{"digest": "sha256:0"}, {"digest": second}]});
-        let registry = Server::new(move |request| match request.path.rsplit('/').next() {
+        let registry = MockServer::new(move |request| match request.path.rsplit('/').next() {
             Some("1") => ok(index.to_string()),
             Some("sha256:0") => status(code, ""),
-            _ => content(request, "/work"),
+            _ => image_response(request, "/work"),
         });
         let read = registries(TEST_TIMEOUT).read(&registry.image(), &Credentials::default()).await;
         assert_eq!(read.err(), (!is_read).then_some(Error::Status { host: registry.host, status: code }));

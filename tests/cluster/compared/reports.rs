@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_testkit::process::Process;
 
-use crate::kubernetes::{Space, TEST_TIMEOUT};
+use crate::kubernetes::{TEST_TIMEOUT, TestNamespace};
 
 /// One report of work.sh.
 #[derive(Clone, Debug)]
@@ -54,8 +54,8 @@ pub struct Reports {
 }
 
 impl Reports {
-    pub fn follow(space: &Space) -> Self {
-        let mut command = space.kubectl(&["exec", "sink", "--", "redis-cli", "monitor"]);
+    pub fn follow(namespace: &TestNamespace) -> Self {
+        let mut command = namespace.kubectl(&["exec", "sink", "--", "redis-cli", "monitor"]);
         let mut monitor = Process(command.stdout(Stdio::piped()).spawn().unwrap());
         let lines = monitor.lines();
         assert_eq!(lines.recv_timeout(TEST_TIMEOUT).unwrap(), "OK");
@@ -77,15 +77,15 @@ impl Reports {
 }
 
 /// The pods that have reported for each election, once for each turn. Checks that no two took turns at once.
-pub fn turns(reports: &[Report]) -> BTreeMap<&str, Vec<(u64, &str)>> {
+pub fn tenures(reports: &[Report]) -> BTreeMap<&str, Vec<(u64, &str)>> {
     let mut elections: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for report in reports {
         elections.entry(report.election.as_str()).or_default().push((report.term, report.pod.as_str()));
     }
-    for turns in elections.values_mut() {
-        turns.dedup();
-        let is_in_order = turns[0].0 > 0 && turns.is_sorted_by(|one, next| one.0 < next.0);
-        assert!(is_in_order, "two worked at once: {turns:?}");
+    for tenures in elections.values_mut() {
+        tenures.dedup();
+        let is_in_order = tenures[0].0 > 0 && tenures.is_sorted_by(|one, next| one.0 < next.0);
+        assert!(is_in_order, "two worked at once: {tenures:?}");
     }
     elections
 }

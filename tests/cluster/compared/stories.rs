@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::thread::sleep;
 use std::time::Duration;
 
-use quorate_testkit::manual::Shown;
+use quorate_testkit::manual::DocumentedOutput;
 use serde_json::Value;
 
 use super::workload::Workload;
@@ -35,7 +35,7 @@ pub fn crashing_release_and_its_verdict(workload: &Workload<'_>) {
     });
     if workload.has_quorate() {
         let status = ["exec", &old[0], "--container=work", "--", "/opt/quorate/quorate", "status"];
-        let shown = Shown::on("kubernetes/rollouts.md", "failed");
+        let shown = DocumentedOutput::on("kubernetes/rollouts.md", "failed");
         workload.until("the status says why", || shown.is(&workload.try_kubectl(&status)));
         workload.until("the termination message says why", || {
             let last_state = |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"].to_string();
@@ -70,7 +70,7 @@ pub fn mistake_in_a_config_map(workload: &Workload<'_>) {
     await_file("2");
     workload.release(2, "well");
     workload.until_started(2);
-    workload.until("the old release works", || workload.look().working.contains(&1));
+    workload.until("the old release works", || workload.observe().working.contains(&1));
     workload.kubectl(&["patch", "configmap", &workload.name, r#"--patch={"data": {"breaks": "1"}}"#]);
     await_file("1");
     workload.stalls_at(2);
@@ -145,7 +145,7 @@ pub fn hang(workload: &Workload<'_>) {
     assert_eq!(workload.restarted(), [pod]);
 }
 
-pub fn passing_unreadiness(workload: &Workload<'_>) {
+pub fn temporary_unreadiness(workload: &Workload<'_>) {
     let pod = workload.worker();
     command(workload, &pod, "-p 8080 config set port 8081");
     workload.until("it gets no traffic", || !workload.is_ready(&pod));

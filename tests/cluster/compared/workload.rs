@@ -4,49 +4,49 @@ use std::collections::BTreeSet;
 use std::thread::sleep;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use serde_json::{Value, json};
 
 use super::reports::{Report, Reports};
 use crate::documented::Terminal;
-use crate::injected::OWN_VOTERS;
-use crate::kubernetes::{Space, TEST_TIMEOUT, is_ready, name, words};
-use crate::prometheus::Listening;
+use crate::injected::EXTERNAL_VOTER_FLAGS;
+use crate::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, is_ready, name};
+use crate::prometheus::ServerProcess;
 use crate::work::with_voters;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// For how long a rollout has to stall. Had it been Ready, a pod would have replaced an old one by then.
-const STALL: &str = "--timeout=25s";
+const STALL_TIMEOUT_FLAG: &str = "--timeout=25s";
 /// The work, and its hook.
 pub const WORK: &str = include_str!("work.sh");
 
 /// What all workloads share.
-pub struct Shared {
+pub struct SharedFixture {
     terminal: Terminal,
     reports: Reports,
     /// A way to the API server that starts no process for a request.
-    proxy: Listening,
+    proxy: ServerProcess,
     sink: String,
-    space: Space,
+    namespace: TestNamespace,
 }
 
-impl Shared {
+impl SharedFixture {
     pub fn new() -> Self {
-        let space = with_voters("compared");
-        space.said(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
+        let namespace = with_voters("compared");
+        namespace.kubectl_stdout(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
         Self {
-            terminal: Terminal::new(&space),
-            reports: Reports::follow(&space),
-            proxy: Listening::start(&mut space.kubectl(&["proxy", "--port=0"])),
-            sink: space.get(&["pod/sink"])["status"]["podIP"].as_str().unwrap().to_owned(),
-            space,
+            terminal: Terminal::new(&namespace),
+            reports: Reports::follow(&namespace),
+            proxy: ServerProcess::start(&mut namespace.kubectl(&["proxy", "--port=0"])),
+            sink: namespace.get(&["pod/sink"])["status"]["podIP"].as_str().unwrap().to_owned(),
+            namespace,
         }
     }
 }
 
 /// What a user sees of a workload. Releases are numbered from 1.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct ObservedState {
     /// The releases that do work.
     pub working: BTreeSet<u32>,
     /// The releases that have a Ready pod.
@@ -58,7 +58,7 @@ pub struct Seen {
 }
 
 pub struct Workload<'a> {
-    shared: &'a Shared,
+    shared: &'a SharedFixture,
     pub name: String,
     /// `KIND/NAME`.
     pub object: String,
@@ -67,10 +67,15 @@ pub struct Workload<'a> {
 }
 
 impl<'a> Workload<'a> {
-    /// Installs release 1, and waits until all its pods run. `shape` changes the manifest before.
-    pub fn install(shared: &'a Shared, name: String, shape: fn(&mut Value), flags: Option<&'a str>) -> Self {
+    /// Installs release 1, and waits until all its pods run. `edit_manifest` changes the manifest before.
+    pub fn install(
+        shared: &'a SharedFixture,
+        name: String,
+        edit_manifest: fn(&mut Value),
+        flags: Option<&'a str>,
+    ) -> Self {
         let mut manifest = manifest(&name, &shared.sink);
-        shape(&mut manifest);
+        edit_manifest(&mut manifest);
         let object = format!("{}/{name}", manifest["kind"].as_str().unwrap().to_lowercase());
         let workload = Self { shared, name, object, flags };
         if let Some(flags) = flags {
@@ -78,14 +83,14 @@ impl<'a> Workload<'a> {
             std::fs::write(&file, manifest.to_string()).unwrap();
             workload.inject(&format!("cat {}", file.path().display()), flags);
         } else {
-            shared.space.apply(&manifest.to_string());
+            shared.namespace.apply(&manifest.to_string());
         }
         workload.rolls_out_to(1);
         workload
     }
 
     fn inject(&self, source: &str, flags: &str) {
-        let voters = OWN_VOTERS.split(" --options").next().unwrap();
+        let voters = EXTERNAL_VOTER_FLAGS.split(" --options").next().unwrap();
         self.shared.terminal.run(&format!("{source} | quorate inject {voters} {flags} | kubectl apply -f -"));
     }
 
@@ -99,12 +104,12 @@ impl<'a> Workload<'a> {
     }
 
     pub fn kubectl(&self, words: &[&str]) -> String {
-        self.shared.space.said(words)
+        self.shared.namespace.kubectl_stdout(words)
     }
 
     /// What kubectl prints, whether or not it succeeds.
     pub fn try_kubectl(&self, arguments: &[&str]) -> String {
-        words(&self.shared.space.kubectl(arguments).output().unwrap())
+        combined_output(&self.shared.namespace.kubectl(arguments).output().unwrap())
     }
 
     /// Begins the rollout of a release that starts in this way.
@@ -124,7 +129,7 @@ impl<'a> Workload<'a> {
         self.until(&format!("only release {release} is there, and works"), || {
             let pods = self.pods();
             let stays = |pod: &Value| pod["metadata"]["deletionTimestamp"].is_null();
-            let Seen { working, ready, present, .. } = self.look();
+            let ObservedState { working, ready, present, .. } = self.observe();
             pods.iter().all(|pod| stays(pod) && pod["status"]["phase"] == "Running")
                 && [working, ready, present].iter().all(|releases| *releases == only)
         });
@@ -133,7 +138,7 @@ impl<'a> Workload<'a> {
     /// Waits until the work of this release has been started, and checks that the rollout does not end.
     pub fn stalls_at(&self, release: u32) {
         self.until_started(release);
-        let reported = self.try_kubectl(&["rollout", "status", &self.object, STALL]);
+        let reported = self.try_kubectl(&["rollout", "status", &self.object, STALL_TIMEOUT_FLAG]);
         assert!(reported.contains("timed out"), "{reported}");
     }
 
@@ -144,9 +149,9 @@ impl<'a> Workload<'a> {
     }
 
     pub fn until(&self, what: &str, mut condition: impl FnMut() -> bool) {
-        let begun = boot();
+        let begun = boot_time();
         while !condition() {
-            assert!(since(begun) < TEST_TIMEOUT, "not within {TEST_TIMEOUT:?}: {what}; {:?}", self.look());
+            assert!(since(begun) < TEST_TIMEOUT, "not within {TEST_TIMEOUT:?}: {what}; {:?}", self.observe());
             sleep(POLL_INTERVAL);
         }
     }
@@ -154,7 +159,7 @@ impl<'a> Workload<'a> {
     /// Also those that are being deleted.
     pub fn pods(&self) -> Vec<Value> {
         let path =
-            format!("/api/v1/namespaces/{}/pods?labelSelector=app={}", self.shared.space.name, self.name);
+            format!("/api/v1/namespaces/{}/pods?labelSelector=app={}", self.shared.namespace.name, self.name);
         let list: Value = self.shared.proxy.get_as("application/json", &path).unwrap().parse().unwrap();
         list["items"].as_array().unwrap().clone()
     }
@@ -178,12 +183,12 @@ impl<'a> Workload<'a> {
     }
 
     /// Watches the work for a moment.
-    pub fn look(&self) -> Seen {
+    pub fn observe(&self) -> ObservedState {
         let before = self.reports().len();
         sleep(POLL_INTERVAL);
         let reports = self.shared.reports.of(&self.name, before);
         let pods = self.pods();
-        Seen {
+        ObservedState {
             working: reports.iter().filter(|one| one.is_work()).map(|one| one.release).collect(),
             ready: pods.iter().filter(|pod| is_ready(pod)).map(release_of).collect(),
             present: pods.iter().map(release_of).collect(),

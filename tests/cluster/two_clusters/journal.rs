@@ -4,13 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_testkit::candidate::boot;
+use quorate_testkit::candidate::boot_time;
 
 use crate::kubernetes::{TEST_TIMEOUT, eventually};
 
 /// One line of the work.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Act {
+pub struct WorkRecord {
     /// As the work has read it from the boot clock, which all pods share with the test.
     pub at: Duration,
     pub term: u64,
@@ -28,12 +28,12 @@ pub struct Journal {
 
 impl Journal {
     /// In the order of time.
-    pub fn acts(&self) -> Vec<Act> {
+    pub fn records(&self) -> Vec<WorkRecord> {
         let mut acts = Vec::new();
         for (cluster, folder) in &self.folders {
             for log in entries(folder).iter().flat_map(|pod| entries(&pod.join(self.container))) {
                 let text = fs::read_to_string(&log).unwrap();
-                acts.extend(text.lines().filter_map(parse).map(|(term, at)| Act {
+                acts.extend(text.lines().filter_map(parse).map(|(term, at)| WorkRecord {
                     at,
                     term,
                     cluster,
@@ -47,23 +47,23 @@ impl Journal {
     }
 
     /// Waits for a new line from that cluster.
-    pub fn await_work_in(&self, cluster: &str) -> Act {
-        let now = boot();
+    pub fn await_work_in(&self, cluster: &str) -> WorkRecord {
+        let now = boot_time();
         let mut last = None;
         eventually(&format!("{cluster} works"), TEST_TIMEOUT, || {
-            last = self.acts().pop().filter(|act| act.at > now && act.cluster == cluster);
+            last = self.records().pop().filter(|act| act.at > now && act.cluster == cluster);
             last.is_some()
         });
         last.unwrap()
     }
 
     /// The event moves the work to the other cluster, in a single step.
-    pub fn moves(&self, what: &str, [from, to]: [&str; 2], event: impl FnOnce()) {
+    pub fn assert_moves(&self, what: &str, [from, to]: [&str; 2], event: impl FnOnce()) {
         assert_eq!(self.measure(what, [from, to], event), [from, to], "{what}");
     }
 
     /// The same term goes on throughout the event.
-    pub fn stays(&self, what: &str, cluster: &str, event: impl FnOnce()) {
+    pub fn assert_stays(&self, what: &str, cluster: &str, event: impl FnOnce()) {
         assert_eq!(self.measure(what, [cluster; 2], event), [cluster], "{what}");
     }
 
@@ -73,7 +73,7 @@ impl Journal {
         event();
         let last = self.await_work_in(to);
         self.assert_one_at_a_time();
-        let mut acts = self.acts();
+        let mut acts = self.records();
         acts.retain(|act| (first.at..=last.at).contains(&act.at));
         let gap = acts.windows(2).map(|pair| pair[1].at.saturating_sub(pair[0].at)).max().unwrap();
         println!(
@@ -89,7 +89,7 @@ impl Journal {
 
     /// Each term had one pod, and no line came after one of a later term.
     pub fn assert_one_at_a_time(&self) {
-        let mut turns = self.acts();
+        let mut turns = self.records();
         turns.dedup_by_key(|act| (act.term, act.log.clone()));
         assert!(turns.is_sorted_by(|one, next| one.term < next.term), "two worked at once: {turns:#?}");
         assert!(turns[0].term > 0, "work without a candidate: {turns:#?}");

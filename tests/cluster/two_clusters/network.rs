@@ -3,18 +3,18 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use crate::kubernetes::{package, said};
-use crate::ours::Ours;
+use crate::kubernetes::{repo_root, stdout_of};
+use crate::ours::LocalCluster;
 
 /// It exists until it is dropped.
 pub struct Network(Child);
 
 impl Network {
-    pub fn between(east: &Ours, west: &Ours) -> Self {
+    pub fn between(east: &LocalCluster, west: &LocalCluster) -> Self {
         let mut command = Command::new("unshare");
         command
             .arg("--net")
-            .arg(package().join("scripts/cluster/sites.sh"))
+            .arg(repo_root().join("scripts/cluster/sites.sh"))
             .args([east.folder(), west.folder()]);
         let mut network = Self(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
         let mut line = String::new();
@@ -46,7 +46,7 @@ impl Network {
     }
 
     fn filter(&self, rule: &str) {
-        said(self.on_third_host("iptables").args(rule.split(' ')));
+        stdout_of(self.on_third_host("iptables").args(rule.split(' ')));
     }
 }
 

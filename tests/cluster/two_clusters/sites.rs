@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::process::{Process, outcome};
 use serde_json::json;
 use tempfile::TempDir;
@@ -13,9 +13,9 @@ use tempfile::TempDir;
 use super::journal::Journal;
 use super::network::Network;
 use crate::documented::Terminal;
-use crate::injector::ClusterObjects;
-use crate::kubernetes::{Space, TEST_TIMEOUT, eventually, package, said};
-use crate::ours::{Ours, SecondCluster};
+use crate::injector::ClusterObjectsGuard;
+use crate::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, repo_root, stdout_of};
+use crate::ours::{LocalCluster, SecondCluster};
 
 pub const CLUSTERS: [&str; 2] = ["east", "west"];
 
@@ -42,31 +42,32 @@ const CHANGES: [(&str, &str, &str); 8] = [
 /// The fields are in the order in which they have to end.
 pub struct Sites {
     /// The namespace of the workloads, in east and in west.
-    pub billing: [Space; 2],
-    pub releases: [Space; 2],
-    _cluster_objects: ClusterObjects,
+    pub billing: [TestNamespace; 2],
+    pub releases: [TestNamespace; 2],
+    _cluster_objects: ClusterObjectsGuard,
     third_voter: Option<Process>,
     pub network: Network,
     pub terminal: Terminal,
     home: TempDir,
     begun: Duration,
-    pub east: Ours,
+    pub east: LocalCluster,
     west: SecondCluster,
 }
 
 impl Sites {
-    pub fn or_not_tested() -> Option<Self> {
-        let west = SecondCluster::or_not_tested("docs/kubernetes/two-clusters.md")?;
-        let east = Ours::or_not_tested("docs/kubernetes/two-clusters.md")?;
-        let begun = boot();
+    pub fn or_skip() -> Option<Self> {
+        let west = SecondCluster::or_skip("docs/kubernetes/two-clusters.md")?;
+        let east = LocalCluster::or_skip("docs/kubernetes/two-clusters.md")?;
+        let begun = boot_time();
         west.0.run(&["up"]);
-        let [billing, releases] = ["billing", "quorate"]
-            .map(|name| [&east, &west.0].map(|ours| Space::expected(ours.kubeconfig(), name)));
+        let [billing, releases] = ["billing", "quorate"].map(|name| {
+            [&east, &west.0].map(|local_cluster| TestNamespace::expected(local_cluster.kubeconfig(), name))
+        });
         let mut sites = Self {
             terminal: Terminal::new(&billing[0]).at_page("kubernetes/two-clusters.md"),
             billing,
             releases,
-            _cluster_objects: ClusterObjects,
+            _cluster_objects: ClusterObjectsGuard,
             third_voter: None,
             network: Network::between(&east, &west.0),
             home: tempfile::tempdir().unwrap(),
@@ -76,13 +77,13 @@ impl Sites {
         };
         sites.write_contexts();
         sites.copy_files();
-        sites.follow("openssl rand");
+        sites.run_block("openssl rand");
         sites.start_third_voter();
         sites.install();
         Some(sites)
     }
 
-    fn clusters(&self) -> [(&'static str, &Ours); 2] {
+    fn clusters(&self) -> [(&'static str, &LocalCluster); 2] {
         [("east", &self.east), ("west", &self.west.0)]
     }
 
@@ -94,9 +95,9 @@ impl Sites {
     fn write_contexts(&self) {
         let mut merged =
             json!({"apiVersion": "v1", "kind": "Config", "clusters": [], "users": [], "contexts": []});
-        for (name, ours) in self.clusters() {
+        for (name, local_cluster) in self.clusters() {
             let mut own: serde_json::Value =
-                serde_yaml::from_slice(&fs::read(ours.kubeconfig()).unwrap()).unwrap();
+                serde_yaml::from_slice(&fs::read(local_cluster.kubeconfig()).unwrap()).unwrap();
             own["contexts"][0]["context"] = json!({"cluster": name, "user": name});
             for list in ["clusters", "users", "contexts"] {
                 own[list][0]["name"] = name.into();
@@ -107,7 +108,7 @@ impl Sites {
     }
 
     fn copy_files(&self) {
-        said(self.command(&self.terminal.block_with("cp -R")).current_dir(package()));
+        stdout_of(self.command(&self.terminal.block_with("cp -R")).current_dir(repo_root()));
         for (file, text, replacement) in CHANGES {
             let path = self.folder().join(file);
             let content = fs::read_to_string(&path).unwrap();
@@ -165,12 +166,13 @@ impl Sites {
     }
 
     /// Runs the block of the guide that has these words.
-    pub fn follow(&self, words: &str) {
+    pub fn run_block(&self, words: &str) {
         self.run(&self.terminal.block_with(words));
     }
 
     pub fn journal(&self, container: &'static str) -> Journal {
-        let folders = self.clusters().map(|(name, ours)| (name, ours.folder().join("pod-logs")));
+        let folders =
+            self.clusters().map(|(name, local_cluster)| (name, local_cluster.folder().join("pod-logs")));
         Journal { folders, container, begun: self.begun }
     }
 }
@@ -185,14 +187,18 @@ impl Drop for Sites {
 }
 
 /// Gives the voter's Service the address that it asks for, as a cloud would. Returns false if the Service does not exist yet.
-fn assign_load_balancer(release: &Space) -> bool {
+fn assign_load_balancer(release: &TestNamespace) -> bool {
     let service = "service/leader-quorate-voter";
-    let address =
-        release.said(&["get", service, "--ignore-not-found", "--output=jsonpath={.spec.loadBalancerIP}"]);
+    let address = release.kubectl_stdout(&[
+        "get",
+        service,
+        "--ignore-not-found",
+        "--output=jsonpath={.spec.loadBalancerIP}",
+    ]);
     if address.is_empty() {
         return false;
     }
     let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": address}]}}});
-    release.said(&["patch", service, "--subresource=status", "--patch", &status.to_string()]);
+    release.kubectl_stdout(&["patch", service, "--subresource=status", "--patch", &status.to_string()]);
     true
 }

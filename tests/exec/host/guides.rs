@@ -3,29 +3,29 @@
 use std::fs;
 
 use quorate_testkit::candidate::eventually;
-use quorate_testkit::manual::{Shown, blocks};
-use quorate_testkit::process::said;
+use quorate_testkit::manual::{DocumentedOutput, blocks};
+use quorate_testkit::process::stdout_of;
 use redis::TypedCommands;
 
-use super::machine::{Machine, Started};
-use super::on_own_host;
-use super::samples::{passes, set_up};
+use super::machine::{Machine, RunningCommand};
+use super::on_isolated_host;
+use super::samples::{responds_200, set_up};
 
 /// What a user sees in the terminal, whether the commands succeed or not.
-fn printed(machine: &Machine, commands: &str) -> String {
+fn combined_output(machine: &Machine, commands: &str) -> String {
     String::from_utf8(machine.shell(&format!("exec 2>&1\n{commands}")).output().unwrap().stdout).unwrap()
 }
 
 /// For commands that change something, and so run only once. If they take long, they report their progress on standard error.
 #[track_caller]
-fn follow(machine: &Machine, shown: &Shown) {
-    shown.assert_is(&said(&mut machine.shell(shown.commands())));
+fn run_and_compare(machine: &Machine, shown: &DocumentedOutput) {
+    shown.assert_matches(&stdout_of(&mut machine.shell(shown.commands())));
 }
 
 /// For commands that only read. They ask each voter once, and on a busy machine a response may be late.
 #[track_caller]
-fn read(machine: &Machine, shown: &Shown) {
-    shown.assert_becomes(|| printed(machine, shown.commands()));
+fn poll_and_compare(machine: &Machine, shown: &DocumentedOutput) {
+    shown.assert_eventually_matches(|| combined_output(machine, shown.commands()));
 }
 
 /// The first block of shell on a page, for a shell to replace itself with.
@@ -33,9 +33,9 @@ fn first_command(page: &str) -> String {
     format!("exec {}", blocks(page, "sh")[0].trim_end())
 }
 
-fn start_leader(machine: &Machine) -> Started {
+fn start_leader(machine: &Machine) -> RunningCommand {
     let mut leader = machine.service("orders", &blocks("hosts/systemd.md", "ini")[0]);
-    leader.until("host-1 leads", |_| passes(9797, "/readyz?role=leader"));
+    leader.wait_until("host-1 leads", |_| responds_200(9797, "/readyz?role=leader"));
     leader
 }
 
@@ -49,82 +49,86 @@ fn as_if_host_2_won(printed: &str) -> String {
 #[test]
 #[ignore = "needs curl"]
 fn a_service_is_set_up_and_operated_as_the_guides_show() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let mut machine = set_up();
-        read(&machine, &Shown::on("hosts/systemd.md", "first-check"));
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/systemd.md", "first-check"));
         let with_wrong_password = "cd /etc/quorate; sed -i s/SECRET/WRONG/ password*; quorate check; sed -i s/WRONG/SECRET/ password*";
-        Shown::on("hosts/systemd.md", "wrong-password")
-            .assert_becomes(|| printed(&machine, with_wrong_password));
+        DocumentedOutput::on("hosts/systemd.md", "wrong-password")
+            .assert_eventually_matches(|| combined_output(&machine, with_wrong_password));
 
         let _first = start_leader(&machine);
         let _second = machine.start(&mut machine.shell_on_host_2("exec quorate exec -- orders-worker"));
-        read(&machine, &Shown::on("hosts/systemd.md", "status"));
-        read(&machine, &Shown::on("operate/monitoring.md", "scrape"));
-        read(&machine, &Shown::on("reference/http-api.md", "leaderz"));
-        Shown::on("reference/http-api.md", "watch")
-            .assert_becomes(|| printed(&machine, "curl --no-buffer --max-time 1 localhost:9797/watch"));
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/systemd.md", "status"));
+        poll_and_compare(&machine, &DocumentedOutput::on("operate/monitoring.md", "scrape"));
+        poll_and_compare(&machine, &DocumentedOutput::on("reference/http-api.md", "leaderz"));
+        DocumentedOutput::on("reference/http-api.md", "watch").assert_eventually_matches(|| {
+            combined_output(&machine, "curl --no-buffer --max-time 1 localhost:9797/watch")
+        });
 
-        follow(&machine, &Shown::on("operate/pause-and-switchover.md", "switchover"));
-        follow(&machine, &Shown::on("operate/pause-and-switchover.md", "pause"));
-        let resume = Shown::on("operate/pause-and-switchover.md", "resume");
-        resume.assert_is(&as_if_host_2_won(&said(&mut machine.shell(resume.commands()))));
-        let history = Shown::on("operate/pause-and-switchover.md", "history");
-        history.assert_becomes(|| as_if_host_2_won(&printed(&machine, history.commands())));
+        run_and_compare(&machine, &DocumentedOutput::on("operate/pause-and-switchover.md", "switchover"));
+        run_and_compare(&machine, &DocumentedOutput::on("operate/pause-and-switchover.md", "pause"));
+        let resume = DocumentedOutput::on("operate/pause-and-switchover.md", "resume");
+        resume.assert_matches(&as_if_host_2_won(&stdout_of(&mut machine.shell(resume.commands()))));
+        let history = DocumentedOutput::on("operate/pause-and-switchover.md", "history");
+        history
+            .assert_eventually_matches(|| as_if_host_2_won(&combined_output(&machine, history.commands())));
 
-        said(&mut machine.shell("quorate switchover --to host-1"));
-        follow(&machine, &Shown::on("operate/pause-and-switchover.md", "resign"));
+        stdout_of(&mut machine.shell("quorate switchover --to host-1"));
+        run_and_compare(&machine, &DocumentedOutput::on("operate/pause-and-switchover.md", "resign"));
         machine.stop_last_voter();
-        read(&machine, &Shown::on("operate/troubleshooting.md", "voter-down"));
+        poll_and_compare(&machine, &DocumentedOutput::on("operate/troubleshooting.md", "voter-down"));
     });
 }
 
 #[test]
 #[ignore = "needs curl and jq"]
 fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = set_up();
-        let log = Shown::on("hosts/workers.md", "log");
+        let log = DocumentedOutput::on("hosts/workers.md", "log");
         // As on a terminal.
         let mut worker = machine
             .start(machine.shell(&first_command("hosts/workers.md")).env("QUORATE_LOG_FORMAT", "plain"));
-        worker.until("the worker runs", |log| log.contains("command started"));
+        worker.wait_until("the worker runs", |log| log.contains("command started"));
         // Two threads log, in either order.
         assert_eq!(log.missing_from(&worker.stop()), [""; 0]);
 
         let crontab =
             blocks("hosts/cron.md", "sh").into_iter().find(|block| block.starts_with("0 2 ")).unwrap();
-        said(
+        stdout_of(
             &mut machine.shell(
                 &crontab.splitn(6, ' ').last().unwrap().replace("--once", "--once --hold-at-least 1s"),
             ),
         );
-        read(&machine, &Shown::on("hosts/cron.md", "job"));
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/cron.md", "job"));
 
         fs::write(machine.path("signer.py"), include_str!("../../../examples/roles/signer.py")).unwrap();
         let signer = machine.start(&mut machine.shell(&first_command("hosts/active-standby.md")));
-        read(&machine, &Shown::on("hosts/active-standby.md", "signature"));
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/active-standby.md", "signature"));
         signer.stop();
 
         let mut agent = machine.start(&mut machine.shell(&first_command("libraries/http.md")));
-        agent.until("the agent listens", |_| passes(9797, "/readyz"));
-        let lease = Shown::on("libraries/http.md", "lease");
-        follow(&machine, &lease);
-        said(&mut machine.shell(&format!("set -e\n{}", blocks("libraries/http.md", "sh")[2])));
+        agent.wait_until("the agent listens", |_| responds_200(9797, "/readyz"));
+        let lease = DocumentedOutput::on("libraries/http.md", "lease");
+        run_and_compare(&machine, &lease);
+        stdout_of(&mut machine.shell(&format!("set -e\n{}", blocks("libraries/http.md", "sh")[2])));
         let take = lease.commands().lines().next().unwrap();
-        let holder = Shown::on("libraries/http.md", "holder");
-        holder.assert_becomes(|| printed(&machine, &format!("{take}\n{}", holder.commands())));
+        let holder = DocumentedOutput::on("libraries/http.md", "holder");
+        holder.assert_eventually_matches(|| {
+            combined_output(&machine, &format!("{take}\n{}", holder.commands()))
+        });
     });
 }
 
 #[test]
 #[ignore = "takes long"]
 fn two_hosts_share_the_shards_as_the_guide_shows() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = set_up();
         let line = first_command("hosts/shards.md");
         let _hosts =
             [machine.shell(&line), machine.shell_on_host_2(&line)].map(|mut host| machine.start(&mut host));
-        read(&machine, &Shown::on("hosts/shards.md", "shares"));
+        poll_and_compare(&machine, &DocumentedOutput::on("hosts/shards.md", "shares"));
     });
 }
 
@@ -135,29 +139,29 @@ const APPLICATION_KEYS: [&str; 7] =
     ["shop:cart:1", "", "q", "queue:mail", "quorate", "quorate2:memory", "Quorate:memory"];
 
 /// Runs the blocks of the guide to Redis that have these words, as the server's administrator.
-fn administer(machine: &Machine, words: &str) {
+fn run_admin_blocks(machine: &Machine, words: &str) {
     let script: String =
         blocks("operate/redis.md", "sh").into_iter().filter(|block| block.contains(words)).collect();
-    let responses = said(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
+    let responses = stdout_of(machine.shell(&script).env("REDISCLI_AUTH", "SECRET"));
     assert!(
         !responses.is_empty() && responses.lines().all(|line| ["OK", "0", "1"].contains(&line)),
         "{responses}"
     );
 }
 
-fn start_worker(machine: &Machine, flags: &str) -> Started {
+fn start_worker(machine: &Machine, flags: &str) -> RunningCommand {
     machine.start(&mut machine.shell(&format!("exec quorate exec {flags} -- worker")))
 }
 
 /// Follows the five steps next to an application. Returns the leader, and the application's only connection.
-fn change_from_one_voter_to_three(machine: &Machine) -> (Started, redis::Connection) {
+fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::Connection) {
     let mut application = redis::Client::open("redis://:SECRET@127.0.1.1").unwrap().get_connection().unwrap();
     for key in APPLICATION_KEYS {
         application.set(key, 1).unwrap();
     }
     let lead = |flags| {
         let mut worker = start_worker(machine, flags);
-        worker.until("the worker runs", |log| log.contains("command started"));
+        worker.wait_until("the worker runs", |log| log.contains("command started"));
         worker
     };
     fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
@@ -165,13 +169,13 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (Started, redis::Connect
 
     fs::write("/etc/quorate/password-a", "NEW\n").unwrap();
     fs::write("/etc/quorate/password-bc", "SECRET\n").unwrap();
-    administer(machine, "SETUSER quorate on");
+    run_admin_blocks(machine, "SETUSER quorate on");
     let both_lists = &blocks("operate/redis.md", "yaml")[0];
     machine.configure(both_lists);
     leader.stop();
     let leader = lead("--election billing");
-    follow(machine, &Shown::on("operate/redis.md", "change"));
-    administer(machine, "SETUSER default");
+    run_and_compare(machine, &DocumentedOutput::on("operate/redis.md", "change"));
+    run_admin_blocks(machine, "SETUSER default");
     machine.configure(both_lists.split_once('\n').unwrap().1);
     assert_eq!(leader.stop().matches("command started").count(), 1);
     (lead("--election billing"), application)
@@ -180,11 +184,11 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (Started, redis::Connect
 #[test]
 #[ignore = "takes long"]
 fn an_application_keeps_its_keys_and_connection_while_quorate_grows_and_is_removed() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = set_up();
         let (leader, mut application) = change_from_one_voter_to_three(&machine);
         leader.stop();
-        administer(&machine, "as_quorate");
+        run_admin_blocks(&machine, "as_quorate");
         for key in APPLICATION_KEYS {
             assert_eq!(application.incr(key, 1).unwrap(), 2, "{key:?}");
         }
@@ -196,24 +200,25 @@ fn an_application_keeps_its_keys_and_connection_while_quorate_grows_and_is_remov
 #[test]
 #[ignore = "takes long"]
 fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let mut machine = set_up();
         // Nobody else writes a list to the empty server.
         change_from_one_voter_to_three(&machine).0.stop();
         machine.restart_first_voter();
         fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
         let mut forgotten = start_worker(&machine, ONE_VOTER);
-        forgotten
-            .until("it is refused or leads", |log| log.contains("NOPERM") || log.contains("command started"));
+        forgotten.wait_until("it is refused or leads", |log| {
+            log.contains("NOPERM") || log.contains("command started")
+        });
         assert!(!forgotten.stop().contains("command started"));
-        let checked = printed(&machine, &format!("quorate check {ONE_VOTER}"));
+        let checked = combined_output(&machine, &format!("quorate check {ONE_VOTER}"));
         assert!(
             checked.contains("the user lacks ~quorate:*")
                 && checked.contains("do:  if this user was locked out"),
             "{checked}"
         );
         let _worker = start_worker(&machine, "--config quorate.yaml --election billing");
-        said(
+        stdout_of(
             &mut machine
                 .shell("quorate wait --voters-back --timeout 60s --config quorate.yaml --election billing"),
         );
@@ -223,30 +228,32 @@ fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
 #[test]
 #[ignore = "takes long"]
 fn the_example_of_the_quickstart_hands_over() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = Machine::new();
         fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
-        let shown = Shown::on("start/quickstart.md", "handover");
+        let shown = DocumentedOutput::on("start/quickstart.md", "handover");
         let (before, last) = shown.commands().trim_end().rsplit_once('\n').unwrap();
         // The servers are daemons, which end with the namespace. The last line is repeated, because a stall may outlast the sleeps.
         let script = format!("{before}\nwhile :; do {last} &>next; mv next history; sleep 0.2; done");
         let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
         let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
-        eventually("the first one leads", || passes(9797, "/leaderz") || machine.path("history").exists());
-        shown.assert_becomes(|| fs::read_to_string(machine.path("history")).unwrap_or_default());
+        eventually("the first one leads", || {
+            responds_200(9797, "/leaderz") || machine.path("history").exists()
+        });
+        shown.assert_eventually_matches(|| fs::read_to_string(machine.path("history")).unwrap_or_default());
     });
 }
 
 #[test]
 #[ignore = "takes long"]
 fn the_first_example_of_the_quickstart_elects_and_steps_down() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = Machine::new();
         fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
         // The example shows the bodies of responses with 503.
         fs::remove_file(machine.path(".curlrc")).unwrap();
-        let elected = Shown::on("start/quickstart.md", "elected");
-        let stepped_down = Shown::on("start/quickstart.md", "stepped-down");
+        let elected = DocumentedOutput::on("start/quickstart.md", "elected");
+        let stepped_down = DocumentedOutput::on("start/quickstart.md", "stepped-down");
         // `show` is repeated, because a stall may outlast the sleeps.
         let script = format!(
             "{}until [ -e go-on ]; do show >next; mv next elected; sleep 0.2; done\n\
@@ -257,8 +264,8 @@ fn the_first_example_of_the_quickstart_elects_and_steps_down() {
         let line = r#"exec unshare --pid --fork --kill-child --mount-proc bash -c "$SCRIPT""#;
         let _terminal = machine.start(machine.shell(line).env("SCRIPT", script));
         let read = |name| fs::read_to_string(machine.path(name)).unwrap_or_default();
-        elected.assert_becomes(|| read("elected"));
+        elected.assert_eventually_matches(|| read("elected"));
         fs::write(machine.path("go-on"), "").unwrap();
-        stepped_down.assert_becomes(|| read("stepped-down"));
+        stepped_down.assert_eventually_matches(|| read("stepped-down"));
     });
 }

@@ -13,7 +13,7 @@ use nix::sys::signal::{Signal, killpg};
 use quorate_testkit::Version;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::manual::blocks;
-use quorate_testkit::process::{Process, said};
+use quorate_testkit::process::{Process, stdout_of};
 use tempfile::TempDir;
 
 const UNIT: &str = include_str!("../../../deploy/quorate@.service");
@@ -33,7 +33,7 @@ pub struct Machine {
 }
 
 /// A process with its children, which end with this value.
-pub struct Started {
+pub struct RunningCommand {
     process: Process,
     output: PathBuf,
 }
@@ -43,7 +43,7 @@ impl Machine {
     pub fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
         fs::write(home.path().join("redis.conf"), &blocks("hosts/systemd.md", "conf")[0]).unwrap();
-        said(Command::new("sh").args(["-c", "echo host-1 >/proc/sys/kernel/hostname"]));
+        stdout_of(Command::new("sh").args(["-c", "echo host-1 >/proc/sys/kernel/hostname"]));
         let mut machine = Self { home, voters: Vec::new() };
         machine.voters = VOTERS.map(|voter| machine.start_voter(voter)).into();
         replace_system_directories(machine.home.path());
@@ -80,11 +80,11 @@ impl Machine {
     }
 
     /// What the programs of the samples have noted.
-    pub fn ran(&self) -> String {
+    pub fn run_log(&self) -> String {
         fs::read_to_string(self.path("ran")).unwrap()
     }
 
-    pub fn forget_runs(&self) {
+    pub fn clear_run_log(&self) {
         fs::write(self.path("ran"), "").unwrap();
     }
 
@@ -111,22 +111,22 @@ impl Machine {
         command
     }
 
-    pub fn start(&self, command: &mut Command) -> Started {
+    pub fn start(&self, command: &mut Command) -> RunningCommand {
         let (output, path) = tempfile::NamedTempFile::new_in(self.home.path()).unwrap().keep().unwrap();
         let errors: File = output.try_clone().unwrap();
         let process = Process(command.stdout(output).stderr(errors).process_group(0).spawn().unwrap());
-        Started { process, output: path }
+        RunningCommand { process, output: path }
     }
 
     /// Does what `systemctl start quorate@NAME` does with a file of plain `KEY=value` lines.
-    pub fn service(&self, name: &str, variables: &str) -> Started {
+    pub fn service(&self, name: &str, variables: &str) -> RunningCommand {
         let line = UNIT.lines().find_map(|line| line.strip_prefix("ExecStart=")).unwrap();
         let mut command = self.shell(&format!("exec {}", line.replace("%i", name)));
         self.start(command.envs(variables.lines().map(|line| line.split_once('=').unwrap())))
     }
 }
 
-impl Started {
+impl RunningCommand {
     pub fn output(&self) -> String {
         fs::read_to_string(&self.output).unwrap()
     }
@@ -137,7 +137,7 @@ impl Started {
     }
 
     /// Waits for a condition, which it must not fail before.
-    pub fn until(&mut self, what: &str, condition: impl Fn(&str) -> bool) {
+    pub fn wait_until(&mut self, what: &str, condition: impl Fn(&str) -> bool) {
         eventually(what, || {
             assert_ne!(self.has_succeeded(), Some(false), "{what}");
             condition(&self.output())
@@ -154,7 +154,7 @@ impl Started {
     }
 }
 
-impl Drop for Started {
+impl Drop for RunningCommand {
     fn drop(&mut self) {
         quorate_testkit::logs::keep(&format!("command-{}", self.process.pid()), &self.output());
         if std::thread::panicking() {
@@ -187,10 +187,10 @@ fn replace_system_directories(home: &Path) {
     symlink(quorate_testkit::program().canonicalize().unwrap(), bin.join("quorate")).unwrap();
     // A shell writes them: a process that another test forks would keep a file of this one open, and so busy.
     let install = r#"for name; do printf %s "$WORKER" >"$name"; chmod 755 "$name"; cp "$name" bin; done"#;
-    said(
+    stdout_of(
         Command::new("sh").args(["-c", install, "sh"]).args(PROGRAMS).env("WORKER", WORKER).current_dir(home),
     );
     for (own, system) in [(bin, "/usr/local/bin"), (etc, "/etc")] {
-        said(Command::new("mount").arg("--bind").arg(own).arg(system));
+        stdout_of(Command::new("mount").arg("--bind").arg(own).arg(system));
     }
 }

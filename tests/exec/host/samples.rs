@@ -8,11 +8,11 @@ use std::net::{SocketAddr, TcpListener};
 
 use quorate_testkit::candidate::{eventually, send_request};
 use quorate_testkit::manual::blocks;
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use rcgen::generate_simple_self_signed;
 
-use super::machine::{Machine, Started};
-use super::on_own_host;
+use super::machine::{Machine, RunningCommand};
+use super::on_isolated_host;
 
 /// In this order `switchover` has a leader, and `resign` comes after all that needs one.
 const PAGES: [&str; 10] = [
@@ -28,7 +28,7 @@ const PAGES: [&str; 10] = [
     "reference/commands.md",
 ];
 /// Lines that need a package, systemd or a cluster. Other tests have those.
-const NOT_RUN: [&str; 5] = ["#", "apt ", "tar ", "systemctl ", "kubectl "];
+const SKIPPED_PREFIXES: [&str; 5] = ["#", "apt ", "tar ", "systemctl ", "kubectl "];
 /// Lines that set the machine up.
 const SETUP: [&str; 2] = ["(umask ", "useradd "];
 const DAEMONS: [&str; 4] = ["exec -- sleep 600", "run", "agent", "exec --acquire-timeout 1m -- sleep 600"];
@@ -37,7 +37,8 @@ const DAEMONS: [&str; 4] = ["exec -- sleep 600", "run", "agent", "exec --acquire
 fn samples() -> Vec<Vec<String>> {
     let lines = |block: String| {
         let joined = block.replace("\\\n", " ");
-        let is_run = |line: &&str| !line.is_empty() && !NOT_RUN.iter().any(|start| line.starts_with(start));
+        let is_run =
+            |line: &&str| !line.is_empty() && !SKIPPED_PREFIXES.iter().any(|start| line.starts_with(start));
         joined.lines().filter(is_run).map(str::to_owned).collect::<Vec<_>>()
     };
     PAGES.iter().flat_map(|page| blocks(page, "sh")).map(lines).filter(|lines| !lines.is_empty()).collect()
@@ -51,7 +52,7 @@ fn is_setup(line: &str) -> bool {
     SETUP.iter().any(|start| line.starts_with(start))
 }
 
-pub fn passes(port: u16, path: &str) -> bool {
+pub fn responds_200(port: u16, path: &str) -> bool {
     send_request(SocketAddr::from(([127, 0, 0, 1], port)), path).is_ok_and(|(code, _)| code == 200)
 }
 
@@ -64,9 +65,9 @@ fn assert_no_warning_at_start(log: &str) {
 pub fn set_up() -> Machine {
     let machine = Machine::new();
     for line in samples().concat().iter().filter(|line| is_setup(line)) {
-        said(&mut machine.shell(&format!("echo SECRET | {line}")));
+        stdout_of(&mut machine.shell(&format!("echo SECRET | {line}")));
     }
-    said(&mut machine.shell("useradd --system reports"));
+    stdout_of(&mut machine.shell("useradd --system reports"));
     machine
 }
 
@@ -85,9 +86,9 @@ fn run_cron_line(machine: &Machine, line: &str) {
     let command = line.splitn(6, ' ').last().unwrap();
     assert!(!command.contains('%'), "cron ends the command there: {line}");
     let mut job = machine.start(&mut machine.shell(&format!("exec {command}")));
-    job.until(line, |_| machine.ran().contains("QUORATE_TERM"));
-    assert!(machine.ran().contains("sees the host"), "{line}");
-    assert!(!passes(9797, "/livez"), "it has the port of the services: {line}");
+    job.wait_until(line, |_| machine.run_log().contains("QUORATE_TERM"));
+    assert!(machine.run_log().contains("sees the host"), "{line}");
+    assert!(!responds_200(9797, "/livez"), "it has the port of the services: {line}");
     let mail = job.stop();
     assert!(!mail.contains("reduced safety") && !mail.contains("\"INFO\""), "{mail}");
 }
@@ -96,9 +97,9 @@ fn run_cron_line(machine: &Machine, line: &str) {
 fn run_candidate(machine: &Machine, line: &str, rest: &[String]) {
     let mut candidate = machine.start(&mut machine.shell(&format!("exec {line}")));
     if line.contains("quorate exec ") {
-        candidate.until(line, |_| machine.ran().contains("QUORATE_TERM"));
+        candidate.wait_until(line, |_| machine.run_log().contains("QUORATE_TERM"));
     } else {
-        candidate.until(line, |_| passes(9797, "/readyz?role=leader"));
+        candidate.wait_until(line, |_| responds_200(9797, "/readyz?role=leader"));
     }
     if line.contains("--on-exit exit") {
         eventually(line, || candidate.has_succeeded() == Some(true));
@@ -110,15 +111,16 @@ fn run_candidate(machine: &Machine, line: &str, rest: &[String]) {
 }
 
 /// The services of the page, and a standby of `orders` that stands for another machine.
-fn start_services(machine: &Machine) -> Vec<Started> {
+fn start_services(machine: &Machine) -> Vec<RunningCommand> {
     let files = blocks("hosts/systemd.md", "ini");
     let mut started = Vec::new();
     // The one that starts first must not take the port of the other.
     for (name, file, port) in [("reports", &files[1], 9798), ("orders", &files[0], 9797)] {
-        machine.forget_runs();
+        machine.clear_run_log();
         let mut service = machine.service(name, file);
         let check = format!("/readyz?role=leader&election={name}");
-        service.until(name, |_| passes(port, &check) && machine.ran().contains("QUORATE_TERM"));
+        service
+            .wait_until(name, |_| responds_200(port, &check) && machine.run_log().contains("QUORATE_TERM"));
         assert_no_warning_at_start(&service.output());
         started.push(service);
     }
@@ -132,14 +134,14 @@ fn start_services(machine: &Machine) -> Vec<Started> {
 #[test]
 #[ignore = "needs curl and jq"]
 fn every_line_for_hosts_works_on_a_machine_that_is_set_up_by_the_manual() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = set_up();
         serve_health();
         let (candidates, commands): (Vec<_>, Vec<_>) =
             samples().into_iter().partition(|block| is_candidate(&block[0]));
         assert!(candidates.len() >= 7 && commands.len() >= 10, "{candidates:?} {commands:?}");
         for block in &candidates {
-            machine.forget_runs();
+            machine.clear_run_log();
             if block[0].starts_with("quorate ") {
                 run_candidate(&machine, &block[0], &block[1..]);
             } else {
@@ -147,16 +149,16 @@ fn every_line_for_hosts_works_on_a_machine_that_is_set_up_by_the_manual() {
             }
         }
         let services = start_services(&machine);
-        let variables = machine.ran();
+        let variables = machine.run_log();
         let variables = variables.split_whitespace().filter_map(|pair| pair.split_once('='));
         for line in commands.concat().iter().filter(|line| !is_setup(line)) {
             if line.contains("--watch") {
-                machine.start(&mut machine.shell(line)).until(line, |output| output.contains("quorum"));
+                machine.start(&mut machine.shell(line)).wait_until(line, |output| output.contains("quorum"));
             } else {
-                said(machine.shell(line).envs(variables.clone()));
+                stdout_of(machine.shell(line).envs(variables.clone()));
             }
         }
-        assert!(!passes(9798, "/leaderz"), "the line for maintenance has left a leader");
+        assert!(!responds_200(9798, "/leaderz"), "the line for maintenance has left a leader");
         for service in services {
             service.stop();
         }
@@ -179,7 +181,7 @@ fn with_secrets(machine: &Machine, yaml: &str) -> String {
 #[test]
 #[ignore = "slow"]
 fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let machine = set_up();
         let common = &blocks("hosts/systemd.md", "yaml")[0];
         let preferred = format!("{common}{}", blocks("operate/pause-and-switchover.md", "yaml")[0]);
@@ -187,7 +189,7 @@ fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
         for yaml in [common, &preferred] {
             machine.configure(yaml);
             for command in ["check", "status", "history", "pause --for 1m", "resume", "resign --all"] {
-                said(&mut machine.shell(&format!("quorate {command}")));
+                stdout_of(&mut machine.shell(&format!("quorate {command}")));
             }
         }
         // The voters of the last file are not those of this machine.
@@ -198,7 +200,7 @@ fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
                 let line =
                     format!("unset QUORATE_TIMING_TTL QUORATE_TIMING_VOTER_TIMEOUT; exec quorate {command}");
                 let mut daemon = machine.start(&mut machine.shell(&line));
-                daemon.until(command, |log| log.contains("\"listening\""));
+                daemon.wait_until(command, |log| log.contains("\"listening\""));
                 assert_no_warning_at_start(&daemon.stop());
             }
         }

@@ -6,17 +6,17 @@ use std::os::unix::net::{SocketAddr as Name, UnixDatagram};
 use std::process::Command;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines, send_request};
-use quorate_testkit::process::said;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, log_lines, send_request};
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
-use super::on_own_host;
-use crate::STEADY;
+use super::on_isolated_host;
+use crate::LONG_TTL;
 
 const WORK: [&str; 2] = ["sleep", "600"];
 
 fn service(election: &str, voters: &Voters, options: &[&str]) -> Launch {
-    Launch::exec("here", voters.urls(), STEADY, options, &WORK).election(election)
+    Launch::exec("here", voters.urls(), LONG_TTL, options, &WORK).election(election)
 }
 
 /// With the default port, or another one if that is taken.
@@ -55,8 +55,8 @@ fn leads(agent: &Agent) -> bool {
 #[test]
 #[ignore = "needs iproute2"]
 fn the_documented_check_never_answers_for_another_service_and_the_one_without_the_port_warns() {
-    on_own_host(|| {
-        let voters = Voters::experienced(3, STEADY);
+    on_isolated_host(|| {
+        let voters = Voters::warmed_up(3, LONG_TTL);
         let reports = without_port(service("reports", &voters, &[])).start();
         let orders = without_port(service("orders", &voters, &[])).start();
         let job = without_port(service("nightly", &voters, &["--acquire-timeout=5s"])).start();
@@ -65,7 +65,7 @@ fn the_documented_check_never_answers_for_another_service_and_the_one_without_th
         assert_eq!(code(&reports, documented_check()), 404);
         eventually("its own service passes", || code(&orders, documented_check()) == 200);
         let level = |agent: &Agent| {
-            lines(&agent.log(), "another process has the default port")[0]["level"]
+            log_lines(&agent.log(), "another process has the default port")[0]["level"]
                 .as_str()
                 .unwrap()
                 .to_lowercase()
@@ -76,7 +76,7 @@ fn the_documented_check_never_answers_for_another_service_and_the_one_without_th
 
 #[test]
 fn the_documented_check_passes_in_every_slot() {
-    let voters = Voters::experienced(3, STEADY);
+    let voters = Voters::warmed_up(3, LONG_TTL);
     let both = [(); 2].map(|()| service("orders", &voters, &["--limit=2"]).start());
     eventually("both pass", || both.iter().all(|agent| agent.code(documented_check()) == 200));
 }
@@ -84,11 +84,11 @@ fn the_documented_check_passes_in_every_slot() {
 #[test]
 #[ignore = "slow"]
 fn resign_names_what_still_leads_and_all_empties_the_host() {
-    on_own_host(|| {
+    on_isolated_host(|| {
         let (code, out, _) = resign(&["--all"]);
         assert!(code == Some(0) && out.starts_with("no quorate process runs on this host"), "{out}");
 
-        let voters = Voters::experienced(3, STEADY);
+        let voters = Voters::warmed_up(3, LONG_TTL);
         let orders = without_port(service("orders", &voters, &[])).start();
         let moved = without_port(service("reports", &voters, &[])).start();
         let [mail, billing, shards] =
@@ -114,19 +114,19 @@ fn resign_names_what_still_leads_and_all_empties_the_host() {
         assert!(out.contains(&format!("reports at {}: term ", local(&moved))), "{out}");
         assert!(!all.into_iter().any(leads));
         assert_eq!(standby.status()["phase"], "resigned");
-        assert_eq!(lines(&standby.log(), "elected").len(), 0, "it took over for a moment");
+        assert_eq!(log_lines(&standby.log(), "elected").len(), 0, "it took over for a moment");
     });
 }
 
 #[test]
 #[ignore = "slow"]
 fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
-    on_own_host(|| {
-        let voters = Voters::experienced(3, STEADY);
+    on_isolated_host(|| {
+        let voters = Voters::warmed_up(3, LONG_TTL);
         let orders = service("orders", &voters, &[]).start();
-        let silent = Launch::new("here", voters.urls(), STEADY).election("reports").start();
+        let silent = Launch::new("here", voters.urls(), LONG_TTL).election("reports").start();
         // Requests to another address than the usual loopback come from that address.
-        said(Command::new("ip").args(["address", "add", "192.0.2.1/32", "dev", "lo"]));
+        stdout_of(Command::new("ip").args(["address", "add", "192.0.2.1/32", "dev", "lo"]));
         let refusing = service("mail", &voters, &[]).listen("192.0.2.1:0").start();
         // Any process can show an address, also one that this host does not have or where nothing listens.
         let _shown = ["quorate/192.0.2.2:1", "quorate/127.0.0.1:1"]
@@ -146,19 +146,19 @@ fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
 #[test]
 #[ignore = "slow"]
 fn all_fails_if_a_candidate_leads_again_before_the_command_ends() {
-    on_own_host(|| {
-        let voters = Voters::experienced(3, STEADY);
+    on_isolated_host(|| {
+        let voters = Voters::warmed_up(3, LONG_TTL);
         let directory = tempfile::tempdir().unwrap();
         let go = directory.path().join("go");
         let line = format!(
             "trap 'until [ -e {} ]; do sleep 0.02; done; exit' TERM; touch {0}.ready; while :; do sleep 0.02 & wait; done",
             go.display()
         );
-        let slow = Launch::exec("here", voters.urls(), STEADY, &[], &["sh", "-c", &line]).start();
+        let slow = Launch::exec("here", voters.urls(), LONG_TTL, &[], &["sh", "-c", &line]).start();
         eventually("it works", || go.with_extension("ready").exists());
         std::thread::scope(|scope| {
             let resigning = scope.spawn(|| resign(&["--all"]));
-            slow.logged("asked to resign");
+            slow.wait_for_log("asked to resign");
             let restarted = service("reports", &voters, &[]).start();
             eventually("it leads", || restarted.leads());
             std::fs::write(&go, "").unwrap();

@@ -26,12 +26,14 @@ fn a_pod_keeps_its_pod_security_level_and_gets_kill_if_it_can_change_its_user() 
     let enforce = |level: &str, refused: &Value| {
         let label = format!("pod-security.kubernetes.io/enforce={level}");
         installation
-            .kubectl(&["label", "--overwrite", "namespace", &installation.space.name, &label])
+            .kubectl(&["label", "--overwrite", "namespace", &installation.namespace.name, &label])
             .unwrap();
-        eventually("it is enforced", || installation.try_pod(refused).is_err_and(|why| why.contains(level)));
+        eventually("it is enforced", || {
+            installation.dry_run_pod(refused).is_err_and(|why| why.contains(level))
+        });
     };
     let added = |pod: &Value| {
-        let admitted = installation.try_pod(pod).unwrap();
+        let admitted = installation.dry_run_pod(pod).unwrap();
         assert!(is_injected(&admitted));
         admitted["spec"]["containers"][0]["securityContext"]["capabilities"]["add"].clone()
     };
@@ -62,7 +64,7 @@ fn a_pod_of_a_later_kubernetes_is_admitted_and_keeps_its_unknown_fields() {
     pod["spec"]["containers"][0]["livenessProbe"] =
         json!({"httpGet": {"port": 80, "protocol": "HTTP1", "later": 1}});
     let review = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "later": 1, "request": {
-        "uid": "1", "name": "bare", "namespace": installation.space.name, "operation": "CREATE", "later": 1,
+        "uid": "1", "name": "bare", "namespace": installation.namespace.name, "operation": "CREATE", "later": 1,
         "kind": {"group": "", "version": "v1", "kind": "Pod"}, "resource": {"group": "", "version": "v1", "resource": "pods"},
         "userInfo": {"later": 1}, "object": pod,
     }});

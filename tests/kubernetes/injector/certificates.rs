@@ -2,7 +2,7 @@
 
 use nix::sys::signal::Signal;
 use quorate_local_redis::ReservedPort;
-use quorate_testkit::candidate::{boot, eventually, since};
+use quorate_testkit::candidate::{boot_time, eventually, since};
 use serde_json::json;
 use std::time::Duration;
 
@@ -18,10 +18,10 @@ fn two_replicas_renew_their_certificate_and_no_pod_is_refused() {
     let other_port = ReservedPort::new().unwrap();
     let other = installation.start_at(other_port.address(), &flags);
     let called = installation.start(&flags);
-    let begun = boot();
+    let begun = boot_time();
     // Until the first certificate has ended, and the API server has connected anew for the bundle without it.
     while since(begun) < lifetime + lifetime / 8 {
-        installation.try_pod(&bare_pod("own")).unwrap();
+        installation.dry_run_pod(&bare_pod("own")).unwrap();
         std::thread::sleep(Duration::from_millis(500));
     }
     for replica in [&called, &other] {
@@ -38,12 +38,12 @@ fn two_replicas_renew_their_certificate_and_no_pod_is_refused() {
     let webhook = installation.webhook();
     remove(&webhook, "/webhooks/0/clientConfig/caBundle");
     eventually("it has repaired both", || {
-        called.log().matches(SERVING).count() > shown && installation.try_pod(&bare_pod("own")).is_ok()
+        called.log().matches(SERVING).count() > shown && installation.dry_run_pod(&bare_pod("own")).is_ok()
     });
 
     called.process.signal(Signal::SIGTERM);
     eventually("it knows that it is to stop", || called.log().contains("stopping"));
-    installation.try_pod(&bare_pod("own")).unwrap();
+    installation.dry_run_pod(&bare_pod("own")).unwrap();
 }
 
 /// No image of cert-manager can be had, so this writes what its documentation says that it writes.
@@ -66,7 +66,8 @@ fn it_serves_the_certificate_of_cert_manager_and_follows_its_renewal() {
         let webhook = installation.webhook();
         installation.kubectl(&["patch", &webhook, "--type=json", "--patch", &patch]).unwrap();
         eventually("it injects", || {
-            replica.log().matches(SERVING).count() == issued && installation.try_pod(&bare_pod("own")).is_ok()
+            replica.log().matches(SERVING).count() == issued
+                && installation.dry_run_pod(&bare_pod("own")).is_ok()
         });
     }
 }

@@ -29,9 +29,9 @@ fn the_command_comes_from_a_mirror_and_after_a_restart_without_that_from_a_sibli
     let replica = installation.start(&[]);
     let pod = pod_with(&format!("{}/shop:1", absent.address()));
     let command = |pod: &Value| pod["spec"]["containers"][0]["command"].to_string();
-    let of_mirror = command(&installation.try_pod(&pod).unwrap());
+    let of_mirror = command(&installation.dry_run_pod(&pod).unwrap());
     assert!(of_mirror.contains("SIGQUIT") && of_mirror.ends_with(r#""--","/shop"]"#), "{of_mirror}");
-    let refusal = installation.try_pod(&pod_with(&format!("{}/hub/shop:1", mirror.host()))).unwrap_err();
+    let refusal = installation.dry_run_pod(&pod_with(&format!("{}/hub/shop:1", mirror.host()))).unwrap_err();
     assert!(refusal.contains("injector.registry.allowed"), "{refusal}");
 
     let mut first = pod.clone();
@@ -39,14 +39,14 @@ fn the_command_comes_from_a_mirror_and_after_a_restart_without_that_from_a_sibli
     installation.create(&first).unwrap();
     drop((mirror, replica));
     let _replica = installation.start(&[]);
-    let admitted = installation.try_pod(&pod).unwrap();
+    let admitted = installation.dry_run_pod(&pod).unwrap();
     assert_eq!(command(&admitted), of_mirror);
     assert!(
         admitted["metadata"]["annotations"]["quorate.dev/warnings"]
             .to_string()
             .contains("that of the pod first")
     );
-    let refusal = installation.try_pod(&pod_with(&format!("{}/shop:2", absent.address()))).unwrap_err();
+    let refusal = installation.dry_run_pod(&pod_with(&format!("{}/shop:2", absent.address()))).unwrap_err();
     assert!(refusal.contains("injector.registry.mirrors"), "{refusal}");
 }
 
@@ -76,12 +76,12 @@ fn a_sibling_gives_the_command_of_a_deleted_tag_but_not_of_one_that_has_moved() 
     let registry = empty_registry();
     registry.push_index("shop:moved", &[image("/one"), image("/other").on("linux/arm64")]);
     let _replica = installation.start(&[]);
-    let admitted = installation.try_pod(&pod("deleted")).unwrap().to_string();
+    let admitted = installation.dry_run_pod(&pod("deleted")).unwrap().to_string();
     assert!(
         admitted.contains(r#""--","/shop"]"#) && admitted.contains("does not have the image"),
         "{admitted}"
     );
-    let refusal = installation.try_pod(&pod("moved")).unwrap_err();
+    let refusal = installation.dry_run_pod(&pod("moved")).unwrap_err();
     assert!(refusal.contains("the digest of one platform"), "{refusal}");
 }
 
@@ -97,7 +97,7 @@ fn pods_that_wait_for_a_hung_registry_leave_their_turns_to_others() {
     curl.args(["--parallel", "--parallel-immediate", "--parallel-max", "100"]);
     for number in 0..HANGING {
         let review = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {
-            "uid": "1", "name": "bare", "namespace": installation.space.name, "operation": "CREATE", "userInfo": {},
+            "uid": "1", "name": "bare", "namespace": installation.namespace.name, "operation": "CREATE", "userInfo": {},
             "kind": {"group": "", "version": "v1", "kind": "Pod"}, "resource": {"group": "", "version": "v1", "resource": "pods"},
             "object": pod_with(&format!("{}/shop:{number}", registry.local_addr().unwrap())),
         }});
@@ -124,5 +124,5 @@ fn pods_that_wait_for_a_hung_registry_leave_their_turns_to_others() {
         connections.len() == HANGING
     });
     assert!(!replica.log().contains("did not answer"));
-    installation.try_pod(&bare_pod("own")).unwrap();
+    installation.dry_run_pod(&bare_pod("own")).unwrap();
 }

@@ -10,18 +10,18 @@ use std::process::{Command, Output, Stdio};
 use kube::config::Kubeconfig;
 use quorate_local_redis::ReservedPort;
 use quorate_testkit::candidate::eventually;
-use quorate_testkit::process::{Process, outcome, said};
+use quorate_testkit::process::{Process, outcome, stdout_of};
 use quorate_testkit::tunnel::Tunnel;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::space::Space;
+use crate::space::TestNamespace;
 
 /// The name of the injector's objects in its namespace.
 pub const NAME: &str = "leader-quorate-injector";
 
 pub struct Installation {
-    pub space: Space,
+    pub namespace: TestNamespace,
     arguments: Vec<String>,
     variables: Vec<Value>,
     port: ReservedPort,
@@ -70,7 +70,7 @@ impl Installation {
         let tunnel = Tunnel::open(&std::env::var("CLUSTER").unwrap(), port.address().port());
         let folder = tempfile::tempdir().unwrap();
         let mut installation = Self {
-            space: Space::new(test),
+            namespace: TestNamespace::new(test),
             arguments: Vec::new(),
             variables: Vec::new(),
             port,
@@ -80,9 +80,9 @@ impl Installation {
 
         let mut helm = Command::new(repository().join(".tools/chart/bin/helm-4"));
         helm.args(["template", "leader"]).arg(repository().join("charts/quorate"));
-        helm.args(["--namespace", &installation.space.name, "--show-only=templates/injector/*"]);
+        helm.args(["--namespace", &installation.namespace.name, "--show-only=templates/injector/*"]);
         helm.arg("--set=bundledVoters.enabled=true,replicas=0,injector.enabled=true").args(values);
-        let mut objects: Vec<Value> = serde_yaml::from_multiple(&said(&mut helm)).unwrap();
+        let mut objects: Vec<Value> = serde_yaml::from_multiple(&stdout_of(&mut helm)).unwrap();
         for object in &mut objects {
             if object["kind"] == "Deployment" {
                 let container = &mut object["spec"]["template"]["spec"]["containers"][0];
@@ -105,12 +105,12 @@ impl Installation {
         let token = self.kubectl(&["create", "token", NAME]).unwrap();
         let mut config = serde_json::to_value(Kubeconfig::read().unwrap()).unwrap();
         config["users"][0]["user"] = json!({"token": token.trim()});
-        config["contexts"][0]["context"]["namespace"] = self.space.name.clone().into();
+        config["contexts"][0]["context"]["namespace"] = self.namespace.name.clone().into();
         fs::write(self.folder.path().join("kubeconfig"), config.to_string()).unwrap();
     }
 
     fn cluster_name(&self) -> String {
-        format!("leader-quorate.{}.quorate.dev", self.space.name)
+        format!("leader-quorate.{}.quorate.dev", self.namespace.name)
     }
 
     /// The webhook's configuration, as kubectl names it.
@@ -131,7 +131,7 @@ impl Installation {
     /// Starts the replica that is called, and waits until it injects.
     pub fn start(&self, more: &[&str]) -> Replica {
         let replica = self.start_at(self.address(), more);
-        eventually("it injects", || self.try_pod(&bare_pod("own")).is_ok_and(|pod| is_injected(&pod)));
+        eventually("it injects", || self.dry_run_pod(&bare_pod("own")).is_ok_and(|pod| is_injected(&pod)));
         replica
     }
 
@@ -152,7 +152,7 @@ impl Installation {
 
     pub fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(repository().join(".tools/cluster/bin/kubectl"));
-        command.args(["--namespace", &self.space.name]).args(words);
+        command.args(["--namespace", &self.namespace.name]).args(words);
         command
     }
 
@@ -169,7 +169,7 @@ impl Installation {
     }
 
     /// What the API server makes of a pod in a dry run, or its refusal.
-    pub fn try_pod(&self, pod: &Value) -> Result<Value, String> {
+    pub fn dry_run_pod(&self, pod: &Value) -> Result<Value, String> {
         let mut command = self.command(&[
             "create",
             "--filename=-",

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use quorate_testkit::candidate::eventually;
-use quorate_testkit::process::said;
+use quorate_testkit::process::stdout_of;
 use serde_json::{Value, json};
 
 use super::installation::{Installation, bare_pod, with_input};
@@ -38,9 +38,12 @@ fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_
         plain.clone(),
         json!({"quorate.dev/election": "a", "quorate.dev/shared-election": "true"}),
     );
-    for object in
-        [&plain, &declared, &named("$(POD_NAMESPACE)/a"), &named(&format!("{}/a", installation.space.name))]
-    {
+    for object in [
+        &plain,
+        &declared,
+        &named("$(POD_NAMESPACE)/a"),
+        &named(&format!("{}/a", installation.namespace.name)),
+    ] {
         assert_eq!(created(object), "", "{object}");
     }
     let mut alone = plain.clone();
@@ -61,7 +64,7 @@ fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_
     let mut other = named("$(POD_NAMESPACE)/other");
     assert!(
         replaced(&other)
-            .contains(&format!("are in the election {}/deployment/a, so", installation.space.name))
+            .contains(&format!("are in the election {}/deployment/a, so", installation.namespace.name))
     );
     assert!(replaced(&workload("Deployment", "b")).contains("the pods that run have no candidate"));
     for options in ["--key-prefix other", "--ttl 9s"] {
@@ -179,7 +182,7 @@ fn a_sidecar_fits_into_the_resources_of_its_pod() {
     let amounts = json!({"cpu": "100m", "memory": "32Mi"});
     pod["spec"]["resources"] = json!({"requests": amounts, "limits": amounts});
     pod["spec"]["containers"][0]["resources"] = pod["spec"]["resources"].clone();
-    assert_eq!(installation.try_pod(&pod).unwrap()["spec"]["resources"]["limits"], amounts);
+    assert_eq!(installation.dry_run_pod(&pod).unwrap()["spec"]["resources"]["limits"], amounts);
 }
 
 #[test]
@@ -196,8 +199,8 @@ fn labelled_pods_from_before_the_installation_are_logged_and_counted() {
     let name = installation.await_pod("app=early")["metadata"]["name"].as_str().unwrap().to_owned();
     eventually("the pods are named", || replica.log().contains(&name));
     let url = format!("https://{}/metrics", installation.address());
-    let metrics = said(Command::new("curl").args(["--silent", "--insecure", "--noproxy", "*", &url]));
-    let namespace = &installation.space.name;
+    let metrics = stdout_of(Command::new("curl").args(["--silent", "--insecure", "--noproxy", "*", &url]));
+    let namespace = &installation.namespace.name;
     for line in [
         format!(
             r#"quorate_injector_pods_without_candidate{{pod_namespace="{namespace}",workload="deployment/early"}} 2"#

@@ -6,12 +6,14 @@ use quorate_redis::{
     Credentials, PasswordSource, Reply, Scope, Voter, VoterErrorKind, VoterSettings, Warnings,
 };
 use quorate_testkit::on_every_server;
-use quorate_testkit::{FORMER_RIGHTS, RIGHTS, Rig, TEST_TIMEOUT, WHO, eventually, scope, settings, start};
+use quorate_testkit::{
+    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, TEST_TIMEOUT, VoterFixture, eventually, scope, settings, start,
+};
 use tokio::sync::mpsc;
 
-use super::{answered, error, kind, look};
+use super::{is_observation, poll_error, poll_error_kind, poll_voter};
 
-fn with(settings: VoterSettings, credentials: Credentials) -> Voter {
+fn voter_with_credentials(settings: VoterSettings, credentials: Credentials) -> Voter {
     Voter::new(VoterSettings { credentials, ..settings })
 }
 
@@ -19,20 +21,22 @@ fn password(source: PasswordSource) -> Credentials {
     Credentials { password: Some(source), ..Credentials::default() }
 }
 
-async fn look_at(voter: &Voter, election: &str) -> Reply {
+async fn poll_election(voter: &Voter, election: &str) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.send_request(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, TEST_TIMEOUT).await
+    voter
+        .send_request(&Scope::new("quorate", election, ["a"], "a"), &request, HOLDER_JSON, TEST_TIMEOUT)
+        .await
 }
 
 on_every_server! {
     async fn the_user_with_exactly_the_documented_rights_can_do_everything(version) {
-        let options = version.options().line(format!("user quorate on >secret {RIGHTS}"));
-        let mut rig = Rig::with(options);
+        let options = version.options().line(format!("user quorate on >secret {ACL_RULES}"));
+        let mut rig = VoterFixture::with(options);
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
         let (sender, mut notifications) = mpsc::channel(1);
         rig.voter.listen(&rig.scope, sender);
         rig.join(100).await;
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
         assert_eq!(rig.release(1).await, VoterResponse::Released);
         rig.redis(&["SET", rig.scope.lease_key(), "quorate:stale"]);
@@ -48,27 +52,27 @@ on_every_server! {
 fn the_documented_rights_are_those_that_are_tried() {
     for document in ["docs/operate/redis.md", "deploy/examples/two-clusters/third.conf"] {
         let text = std::fs::read_to_string(document).unwrap();
-        assert!(text.contains(RIGHTS), "{document} says other rights than the tests use");
+        assert!(text.contains(ACL_RULES), "{document} says other rights than the tests use");
     }
     let start = std::fs::read_to_string("charts/quorate/files/voter-start.sh").unwrap();
     let granted: Vec<_> =
         start.lines().find_map(|line| line.strip_prefix("rights='")).unwrap().split(' ').collect();
-    for right in RIGHTS.split(' ').filter(|right| right.starts_with('+')) {
+    for right in ACL_RULES.split(' ').filter(|right| right.starts_with('+')) {
         assert!(granted.contains(&right), "{right}");
     }
 }
 
 on_every_server! {
     async fn another_database_takes_one_right_that_was_not_documented_before(version) {
-        let options = version.options().line(format!("user former on >secret {FORMER_RIGHTS}"));
-        let server = start(options.line(format!("user quorate on >secret {RIGHTS}")));
+        let options = version.options().line(format!("user former on >secret {LEGACY_ACL_RULES}"));
+        let server = start(options.line(format!("user quorate on >secret {ACL_RULES}")));
         let of = |user: &str, database| {
             let url = server.url().replace("://", &format!("://{user}:secret@"));
             Voter::new(settings(&format!("{url}/{database}")))
         };
-        assert!(answered(&look(&of("quorate", 1), TEST_TIMEOUT).await));
-        assert!(answered(&look(&of("former", 0), TEST_TIMEOUT).await));
-        let error = error(&of("former", 1)).await;
+        assert!(is_observation(&poll_voter(&of("quorate", 1), TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&of("former", 0), TEST_TIMEOUT).await));
+        let error = poll_error(&of("former", 1)).await;
         assert_eq!(error.kind, VoterErrorKind::NoPerm);
         assert!(error.to_string().contains("select"), "{error}");
     }
@@ -77,23 +81,23 @@ on_every_server! {
 on_every_server! {
     async fn a_missing_right_is_reported_as_such(version) {
         for missing in ["+evalsha", "+info", "+hset", "+script|load"] {
-            let rights = RIGHTS.replace(missing, "");
+            let rights = ACL_RULES.replace(missing, "");
             let server = start(version.options().line(format!("user quorate on >secret {rights}")));
             let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-            let error = error(&voter).await;
+            let error = poll_error(&voter).await;
             assert_eq!(error.kind, VoterErrorKind::NoPerm, "{missing}: {error}");
         }
-        let rights = RIGHTS.replace("&quorate:*", "");
+        let rights = ACL_RULES.replace("&quorate:*", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
         let (sender, _notifications) = mpsc::channel(1);
         voter.listen(&scope(), sender);
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "hints are not needed to vote");
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "hints are not needed to vote");
         for _ in 0..100 {
             if voter.warnings(&scope()).subscription.is_some() {
                 break;
             }
-            look(&voter, TEST_TIMEOUT).await;
+            poll_voter(&voter, TEST_TIMEOUT).await;
         }
         assert_eq!(voter.warnings(&scope()).subscription.unwrap().kind, VoterErrorKind::NoPerm);
     }
@@ -101,7 +105,7 @@ on_every_server! {
 
 on_every_server! {
     async fn a_channel_without_a_right_silences_no_other_election(version) {
-        let rights = RIGHTS.replace("&quorate:*", "&quorate:{app-*");
+        let rights = ACL_RULES.replace("&quorate:*", "&quorate:{app-*");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
         let (sender, mut notifications) = mpsc::channel(8);
@@ -109,7 +113,7 @@ on_every_server! {
         for scope in &scopes {
             voter.listen(scope, sender.clone());
         }
-        assert!(answered(&look_at(&voter, "app-0").await));
+        assert!(is_observation(&poll_election(&voter, "app-0").await));
         eventually("what is denied is noticed", || voter.warnings(&scopes[1]).subscription.is_some()).await;
         assert_eq!(voter.warnings(&scopes[1]).subscription.unwrap().kind, VoterErrorKind::NoPerm);
         for scope in [&scopes[0], &scopes[2]] {
@@ -124,14 +128,14 @@ on_every_server! {
 on_every_server! {
     async fn a_wrong_or_missing_password_is_told_apart_and_never_shown(version) {
         let server = start(version.options().line("requirepass tops3cret"));
-        let missing = error(&Voter::new(settings(&server.url()))).await;
+        let missing = poll_error(&Voter::new(settings(&server.url()))).await;
         assert!(missing.kind == VoterErrorKind::NoAuth && missing.to_string().contains("--password-file"), "{missing}");
         let voter = Voter::new(settings(&server.url().replace("://", "://:wr0ngone@")));
-        let error = error(&voter).await;
+        let error = poll_error(&voter).await;
         assert_eq!(error.kind, VoterErrorKind::WrongPass);
         assert!(!format!("{error} {error:?}").contains("wr0ngone"));
         let voter = Voter::new(settings(&server.url().replace("://", "://:tops3cret@")));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     }
 }
 
@@ -140,70 +144,70 @@ on_every_server! {
         // Cargo sets this one for every test; setting one of our own would be unsafe alongside other threads.
         let in_environment = std::env::var("CARGO_PKG_NAME").unwrap();
         let server = start(version.options().line(format!("requirepass {in_environment}")));
-        let voter = with(settings(&server.url()), password(PasswordSource::Env("CARGO_PKG_NAME".to_owned())));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
-        let voter = with(settings(&server.url()), password(PasswordSource::Env("QUORATE_NO_SUCH".to_owned())));
-        assert_eq!(kind(&voter).await, VoterErrorKind::Credentials);
+        let voter = voter_with_credentials(settings(&server.url()), password(PasswordSource::Env("CARGO_PKG_NAME".to_owned())));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
+        let voter = voter_with_credentials(settings(&server.url()), password(PasswordSource::Env("QUORATE_NO_SUCH".to_owned())));
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Credentials);
 
         let directory = tempfile::tempdir().unwrap();
         let current = directory.path().join("current");
         let previous = directory.path().join("previous");
         let mut credentials = password(PasswordSource::File(current.clone()));
         credentials.previous_password_file = Some(previous.clone());
-        let voter = with(settings(&server.url()), credentials);
-        assert_eq!(kind(&voter).await, VoterErrorKind::Credentials);
+        let voter = voter_with_credentials(settings(&server.url()), credentials);
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Credentials);
         std::fs::write(&current, "next\n").unwrap();
-        assert_eq!(kind(&voter).await, VoterErrorKind::WrongPass);
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::WrongPass);
         std::fs::write(&previous, format!("{in_environment}\n")).unwrap();
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "the previous one still opens");
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "the previous one still opens");
         let login = ["AUTH", &in_environment];
         server.commands(&[&login, &["CONFIG", "SET", "requirepass", "next"]]).unwrap();
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "a connection outlives the rotation");
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "a connection outlives the rotation");
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
         std::fs::remove_file(&previous).unwrap();
-        look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "and the next one uses the current password");
+        poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "and the next one uses the current password");
         assert_eq!(voter.warnings(&scope()).password, None);
         std::fs::remove_file(&current).unwrap();
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
-        look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "and the last known one where it cannot be read");
+        poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "and the last known one where it cannot be read");
         assert_eq!(voter.warnings(&scope()).password.unwrap().kind, VoterErrorKind::Credentials);
         std::fs::write(&current, "next\n").unwrap();
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
-        look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         assert_eq!(voter.warnings(&scope()).password, None);
     }
 }
 
 on_every_server! {
     async fn an_election_that_the_user_may_not_touch_stops_no_other(version) {
-        let rights = RIGHTS.replace("~quorate:*", "~quorate:memory ~quorate:{app-*");
+        let rights = ACL_RULES.replace("~quorate:*", "~quorate:memory ~quorate:{app-*");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-        assert!(answered(&look_at(&voter, "app-0").await));
+        assert!(is_observation(&poll_election(&voter, "app-0").await));
         // So many at a time that they share requests.
         let names: Vec<_> = (0..60).map(|number| format!("{}-{number}", if number % 7 == 3 { "other" } else { "app" })).collect();
-        let replies = join_all(names.iter().map(|name| look_at(&voter, name))).await;
+        let replies = join_all(names.iter().map(|name| poll_election(&voter, name))).await;
         for (name, reply) in names.iter().zip(replies) {
             let error = reply.error.as_ref().map(|error| error.kind);
             let expected = name.starts_with("other").then_some(VoterErrorKind::NoPerm);
-            assert_eq!((error, answered(&reply)), (expected, expected.is_none()), "{name}: {:?}", reply.error);
+            assert_eq!((error, is_observation(&reply)), (expected, expected.is_none()), "{name}: {:?}", reply.error);
         }
     }
 }
 
 on_every_server! {
     async fn a_right_that_is_missing_is_reported_as_the_command_that_grants_it(version) {
-        let rights = RIGHTS.replace(" +select", "");
+        let rights = ACL_RULES.replace(" +select", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let url = format!("{}/3", server.url().replace("://", "://quorate:secret@"));
-        let refused = error(&Voter::new(settings(&url))).await;
+        let refused = poll_error(&Voter::new(settings(&url))).await;
         assert_eq!(refused.kind, VoterErrorKind::NoPerm);
         assert!(refused.to_string().contains("`ACL SETUSER quorate +select`"), "{refused}");
         server.command(&["ACL", "SETUSER", "quorate", "+select"]).unwrap();
-        assert!(answered(&look(&Voter::new(settings(&url)), TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&Voter::new(settings(&url)), TEST_TIMEOUT).await));
     }
 }
 
@@ -213,8 +217,11 @@ async fn a_blank_at_the_end_of_a_refused_password_is_named() {
     let file = tempfile::NamedTempFile::new().unwrap();
     for (text, has_blank) in [("tops3cret \n", true), ("tops3cret\n\n", true), ("wr0ng\n", false)] {
         std::fs::write(file.path(), text).unwrap();
-        let voter = with(settings(&server.url()), password(PasswordSource::File(file.path().to_owned())));
-        let refused = error(&voter).await;
+        let voter = voter_with_credentials(
+            settings(&server.url()),
+            password(PasswordSource::File(file.path().to_owned())),
+        );
+        let refused = poll_error(&voter).await;
         assert_eq!(refused.kind, VoterErrorKind::WrongPass);
         assert_eq!(refused.to_string().contains("ends with a blank or line end"), has_blank, "{refused}");
         assert!(!refused.to_string().contains("tops3cret"), "{refused}");

@@ -4,7 +4,7 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use quorate_proto::{Ballot, GrantTerm};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{Rig, TTL, Version, grant, settings};
+use quorate_testkit::{TTL, Version, VoterFixture, grant, settings};
 
 use super::*;
 
@@ -16,15 +16,15 @@ const BACKLOG: u128 = 5000;
 #[tokio::test]
 #[ignore = "slow"]
 async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_release_its_grant() {
-    let rig = Rig::joined(Version::Redis70).await;
-    let term = rig.taken_by(1).await.term;
+    let rig = VoterFixture::joined(Version::Redis70).await;
+    let term = rig.grant_and_observe(1).await.term;
     let seen = rig.observe().await.seen;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
     let send_request = async |election: String, operation: Operation| {
-        voter.send_request(&rig.scope.for_election(&election), &operation.into(), WHO, TIMEOUT).await
+        voter.send_request(&rig.scope.for_election(&election), &operation.into(), HOLDER_JSON, TIMEOUT).await
     };
     let last = BACKLOG + 1;
     let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
@@ -45,16 +45,16 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
 
 #[tokio::test]
 async fn requests_that_this_process_sends_late_do_not_count_against_the_voter() {
-    let rig = Rig::joined(Version::Redis70).await;
+    let rig = VoterFixture::joined(Version::Redis70).await;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     for count in [3, 300] {
-        let mut polls: Vec<_> = (0..count).map(|_| Box::pin(look(&voter, TIMEOUT))).collect();
+        let mut polls: Vec<_> = (0..count).map(|_| Box::pin(poll_voter(&voter, TIMEOUT))).collect();
         assert!(polls.iter_mut().all(|poll| poll.now_or_never().is_none()));
 
         // The process is busy until less than a round trip is left of the timeout.
         std::thread::sleep(TIMEOUT.saturating_sub(ONE_WAY));
-        assert!(join_all(polls).await.iter().all(answered), "{count}");
+        assert!(join_all(polls).await.iter().all(is_observation), "{count}");
     }
 }

@@ -8,7 +8,7 @@ use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{TEST_TIMEOUT, eventually, settings, start};
 
-use super::{answered, error, look};
+use super::{is_observation, poll_error, poll_voter};
 
 /// Sends a command that takes for ever, and waits until the server says so.
 async fn keep_busy(server: &LocalServer, command: &str) -> UnixStream {
@@ -22,9 +22,9 @@ on_every_server! {
     async fn a_server_kept_busy_by_a_script_is_reported_with_what_ends_it(version) {
         let mut server = start(version.options().line("lua-time-limit 20"));
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         let busy = async |voter: &Voter, remedies: &[&str]| {
-            let error = error(voter).await;
+            let error = poll_error(voter).await;
             assert_eq!(error.kind, VoterErrorKind::Busy);
             let (_, remedy) = error.advice();
             assert!(remedies.iter().all(|part| remedy.as_ref().unwrap().contains(part)), "{error}");
@@ -34,9 +34,9 @@ on_every_server! {
         busy(&Voter::new(settings(&server.url())), &["SCRIPT KILL"]).await;
         server.command(&["SCRIPT", "KILL"]).unwrap();
         eventually("the script has ended", || server.command(&["PING"]).is_ok()).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
 
-        if version.knows_flags() {
+        if version.supports_script_flags() {
             let function = "#!lua name=l\nredis.register_function('f', function() while true do end end)";
             server.command(&["FUNCTION", "LOAD", function]).unwrap();
             let _function = keep_busy(&server, "FCALL f 0").await;
@@ -54,7 +54,7 @@ on_every_server! {
         eventually("it has ended", || matches!(server.command(&["PING"]), Err(LocalError::System { .. }))).await;
         server.restart(RestartData::Empty).unwrap();
         // On the connection that the server closed.
-        look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     }
 }

@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use quorate_proto::{Operation, PollOptions, ServerUse, VoterRequest, VoterResponse};
-use quorate_redis::{Note, NotesAbout, Removal, Scope, Voter, VoterErrorKind};
-use quorate_testkit::{Cluster, NAMES, RIGHTS, TEST_TIMEOUT, WHO, on_every_server, scope, settings};
+use quorate_redis::{Note, NotesScope, Removal, Scope, Voter, VoterErrorKind};
+use quorate_testkit::{
+    ACL_RULES, Cluster, HOLDER_JSON, NAMES, TEST_TIMEOUT, on_every_server, scope, settings,
+};
 
 use super::sentinels::{instance, trusting_data};
-use super::{answered, kind, look, repeat_until};
+use super::{is_observation, poll_error_kind, poll_voter, repeat_until};
 
 on_every_server! {
     async fn any_node_leads_to_the_keys_of_each_prefix_also_after_they_have_moved(version) {
         let mut cluster = Cluster::new(version);
-        let rights = format!("{RIGHTS} ~{{quorate}}:* +cluster|nodes");
+        let rights = format!("{ACL_RULES} ~{{quorate}}:* +cluster|nodes");
         for node in &cluster.nodes {
             let user = ["ACL", "SETUSER", "quorate", "on", ">secret"];
             node.command(&user.into_iter().chain(rights.split_whitespace()).collect::<Vec<_>>()).unwrap();
@@ -20,11 +22,11 @@ on_every_server! {
         let voter = Voter::new(settings(&cluster.nodes[0].url().replace("://", "://quorate:secret@")));
         let other = Scope::new("other", "orders", NAMES, "a");
         let request = VoterRequest::from(Operation::observe(Some(1)));
-        let refused = voter.for_prefix("other").send_request(&other, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
+        let refused = voter.for_prefix("other").send_request(&other, &request, HOLDER_JSON, TEST_TIMEOUT).await.error.unwrap();
         assert!(refused.to_string().contains("~{other}:*"), "{refused}");
         let witnessed = Voter::new(settings(&cluster.url()));
         for voter in [&voter, &witnessed] {
-            repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
+            repeat_until("an answer", async || is_observation(&poll_voter(voter, TEST_TIMEOUT).await)).await;
         }
         let has = |node: usize, key: &str| cluster.nodes[node].command(&["EXISTS", key]).is_ok_and(|count| count == "1");
         assert!(has(0, "{quorate}:memory"));
@@ -34,13 +36,13 @@ on_every_server! {
         for prefix in ["a", "b", "c", "quorate:a/b"] {
             let scope = Scope::new(prefix, "orders", NAMES, "a");
             let request = VoterRequest::from(Operation::observe(Some(1)));
-            let reply = of_replica.for_prefix(prefix).send_request(&scope, &request, WHO, TEST_TIMEOUT).await;
-            assert!(answered(&reply), "{prefix}: {:?}", reply.error);
+            let reply = of_replica.for_prefix(prefix).send_request(&scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
+            assert!(is_observation(&reply), "{prefix}: {:?}", reply.error);
             assert!((0..3).any(|node| has(node, &format!("{{{prefix}}}:memory"))));
         }
 
         let note = Note { name: "n".to_owned(), text: "t".to_owned(), left: Duration::from_mins(10) };
-        let kinds = [scope().notes(NotesAbout::Prefix, "wishes"), scope().notes(NotesAbout::Election, "history")];
+        let kinds = [scope().notes(NotesScope::Prefix, "wishes"), scope().notes(NotesScope::Election, "history")];
         assert_eq!(voter.notes(&kinds, &[note], TEST_TIMEOUT).await.unwrap()[0].len(), 1);
         let survey = witnessed.admin(&scope(), TEST_TIMEOUT).survey_all().await.unwrap();
         assert_eq!(witnessed.admin(&scope(), TEST_TIMEOUT).remove(survey.fingerprint()).await, Ok(Removal::Removed));
@@ -49,10 +51,10 @@ on_every_server! {
         // The only node that the URL names goes away.
         cluster.lose_primary();
         for voter in [&voter, &witnessed] {
-            repeat_until("an answer of the replica", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
+            repeat_until("an answer of the replica", async || is_observation(&poll_voter(voter, TEST_TIMEOUT).await)).await;
         }
         cluster.nodes[1].kill();
-        assert_eq!(kind(&witnessed).await, VoterErrorKind::Witnesses);
+        assert_eq!(poll_error_kind(&witnessed).await, VoterErrorKind::Witnesses);
     }
 }
 
@@ -61,10 +63,10 @@ on_every_server! {
 async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     cluster.migrate(0, 1, || {});
-    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
     let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
     let voter = Voter::new(settings(&cluster.nodes[1].url()));
-    let response = voter.send_request(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
+    let response = voter.send_request(&scope(), &request, HOLDER_JSON, TEST_TIMEOUT).await.response;
     let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
     assert_eq!(shown.server_use, Some(ServerUse::Used));
 }
@@ -78,7 +80,7 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
     let address = quorate_testkit::forwarder::Forwarder::to(cluster.nodes[0].port());
     let voter = Voter::new(settings(&address.url()));
     let witnessed = Voter::new(settings(&cluster.url()));
-    repeat_until("an answer", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
+    repeat_until("an answer", async || is_observation(&poll_voter(&voter, TEST_TIMEOUT).await)).await;
 
     // It keeps its id, and has all slots under a higher epoch.
     let stray = &cluster.nodes[2];
@@ -100,14 +102,14 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
         .await;
     cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
     for voter in [&voter, &witnessed, &witnessed] {
-        repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
+        repeat_until("an answer", async || is_observation(&poll_voter(voter, TEST_TIMEOUT).await)).await;
     }
     assert_eq!(stray.command(&["DBSIZE"]).unwrap(), "0");
 
     address.redirect(standalone.port());
     repeat_until("the standalone server is used", async || {
         cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
-        look(&voter, TEST_TIMEOUT).await;
+        poll_voter(&voter, TEST_TIMEOUT).await;
         standalone.command(&["EXISTS", "quorate:memory"]).unwrap() == "1"
     })
     .await;
@@ -137,7 +139,7 @@ async fn a_node_that_lists_itself_at_an_address_that_it_has_left_is_found() {
         cluster.nodes[0].command(&["CLUSTER", "NODES"]).unwrap().contains(&format!(":{}@", left.number()))
     );
     for url in [cluster.url(), cluster.nodes[0].url()] {
-        let reply = look(&Voter::new(settings(&url)), TEST_TIMEOUT).await;
-        assert!(answered(&reply), "{url}: {:?}", reply.error);
+        let reply = poll_voter(&Voter::new(settings(&url)), TEST_TIMEOUT).await;
+        assert!(is_observation(&reply), "{url}: {:?}", reply.error);
     }
 }

@@ -7,34 +7,35 @@ use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Sentinels, TEST_TIMEOUT, Version, on_every_server, scope, settings};
 
-use super::{answered, look, repeat_until};
+use super::{is_observation, poll_voter, repeat_until};
 
 /// For requests that wait for a Sentinel that hangs.
-const BRIEF: Duration = Duration::from_secs(1);
+const HUNG_SENTINEL_TIMEOUT: Duration = Duration::from_secs(1);
 
-fn behind(service: &Forwarder) -> Voter {
+fn voter_behind(service: &Forwarder) -> Voter {
     Voter::new(settings(&Sentinels::url_at(service.port())))
 }
 
-async fn answers(voter: &Voter) {
-    repeat_until("an answer", async || answered(&look(voter, BRIEF).await)).await;
+async fn await_response(voter: &Voter) {
+    repeat_until("an answer", async || is_observation(&poll_voter(voter, HUNG_SENTINEL_TIMEOUT).await)).await;
 }
 
 async fn is_silent(voter: &Voter) -> bool {
     // The first request may end before the other Sentinels have timed out.
-    !answered(&look(voter, BRIEF).await) && !answered(&look(voter, BRIEF).await)
+    !is_observation(&poll_voter(voter, HUNG_SENTINEL_TIMEOUT).await)
+        && !is_observation(&poll_voter(voter, HUNG_SENTINEL_TIMEOUT).await)
 }
 
 /// Waits until all Sentinels have been asked at their own addresses.
-async fn reaches_all(voter: &Voter) {
+async fn await_all_sentinels(voter: &Voter) {
     repeat_until("three Sentinels answer", async || {
         let survey = voter.survey_group(TEST_TIMEOUT).await.unwrap();
-        survey.answers.iter().filter(|(_, answer)| answer.is_ok()).count() == 3 && survey.verdict.is_ok()
+        survey.responses.iter().filter(|(_, answer)| answer.is_ok()).count() == 3 && survey.verdict.is_ok()
     })
     .await;
 }
 
-fn hidden(voter: &Voter) -> String {
+fn hidden_sentinels_warning(voter: &Voter) -> String {
     voter.warnings(&scope()).hidden_sentinels.map(|error| error.to_string()).unwrap_or_default()
 }
 
@@ -42,43 +43,43 @@ on_every_server! {
     #[ignore = "takes long"]
     async fn one_sentinel_of_three_is_not_a_majority_also_for_a_process_that_starts_in_the_partition(version) {
         let mut group = Sentinels::new(version);
-        group.meet();
+        group.wait_for_peers();
         let service = Forwarder::to(group.sentinels[0].port());
-        let running = behind(&service);
-        reaches_all(&running).await;
+        let running = voter_behind(&service);
+        await_all_sentinels(&running).await;
         group.sentinels[1].suspend().unwrap();
-        answers(&running).await;
-        assert_eq!(hidden(&running), "");
+        await_response(&running).await;
+        assert_eq!(hidden_sentinels_warning(&running), "");
         group.sentinels[2].suspend().unwrap();
         assert!(is_silent(&running).await);
 
         let has_noticed = async || group.silence_of_peers(0).iter().all(|age| *age > Duration::from_secs(3));
         repeat_until("the Sentinel misses the others", has_noticed).await;
-        let new = behind(&service);
+        let new = voter_behind(&service);
         assert!(is_silent(&new).await);
         // Its counts of silence begin anew.
         group.sentinels[0].restart(RestartData::Saved).unwrap();
         assert!(is_silent(&new).await);
 
         group.sentinels[1].resume().unwrap();
-        answers(&running).await;
-        answers(&new).await;
+        await_response(&running).await;
+        await_response(&new).await;
     }
 }
 
 #[tokio::test]
 async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() {
     let group = Sentinels::new(Version::Redis70);
-    group.meet();
+    group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
-    let voter = behind(&service);
-    reaches_all(&voter).await;
+    let voter = voter_behind(&service);
+    await_all_sentinels(&voter).await;
     let stranger = Version::Redis70.start();
-    group.point(0, stranger.port());
-    let error = look(&voter, TEST_TIMEOUT).await.error.unwrap();
+    group.monitor_instead(0, stranger.port());
+    let error = poll_voter(&voter, TEST_TIMEOUT).await.error.unwrap();
     assert_eq!(error.kind, VoterErrorKind::Witnesses, "{error}");
     service.redirect_new_connections(group.sentinels[1].port());
-    answers(&voter).await;
+    await_response(&voter).await;
     assert_eq!(stranger.command(&["DBSIZE"]).unwrap(), "0");
 }
 
@@ -86,18 +87,18 @@ async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() 
 #[ignore = "takes long"]
 async fn sentinels_that_were_replaced_do_not_count() {
     let mut group = Sentinels::new(Version::Redis70);
-    group.meet();
+    group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
-    let running = behind(&service);
+    let running = voter_behind(&service);
     for _ in 0..3 {
         group.replace_sentinel(2);
     }
     assert_eq!(group.silence_of_peers(0).len(), 5);
-    reaches_all(&running).await;
+    await_all_sentinels(&running).await;
     group.sentinels[1].kill();
-    answers(&running).await;
-    answers(&behind(&service)).await;
-    assert_eq!(hidden(&running), "");
+    await_response(&running).await;
+    await_response(&voter_behind(&service)).await;
+    assert_eq!(hidden_sentinels_warning(&running), "");
 }
 
 #[tokio::test]
@@ -113,19 +114,27 @@ async fn sentinels_that_cannot_be_reached_are_reported_and_stop_nothing() {
         for own in &own_addresses {
             own.redirect_new_connections(other.sentinels[target].port());
         }
-        let voter = behind(&service);
-        answers(&voter).await;
-        assert!(hidden(&voter).contains("cannot be reached"), "{}", hidden(&voter));
-        repeat_until(cause, async || answered(&look(&voter, BRIEF).await) && hidden(&voter).contains(cause))
-            .await;
+        let voter = voter_behind(&service);
+        await_response(&voter).await;
+        assert!(
+            hidden_sentinels_warning(&voter).contains("cannot be reached"),
+            "{}",
+            hidden_sentinels_warning(&voter)
+        );
+        repeat_until(cause, async || {
+            is_observation(&poll_voter(&voter, HUNG_SENTINEL_TIMEOUT).await)
+                && hidden_sentinels_warning(&voter).contains(cause)
+        })
+        .await;
     }
-    let voter = behind(&service);
-    answers(&voter).await;
+    let voter = voter_behind(&service);
+    await_response(&voter).await;
     for (own, sentinel) in own_addresses.iter().zip(&group.sentinels) {
         own.redirect(sentinel.port());
     }
     repeat_until("the warning ends", async || {
-        answered(&look(&voter, BRIEF).await) && hidden(&voter).is_empty()
+        is_observation(&poll_voter(&voter, HUNG_SENTINEL_TIMEOUT).await)
+            && hidden_sentinels_warning(&voter).is_empty()
     })
     .await;
 }

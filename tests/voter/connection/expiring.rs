@@ -3,7 +3,7 @@
 use quorate_redis::{Credentials, PasswordSource, Voter, VoterSettings};
 use quorate_testkit::{TEST_TIMEOUT, on_every_server, settings};
 
-use super::{answered, look, repeat_until};
+use super::{is_observation, poll_voter, repeat_until};
 
 on_every_server! {
     async fn a_new_password_is_sent_on_the_open_connection_and_a_wrong_one_does_no_harm(version) {
@@ -20,7 +20,7 @@ on_every_server! {
         let password = Some(PasswordSource::File(file.clone()));
         let credentials = Credentials { username: Some("app".to_owned()), password, ..Credentials::default() };
         let voter = Voter::new(VoterSettings { credentials, ..settings(&server.url()) });
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         let connection = || {
             let clients = server.command(&["CLIENT", "LIST"]).unwrap();
             clients.lines().find(|line| line.contains("user=app")).unwrap().split(' ').next().unwrap().to_owned()
@@ -38,11 +38,11 @@ on_every_server! {
         assert_eq!(connection(), first);
         std::fs::remove_file(&file).unwrap();
         server.command(&["CLIENT", "KILL", "USER", "app"]).unwrap();
-        repeat_until("a new connection", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
+        repeat_until("a new connection", async || is_observation(&poll_voter(&voter, TEST_TIMEOUT).await)).await;
         let first = connection();
         write("not yet known to the server");
         repeat_until("a refusal", async || server.command(&["ACL", "LOG"]).unwrap().contains("auth")).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         assert_eq!(connection(), first);
     }
 }

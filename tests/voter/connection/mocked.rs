@@ -4,30 +4,35 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, GrantTerm, Instance, Operation, RecordVersion, ServerLife, VoterRequest, VoterResponse,
+    Ballot, GrantTerm, Instance, Operation, RecordVersion, ServerRunId, VoterRequest, VoterResponse,
 };
 use quorate_redis::{Reply, Scope, Voter, VoterErrorKind, Warnings};
-use quorate_testkit::mock::{Mock, bulk, like_redis};
-use quorate_testkit::{TEST_TIMEOUT, WHO, eventually, grant, scope, settings};
+use quorate_testkit::mock::{Mock, bulk, default_redis_reply};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, eventually, grant, scope, settings};
 use tokio::sync::mpsc;
 
-use super::{SHORT, error, look, repeat_until};
+use super::{SHORT_TIMEOUT, poll_error, poll_voter, repeat_until};
 
 /// For tests that wait for the limit of a subscription, which a request with a long timeout would raise.
-async fn reach_within(voter: &Voter, timeout: Duration) {
-    repeat_until("an answer", async || look(voter, timeout).await.response == VoterResponse::Amnesia).await;
+async fn poll_until_response(voter: &Voter, timeout: Duration) {
+    repeat_until("an answer", async || poll_voter(voter, timeout).await.response == VoterResponse::Amnesia)
+        .await;
 }
 
 /// The answers are those of the products' sources and documentation; none of them runs here.
 #[tokio::test]
 async fn a_server_that_cannot_vote_is_named() {
     let hello = |field: &'static str, version: &'static str| {
-        Mock::new(move |_, words| like_redis(words, &[(field, version)], "storage_provider:none\r\n"))
+        Mock::new(move |_, words| {
+            default_redis_reply(words, &[(field, version)], "storage_provider:none\r\n")
+        })
     };
-    let memory = |memory: &'static str| Mock::new(move |_, words| like_redis(words, &[], memory));
+    let memory = |memory: &'static str| Mock::new(move |_, words| default_redis_reply(words, &[], memory));
     // 6.x wraps what 7.x says.
     let refusing = |error: &'static str| {
-        Mock::new(move |_, words| like_redis(words, &[], "").or_else(|| Some(format!("-{error}\r\n"))))
+        Mock::new(move |_, words| {
+            default_redis_reply(words, &[], "").or_else(|| Some(format!("-{error}\r\n")))
+        })
     };
     for (mock, name) in [
         (hello("dragonfly_version", "df-v1.31.0"), "Dragonfly df-v1.31.0"),
@@ -44,13 +49,13 @@ async fn a_server_that_cannot_vote_is_named() {
             "Redis Enterprise, Redis Cloud and Azure Managed Redis",
         ),
     ] {
-        let failure = error(&Voter::new(settings(&mock.url()))).await;
+        let failure = poll_error(&Voter::new(settings(&mock.url()))).await;
         assert_eq!(failure.kind, VoterErrorKind::Unsuitable, "{name}: {failure}");
         assert!(failure.to_string().contains(name), "{failure}");
         assert!(failure.to_string().contains("use Redis or Valkey"), "{failure}");
     }
     let keydb_in_memory = memory("storage_provider:none\r\n");
-    let reply = look(&Voter::new(settings(&keydb_in_memory.url())), SHORT * 10).await;
+    let reply = poll_voter(&Voter::new(settings(&keydb_in_memory.url())), SHORT_TIMEOUT * 10).await;
     assert_eq!(reply.error.unwrap().kind, VoterErrorKind::Timeout);
 }
 
@@ -60,13 +65,13 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
     let mock = Mock::new(|connection, words| match words[0].as_str() {
         "SUBSCRIBE" | "EVALSHA" if connection == 0 => None,
         "EVALSHA" => Some(bulk("amnesia")),
-        _ => like_redis(words, &[], ""),
+        _ => default_redis_reply(words, &[], ""),
     });
     let voter = Voter::new(settings(&mock.url()));
     let (sender, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), sender);
-    assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    reach_within(&voter, SHORT).await;
+    assert_eq!(poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().kind, VoterErrorKind::Timeout);
+    poll_until_response(&voter, SHORT_TIMEOUT).await;
     eventually("the first connection is closed", || mock.open() == 1).await;
     assert_eq!(voter.warnings(&scope()), Warnings::default());
 }
@@ -88,7 +93,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
         if words[0] == "SUBSCRIBE" {
             noted.lock().unwrap().extend_from_slice(&words[1..]);
         }
-        if words[0] == "EVALSHA" { Some(bulk("amnesia")) } else { like_redis(words, &[], "") }
+        if words[0] == "EVALSHA" { Some(bulk("amnesia")) } else { default_redis_reply(words, &[], "") }
     });
     let voter = Voter::new(settings(&mock.url()));
     let stays = scope();
@@ -97,15 +102,15 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     voter.listen(&stays, sender.clone());
     voter.listen(&ends, sender.clone());
     // Opening a connection, and confirming a subscription on it, may take twice as long.
-    reach_within(&voter, SHORT * 5).await;
+    poll_until_response(&voter, SHORT_TIMEOUT * 5).await;
     let is_subscribed =
         |scope: &Scope| subscribed.lock().unwrap().contains(&scope.notification_channel().to_owned());
     eventually("both are subscribed", || is_subscribed(&stays) && is_subscribed(&ends)).await;
     voter.stop_listening(&ends, &sender);
     eventually("it hangs", || hanging.get().is_some()).await;
     subscribed.lock().unwrap().clear();
-    assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
+    assert_eq!(poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().kind, VoterErrorKind::Timeout);
+    assert_eq!(poll_voter(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     eventually("the other one is subscribed again", || is_subscribed(&stays)).await;
     eventually("nobody waits for the first connection any more", || mock.open() == 1).await;
     assert!(!is_subscribed(&ends));
@@ -116,9 +121,9 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
 async fn a_server_that_loads_other_scripts_than_it_was_given_is_reported_as_such() {
     let mock = Mock::new(|_, words| match words[0].as_str() {
         "SCRIPT" => Some(bulk(&"0".repeat(40))),
-        _ => like_redis(words, &[], ""),
+        _ => default_redis_reply(words, &[], ""),
     });
-    let error = error(&Voter::new(settings(&mock.url()))).await;
+    let error = poll_error(&Voter::new(settings(&mock.url()))).await;
     assert!(error.kind == VoterErrorKind::Malformed && error.to_string().contains("SCRIPT LOAD"), "{error}");
 }
 
@@ -126,92 +131,92 @@ async fn a_server_that_loads_other_scripts_than_it_was_given_is_reported_as_such
 /// one of those who asked gives up.
 #[tokio::test]
 async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
-    let asked = Arc::new(Mutex::new(Vec::new()));
-    let reported = Arc::clone(&asked);
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let reported = Arc::clone(&requests);
     let mock = Mock::new(move |_, words| {
         if words[0] != "EVALSHA" {
-            return like_redis(words, &[], "");
+            return default_redis_reply(words, &[], "");
         }
         let is_request = |word: &&String| ["observe", "grant", "release"].contains(&word.as_str());
         let kinds: Vec<String> = words.iter().filter(is_request).cloned().collect();
-        let mut asked = reported.lock().unwrap();
-        asked.push(kinds.join(" "));
-        match asked.len() {
+        let mut requests = reported.lock().unwrap();
+        requests.push(kinds.join(" "));
+        match requests.len() {
             2 => None,
             3 => Some(format!("-NOPERM No permissions to access a key\r\n{}", bulk("amnesia"))),
             _ => Some(bulk("amnesia")),
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
+    assert_eq!(poll_voter(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let gives_up_and_releases = async {
         tokio::select! {
-            _ = look(&voter, TEST_TIMEOUT) => {}
-            () = eventually("they are sent", || asked.lock().unwrap().len() == 2) => {}
+            _ = poll_voter(&voter, TEST_TIMEOUT) => {}
+            () = eventually("they are sent", || requests.lock().unwrap().len() == 2) => {}
         }
         send_request(&voter, Operation::Release { ballot: Ballot(1) }).await
     };
-    let grant = voter_says(&voter, grant(1, GrantTerm::Proposed(1), seen));
+    let grant = request_reply(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
     let (looked, released, granted) =
-        tokio::join!(biased; look(&voter, TEST_TIMEOUT), gives_up_and_releases, grant);
+        tokio::join!(biased; poll_voter(&voter, TEST_TIMEOUT), gives_up_and_releases, grant);
     assert_eq!((looked.response, released), (VoterResponse::Amnesia, VoterResponse::Amnesia));
     assert_eq!(granted.error.unwrap().kind, VoterErrorKind::NoPerm);
-    assert_eq!(asked.lock().unwrap()[1..], ["observe observe grant", "release", "observe"]);
+    assert_eq!(requests.lock().unwrap()[1..], ["observe observe grant", "release", "observe"]);
 }
 
 const INSTANCE: Instance =
-    Instance { proposal: 1, time_us: 1, run: ServerLife { process: [0; 20], history: [0; 20] } };
+    Instance { proposal: 1, time_us: 1, run: ServerRunId { process: [0; 20], history: [0; 20] } };
 
-async fn voter_says(voter: &Voter, operation: Operation) -> Reply {
-    voter.send_request(&scope(), &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await
+async fn request_reply(voter: &Voter, operation: Operation) -> Reply {
+    voter.send_request(&scope(), &VoterRequest::from(operation), HOLDER_JSON, TEST_TIMEOUT).await
 }
 
 async fn send_request(voter: &Voter, operation: Operation) -> VoterResponse {
-    voter_says(voter, operation).await.response
+    request_reply(voter, operation).await.response
 }
 
 /// Four requests are under way, the grant waits for one of them to end, and the release comes as soon as one has.
-async fn a_grant_and_its_release_in_their_order() {
-    let asked = Arc::new(Mutex::new(Vec::new()));
-    let reported = Arc::clone(&asked);
+async fn assert_release_follows_grant() {
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let reported = Arc::clone(&requests);
     let mock = Mock::new(move |_, words| {
         if words[0] != "EVALSHA" {
-            return like_redis(words, &[], "");
+            return default_redis_reply(words, &[], "");
         }
         let kinds = words.iter().filter(|word| ["observe", "grant", "release"].contains(&word.as_str()));
-        let mut asked = reported.lock().unwrap();
-        asked.extend(kinds.cloned());
-        match asked.len() {
+        let mut requests = reported.lock().unwrap();
+        requests.extend(kinds.cloned());
+        match requests.len() {
             2..5 => None,
             5 => Some(bulk("amnesia").repeat(4)),
             _ => Some(bulk("amnesia")),
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
+    assert_eq!(poll_voter(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
-    let look_and_release = async {
-        look(&voter, TEST_TIMEOUT).await;
+    let poll_and_release = async {
+        poll_voter(&voter, TEST_TIMEOUT).await;
         send_request(&voter, Operation::Release { ballot: Ballot(1) }).await
     };
-    let look = || look(&voter, TEST_TIMEOUT);
+    let poll_voter = || poll_voter(&voter, TEST_TIMEOUT);
     let late_grant = send_request(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
     let (_, released, _, _, granted) =
-        tokio::join!(biased; look(), look_and_release, look(), look(), late_grant);
+        tokio::join!(biased; poll_voter(), poll_and_release, poll_voter(), poll_voter(), late_grant);
     assert_eq!((released, granted), (VoterResponse::Amnesia, VoterResponse::Amnesia));
-    assert_eq!(asked.lock().unwrap()[5..], ["grant", "release"]);
+    assert_eq!(requests.lock().unwrap()[5..], ["grant", "release"]);
 }
 
 #[tokio::test]
 async fn a_release_never_overtakes_its_own_grant() {
-    Box::pin(a_grant_and_its_release_in_their_order()).await;
+    Box::pin(assert_release_follows_grant()).await;
 }
 
 /// Its workers begin with the task that was made last.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn nor_in_a_runtime_of_several_threads() {
-    tokio::spawn(a_grant_and_its_release_in_their_order()).await.unwrap();
+    tokio::spawn(assert_release_follows_grant()).await.unwrap();
 }

@@ -6,21 +6,21 @@ use quorate_local_redis::{LocalServer, RestartData};
 use quorate_proto::VoterResponse;
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{Rig, TEST_TIMEOUT, eventually, settings};
+use quorate_testkit::{TEST_TIMEOUT, VoterFixture, eventually, settings};
 use tokio::sync::mpsc;
 
-use super::{SHORT, answered, kind, look, repeat_until};
+use super::{SHORT_TIMEOUT, is_observation, poll_error_kind, poll_voter, repeat_until};
 
 on_every_server! {
     async fn a_unix_socket_and_a_database_number_are_used(version) {
         let server = version.start();
         for url in [format!("unix://{}?db=3", server.socket().display()), format!("{}/3", server.url())] {
-            assert!(answered(&look(&Voter::new(settings(&url)), TEST_TIMEOUT).await), "{url}");
+            assert!(is_observation(&poll_voter(&Voter::new(settings(&url)), TEST_TIMEOUT).await), "{url}");
             assert_eq!(server.command(&["DBSIZE"]).unwrap(), "0");
             assert_eq!(server.commands(&[&["SELECT", "3"], &["DBSIZE"]]).unwrap(), "1");
         }
         let voter = Voter::new(settings(&format!("{}/999", server.url())));
-        assert_eq!(kind(&voter).await, VoterErrorKind::Other);
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Other);
     }
 }
 
@@ -28,7 +28,7 @@ on_every_server! {
     async fn a_stopped_server_is_silence_within_the_limit_and_no_pile_of_connections(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         let received = || {
             let stats = server.command(&["INFO", "stats"]).unwrap();
             let count = stats.split("total_connections_received:").nth(1).unwrap();
@@ -38,21 +38,21 @@ on_every_server! {
         server.suspend().unwrap();
         let begun = Instant::now();
         for _ in 0..5 {
-            let asks: Vec<_> = (0..50)
+            let requests: Vec<_> = (0..50)
                 .map(|_| {
                     let voter = voter.clone();
-                    tokio::spawn(async move { look(&voter, SHORT).await })
+                    tokio::spawn(async move { poll_voter(&voter, SHORT_TIMEOUT).await })
                 })
                 .collect();
-            for send_request in asks {
+            for send_request in requests {
                 assert_eq!(send_request.await.unwrap().error.unwrap().kind, VoterErrorKind::Timeout);
             }
         }
         let took = begun.elapsed();
-        assert!(took < SHORT * 50, "none waited for the timeout of others: {took:?}");
+        assert!(took < SHORT_TIMEOUT * 50, "none waited for the timeout of others: {took:?}");
         server.resume().unwrap();
-        let reply = look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&reply), "{:?}", reply.error);
+        let reply = poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&reply), "{:?}", reply.error);
         let opened = received() - before;
         assert!(opened <= 8, "{opened} connections for 250 requests");
     }
@@ -62,14 +62,14 @@ on_every_server! {
     async fn requests_sent_at_once_share_one_connection(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
-        let asks: Vec<_> = (0..300)
+        let requests: Vec<_> = (0..300)
             .map(|_| {
                 let voter = voter.clone();
-                tokio::spawn(async move { look(&voter, TEST_TIMEOUT).await })
+                tokio::spawn(async move { poll_voter(&voter, TEST_TIMEOUT).await })
             })
             .collect();
-        for send_request in asks {
-            assert!(answered(&send_request.await.unwrap()));
+        for send_request in requests {
+            assert!(is_observation(&send_request.await.unwrap()));
         }
         let clients = server.command(&["CLIENT", "LIST"]).unwrap();
         assert_eq!(clients.lines().filter(|line| line.contains("cmd=evalsha")).count(), 1, "{clients}");
@@ -78,26 +78,26 @@ on_every_server! {
 
 on_every_server! {
     async fn a_subscription_at_a_stopped_server_is_given_up_and_made_up_for(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         // A caller waits for a subscription for twice as long as this.
         let voter = Voter::new(settings(&rig.server.url()));
-        repeat_until("an answer", async || answered(&look(&voter, SHORT * 5).await)).await;
+        repeat_until("an answer", async || is_observation(&poll_voter(&voter, SHORT_TIMEOUT * 5).await)).await;
         rig.server.suspend().unwrap();
         let (sender, mut notifications) = mpsc::channel(1);
         let subscribing = voter.listen(&rig.scope, sender).unwrap();
         tokio::time::timeout(TEST_TIMEOUT, subscribing).await.unwrap();
         assert_eq!(voter.warnings(&rig.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
         rig.server.resume().unwrap();
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         eventually("it is subscribed", || voter.warnings(&rig.scope).subscription.is_none()).await;
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         assert_eq!(rig.release(1).await, VoterResponse::Released);
         assert!(tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().is_some());
     }
 }
 
 /// The server has no connection for requests any more, and our side had the time to see the end of the stream.
-async fn has_closed(server: &LocalServer) {
+async fn await_connection_closed(server: &LocalServer) {
     eventually("it is closed", || !server.command(&["CLIENT", "LIST"]).unwrap().contains("cmd=evalsha"))
         .await;
     // Each sleep lets the other tasks run once. A single one may end before them, if this thread has stalled.
@@ -110,23 +110,23 @@ on_every_server! {
     async fn a_closed_connection_is_noticed_and_the_next_request_opens_another(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         server.command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
-        has_closed(&server).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        await_connection_closed(&server).await;
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     }
 }
 
 on_every_server! {
     async fn a_release_is_heard_and_again_after_a_reconnect(version) {
-        let mut rig = Rig::joined(version).await;
+        let mut rig = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(4);
         rig.voter.listen(&rig.scope, sender.clone());
         for round in 0..3 {
             eventually("the channel has a subscriber", || {
                 rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
             }).await;
-            rig.taken_by(round).await;
+            rig.grant_and_observe(round).await;
             assert_eq!(rig.release(round).await, VoterResponse::Released);
             let notification = tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
             assert_eq!((&*notification.election, &*notification.voter), ("orders", "a"));
@@ -137,7 +137,7 @@ on_every_server! {
             } else {
                 rig.server.restart(RestartData::Empty).unwrap();
             }
-            has_closed(&rig.server).await;
+            await_connection_closed(&rig.server).await;
             if round == 0 {
                 rig.observe().await;
             } else {
@@ -147,7 +147,7 @@ on_every_server! {
         let (tell_another, mut notifications_of_another) = mpsc::channel(4);
         rig.voter.listen(&rig.scope, tell_another.clone());
         rig.voter.stop_listening(&rig.scope, &sender);
-        rig.taken_by(3).await;
+        rig.grant_and_observe(3).await;
         assert_eq!(rig.release(3).await, VoterResponse::Released);
         let heard = tokio::time::timeout(TEST_TIMEOUT, notifications_of_another.recv()).await;
         assert!(heard.unwrap().is_some(), "candidates that share a voter are told each by itself");
@@ -161,7 +161,7 @@ on_every_server! {
 
 on_every_server! {
     async fn a_listener_that_does_not_listen_costs_nothing(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(1);
         rig.voter.listen(&rig.scope, sender);
         eventually("the channel has a subscriber", || {

@@ -7,13 +7,15 @@ use quorate_local_redis::LocalServer;
 use quorate_proto::{GrantTerm, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter, VoterErrorKind};
 use quorate_testkit::candidate;
-use quorate_testkit::failover::{World, follow};
+use quorate_testkit::failover::{FailoverFixture, replicate_and_wait};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::on_every_server;
-use quorate_testkit::{RIGHTS, Rig, TEST_TIMEOUT, Version, WHO, eventually, grant, scope, settings, start};
+use quorate_testkit::{
+    ACL_RULES, HOLDER_JSON, TEST_TIMEOUT, Version, VoterFixture, eventually, grant, scope, settings, start,
+};
 use tokio::sync::mpsc;
 
-use super::{answered, look, repeat_until};
+use super::{is_observation, poll_voter, repeat_until};
 
 fn subscribers(server: &LocalServer) -> usize {
     let counted = server.command(&["PUBSUB", "NUMSUB", scope().notification_channel()]).unwrap();
@@ -28,26 +30,27 @@ fn as_user(address: &Forwarder) -> Voter {
     Voter::new(settings(&address.url().replace("://", "://quorate:secret@")))
 }
 
-/// `spoil` makes the old server give one of these errors. Then the address moves.
-async fn the_voter_follows_its_address(
+/// `break_server` makes the old server give one of these errors. Then the address moves.
+async fn assert_reconnects_to_new_server(
     version: Version,
     kinds: &[VoterErrorKind],
-    spoil: impl FnOnce(&LocalServer, &LocalServer),
+    break_server: impl FnOnce(&LocalServer, &LocalServer),
 ) {
-    let old = with_user(version, RIGHTS);
-    let new = with_user(version, RIGHTS);
+    let old = with_user(version, ACL_RULES);
+    let new = with_user(version, ACL_RULES);
     let address = Forwarder::to(old.port());
     let voter = as_user(&address);
     let (sender, mut notifications) = mpsc::channel(1);
     voter.listen(&scope(), sender);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     eventually("it is subscribed", || subscribers(&old) == 1).await;
 
-    spoil(&old, &new);
-    let error = look(&voter, TEST_TIMEOUT).await.error.unwrap();
+    break_server(&old, &new);
+    let error = poll_voter(&voter, TEST_TIMEOUT).await.error.unwrap();
     assert!(kinds.contains(&error.kind), "{error}");
     address.redirect_new_connections(new.port());
-    repeat_until("the new server answers", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
+    repeat_until("the new server answers", async || is_observation(&poll_voter(&voter, TEST_TIMEOUT).await))
+        .await;
 
     eventually("it is subscribed at the new server", || subscribers(&new) == 1).await;
     new.command(&["PUBLISH", scope().notification_channel(), "released"]).unwrap();
@@ -59,7 +62,7 @@ const NO_PRIMARY: [VoterErrorKind; 2] = [VoterErrorKind::Replica, VoterErrorKind
 
 on_every_server! {
     async fn a_demoted_primary_is_left(version) {
-        the_voter_follows_its_address(version, &NO_PRIMARY, follow).await;
+        assert_reconnects_to_new_server(version, &NO_PRIMARY, replicate_and_wait).await;
     }
 }
 
@@ -67,7 +70,7 @@ on_every_server! {
     async fn a_replica_without_its_primary_is_left(version) {
         let primary = version.start();
         primary.suspend().unwrap();
-        the_voter_follows_its_address(version, &NO_PRIMARY, |old, _| {
+        assert_reconnects_to_new_server(version, &NO_PRIMARY, |old, _| {
             old.command(&["CONFIG", "SET", "replica-serve-stale-data", "no"]).unwrap();
             old.replicate(Some(&primary)).unwrap();
         })
@@ -77,7 +80,7 @@ on_every_server! {
 
 #[tokio::test]
 async fn a_server_that_has_revoked_a_right_is_left() {
-    the_voter_follows_its_address(Version::Redis70, &[VoterErrorKind::NoPerm], |old, _| {
+    assert_reconnects_to_new_server(Version::Redis70, &[VoterErrorKind::NoPerm], |old, _| {
         old.command(&["ACL", "SETUSER", "quorate", "-evalsha"]).unwrap();
     })
     .await;
@@ -87,8 +90,8 @@ async fn a_server_that_has_revoked_a_right_is_left() {
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
 async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
-    let mut old = Rig::joined(Version::Redis62).await;
-    let new = Rig::joined(Version::Redis62).await;
+    let mut old = VoterFixture::joined(Version::Redis62).await;
+    let new = VoterFixture::joined(Version::Redis62).await;
     let address = Forwarder::to(old.server.port());
     old.voter = Voter::new(settings(&address.url()));
     old.observe().await;
@@ -96,7 +99,7 @@ async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
     address.redirect_new_connections(new.server.port());
     repeat_until("the new server grants", async || {
         let seen = old.observe().await.seen;
-        let reply = old.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let reply = old.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         matches!(reply.response, VoterResponse::Granted { .. })
     })
     .await;
@@ -111,7 +114,7 @@ async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too()
     let voter = Voter::new(settings(&address.url()));
     let is_answered = async || voter.members(&scope(), "group", None, TEST_TIMEOUT).await.is_ok();
     assert!(is_answered().await);
-    follow(&old, &new);
+    replicate_and_wait(&old, &new);
     assert!(!is_answered().await);
     address.redirect_new_connections(new.port());
     repeat_until("the new server answers", is_answered).await;
@@ -119,16 +122,16 @@ async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too()
 
 #[tokio::test]
 async fn a_refused_subscription_is_tried_again() {
-    let server = with_user(Version::Redis70, &RIGHTS.replace("&quorate:*", ""));
+    let server = with_user(Version::Redis70, &ACL_RULES.replace("&quorate:*", ""));
     let address = Forwarder::to(server.port());
     let voter = as_user(&address);
     let (sender, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), sender);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     eventually("it is refused", || voter.warnings(&scope()).subscription.is_some()).await;
     server.command(&["ACL", "SETUSER", "quorate", "&quorate:*"]).unwrap();
     repeat_until("it is subscribed", async || {
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         voter.warnings(&scope()).subscription.is_none()
     })
     .await;
@@ -139,12 +142,12 @@ async fn a_refused_subscription_is_tried_again() {
 async fn an_error_that_never_ends_costs_one_connection_a_second() {
     let replica = Version::Redis70.start();
     let primary = Version::Redis70.start();
-    follow(&replica, &primary);
+    replicate_and_wait(&replica, &primary);
     let address = Forwarder::to(replica.port());
     let voter = Voter::new(settings(&address.url()));
     let begun = Instant::now();
     repeat_until("it has connected four times", async || {
-        assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Replica);
+        assert_eq!(poll_voter(&voter, TEST_TIMEOUT).await.response, VoterResponse::Replica);
         address.accepted() >= 4
     })
     .await;
@@ -155,30 +158,30 @@ async fn an_error_that_never_ends_costs_one_connection_a_second() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
-    let rights = RIGHTS.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
+    let rights = ACL_RULES.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
     let server = with_user(Version::Redis70, &rights);
     let address = Forwarder::to(server.port());
     let voter = as_user(&address);
     let begun = Instant::now();
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     server.command(&["ACL", "SETUSER", "quorate", "<secret"]).unwrap();
     let forbidden = Scope::new("quorate", "forbidden", ["a"], "a");
     let request = VoterRequest::from(Operation::observe(None));
     repeat_until("it has tried another connection", async || {
         let has_tried = address.accepted() > 1;
-        let error = voter.send_request(&forbidden, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
+        let error = voter.send_request(&forbidden, &request, HOLDER_JSON, TEST_TIMEOUT).await.error.unwrap();
         assert_eq!(error.kind, VoterErrorKind::NoPerm, "{error}");
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         has_tried
     })
     .await;
     assert!(begun.elapsed() >= Duration::from_secs(10), "{:?}", begun.elapsed());
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
 }
 
 #[test]
 fn a_running_candidate_leads_again_after_a_planned_failover_behind_one_address() {
-    let world = World::new(1, 1, Duration::from_secs(2));
+    let world = FailoverFixture::new(1, 1, Duration::from_secs(2));
     let launch = world.launch("running").environment("QUORATE_ALLOW_SINGLE_VOTER", "true");
     let running = launch.start();
     candidate::eventually("it leads", || running.leads());

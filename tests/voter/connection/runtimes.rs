@@ -1,6 +1,6 @@
 //! Several tokio runtimes share the connection to a voter.
 
-use quorate_testkit::{Rig, Version};
+use quorate_testkit::{Version, VoterFixture};
 use tokio::runtime::Builder;
 use tokio::sync::mpsc;
 
@@ -11,7 +11,7 @@ fn a_listener_is_subscribed_even_if_another_runtime_ends_before_it_has_subscribe
     let runtime = || Builder::new_current_thread().enable_all().build().unwrap();
     let staying = runtime();
     let ending = runtime();
-    let rig = Rig::new(Version::Redis70);
+    let rig = VoterFixture::new(Version::Redis70);
     let (listener, _notifications) = mpsc::channel(1);
     let is_subscribed = |election: &str| {
         let scope = rig.scope.for_election(election);
@@ -20,7 +20,7 @@ fn a_listener_is_subscribed_even_if_another_runtime_ends_before_it_has_subscribe
     // A new connection subscribes for all listeners, which has to be over.
     rig.voter.listen(&rig.scope.for_election("first"), listener.clone());
     staying.block_on(async {
-        assert!(answered(&look(&rig.voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&rig.voter, TEST_TIMEOUT).await));
         quorate_testkit::eventually("the connection has subscribed", || is_subscribed("first")).await;
     });
 

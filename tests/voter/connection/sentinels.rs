@@ -3,12 +3,12 @@
 use quorate_local_redis::RestartData;
 use quorate_proto::{Operation, PollOptions, ServerUse, TrustServers, VoterRequest, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind, VoterSettings};
-use quorate_testkit::candidate::field;
-use quorate_testkit::failover::follow;
+use quorate_testkit::candidate::memory_field;
+use quorate_testkit::failover::replicate_and_wait;
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{Sentinels, TEST_TIMEOUT, Version, WHO, on_every_server, scope, settings};
+use quorate_testkit::{HOLDER_JSON, Sentinels, TEST_TIMEOUT, Version, on_every_server, scope, settings};
 
-use super::{answered, error, kind, look, repeat_until};
+use super::{is_observation, poll_error, poll_error_kind, poll_voter, repeat_until};
 
 /// Lets one Sentinel name a server under an epoch, as another one's announcement does.
 fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
@@ -21,10 +21,10 @@ fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
 
 pub(super) async fn instance(voter: &Voter) -> quorate_proto::Instance {
     loop {
-        if let VoterResponse::Observed(shown) = look(voter, TEST_TIMEOUT).await.response {
+        if let VoterResponse::Observed(shown) = poll_voter(voter, TEST_TIMEOUT).await.response {
             return shown.seen.instance;
         }
-        repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
+        repeat_until("an answer", async || is_observation(&poll_voter(voter, TEST_TIMEOUT).await)).await;
     }
 }
 
@@ -32,18 +32,18 @@ on_every_server! {
     async fn the_primary_answers_only_while_a_majority_of_the_sentinels_names_it(version) {
         let mut group = Sentinels::new(version);
         let voter = Voter::new(settings(&format!("{}/2", group.url())));
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
         assert_eq!(group.servers[0].commands(&[&["SELECT", "2"], &["EXISTS", "quorate:memory"]]).unwrap(), "1");
         group.sentinels[0].suspend().unwrap();
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "a Sentinel that hangs delays nothing");
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await), "a Sentinel that hangs delays nothing");
         group.sentinels[0].kill();
         group.sentinels[1].kill();
-        let silence = error(&voter).await;
+        let silence = poll_error(&voter).await;
         assert_eq!(silence.kind, VoterErrorKind::Witnesses);
         let named = format!("{} names 127.0.0.1:{}", group.sentinels[2].port(), group.servers[0].port());
         assert!(silence.to_string().contains(&named), "{silence}");
         group.sentinels[1].restart(RestartData::Saved).unwrap();
-        repeat_until("it answers again", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
+        repeat_until("it answers again", async || is_observation(&poll_voter(&voter, TEST_TIMEOUT).await)).await;
 
         let before = instance(&voter).await;
         group.sentinels[0].restart(RestartData::Saved).unwrap();
@@ -71,10 +71,12 @@ async fn a_memory_from_before_the_sentinels_named_its_server_again_is_lost() {
 async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unused() {
     let mut group = Sentinels::new(Version::Redis70);
     let is_unused = async |url: String| {
-        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+        let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
         let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
-        let response =
-            Voter::new(settings(&url)).send_request(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
+        let response = Voter::new(settings(&url))
+            .send_request(&scope(), &request, HOLDER_JSON, TEST_TIMEOUT)
+            .await
+            .response;
         let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
         shown.server_use != Some(ServerUse::Used)
     };
@@ -93,15 +95,15 @@ async fn one_sentinel_under_two_names_is_one_witness() {
     let url =
         format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", duplicate.port());
     let voter = Voter::new(settings(&url));
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     group.sentinels[1].kill();
-    assert_eq!(kind(&voter).await, VoterErrorKind::Witnesses);
+    assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Witnesses);
 }
 
 on_every_server! {
     async fn sentinels_have_their_own_password_and_mistakes_are_named(version) {
         let group = Sentinels::new(version);
-        let reported = async |url: String| error(&Voter::new(settings(&url))).await.to_string();
+        let reported = async |url: String| poll_error(&Voter::new(settings(&url))).await.to_string();
         for (url, remedy) in [
             (group.url().replace("/main", "/other"), "watches no primary \"other\""),
             (group.sentinels[0].url(), "redis+sentinel://"),
@@ -121,8 +123,8 @@ on_every_server! {
         let refused = reported(url.clone()).await;
         assert!(refused.contains("sentinel_password="), "they never get the servers' password: {refused}");
         let voter = Voter::new(settings(&format!("{url}?sentinel_username=watcher&sentinel_password=theirs")));
-        let reply = look(&voter, TEST_TIMEOUT).await;
-        assert!(answered(&reply), "{:?}", reply.error);
+        let reply = poll_voter(&voter, TEST_TIMEOUT).await;
+        assert!(is_observation(&reply), "{:?}", reply.error);
     }
 }
 
@@ -150,8 +152,8 @@ async fn a_failover_by_hand_is_a_loss_of_trusted_data_although_the_epoch_stays()
     let running = trusting_data(&group.url());
     let mut before = instance(&running).await;
     for (old, new) in [(0, 1), (1, 0)] {
-        follow(&group.servers[new], &group.servers[old]);
-        let stored = |server: usize| field(&group.servers[server], ":instance");
+        replicate_and_wait(&group.servers[new], &group.servers[old]);
+        let stored = |server: usize| memory_field(&group.servers[server], ":instance");
         repeat_until("the replica has the memory", async || stored(new) == stored(old)).await;
         group.fail_over_by_hand(new);
         let after = instance(&trusting_data(&group.url())).await;
@@ -166,7 +168,7 @@ async fn trusted_data_outlasts_a_restart_and_a_second_address_of_its_server() {
     let mut group = Sentinels::new(Version::Redis70);
     let alias = Forwarder::to(group.servers[0].port());
     let others = Sentinels::new(Version::Redis70);
-    (0..3).for_each(|sentinel| others.point(sentinel, alias.port()));
+    (0..3).for_each(|sentinel| others.monitor_instead(sentinel, alias.port()));
     let info = group.servers[0].command(&["INFO", "server"]).unwrap();
     let run_id = info.lines().find_map(|line| line.strip_prefix("run_id:")).unwrap().trim();
     repeat_until("all Sentinels know the server", async || {

@@ -7,14 +7,16 @@ use quorate_local_redis::RestartData;
 use quorate_proto::{GrantTerm, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{Rig, TEST_TIMEOUT, Version, eventually, grant, port_that_says, settings, start};
+use quorate_testkit::{
+    TEST_TIMEOUT, Version, VoterFixture, eventually, grant, serve_fixed_response, settings, start,
+};
 
-use super::{answered, error, kind, look};
+use super::{is_observation, poll_error, poll_error_kind, poll_voter};
 
 on_every_server! {
     async fn scripts_are_loaded_before_the_first_request_and_again_when_the_server_lost_them(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         rig.confirm(1, 0).await;
         rig.release(1).await;
         let errors = || rig.redis(&["INFO", "errorstats"]);
@@ -27,11 +29,11 @@ on_every_server! {
 
 on_every_server! {
     async fn a_full_server_votes_where_the_version_lets_it(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         rig.redis(&["CONFIG", "SET", "maxmemory", "1"]);
         let seen = rig.observe().await.seen;
-        let reply = rig.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
-        if version.knows_flags() {
+        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        if version.supports_script_flags() {
             assert_eq!(reply.response, VoterResponse::Granted { term: 101, version: 1 });
         } else {
             assert_eq!(reply.error.unwrap().kind, VoterErrorKind::OutOfMemory);
@@ -43,13 +45,13 @@ on_every_server! {
     async fn a_server_that_cannot_save_is_reported_as_such(version) {
         let directory = tempfile::tempdir().unwrap();
         let options = version.options().line(format!("dir {}", directory.path().display())).line("save 3600 1000");
-        let rig = Rig::with(options);
+        let rig = VoterFixture::with(options);
         rig.join(100).await;
         let seen = rig.observe().await.seen;
         directory.close().unwrap();
         rig.redis(&["BGSAVE"]);
         eventually("saving failed", || rig.redis(&["INFO", "persistence"]).contains("last_bgsave_status:err")).await;
-        let reply = rig.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         assert_eq!((reply.response, reply.error.unwrap().kind), (VoterResponse::Silent, VoterErrorKind::Misconf));
     }
 }
@@ -62,7 +64,7 @@ on_every_server! {
         server.command(&["DEBUG", "POPULATE", "16", "key", "2097152"]).unwrap();
         server.restart(RestartData::Saved).unwrap();
         let voter = Voter::new(settings(&server.url()));
-        assert_eq!(kind(&voter).await, VoterErrorKind::Loading);
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Loading);
     }
 }
 
@@ -82,17 +84,17 @@ on_every_server! {
             held.len() == 2
         }).await;
         let voter = Voter::new(settings(&server.url()));
-        assert_eq!(kind(&voter).await, VoterErrorKind::MaxClients);
+        assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::MaxClients);
         drop(held);
         eventually("connections are free again", || server.command(&["PING"]).is_ok()).await;
-        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+        assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     }
 }
 
 on_every_server! {
     async fn a_cluster_without_slots_is_reported_as_such(version) {
         let server = version.start_cluster_node();
-        let error = error(&Voter::new(settings(&server.url()))).await;
+        let error = poll_error(&Voter::new(settings(&server.url()))).await;
         assert_eq!(error.kind, VoterErrorKind::Cluster);
         assert!(error.to_string().contains("no node has slot"), "{error}");
     }
@@ -103,7 +105,7 @@ on_every_server! {
         let primary = version.start();
         let replica = version.start();
         replica.replicate(Some(&primary)).unwrap();
-        let reply = look(&Voter::new(settings(&replica.url())), TEST_TIMEOUT).await;
+        let reply = poll_voter(&Voter::new(settings(&replica.url())), TEST_TIMEOUT).await;
         assert_eq!(reply.response, VoterResponse::Replica);
         assert!(reply.error.unwrap().to_string().contains("independent primary"));
     }
@@ -111,10 +113,10 @@ on_every_server! {
 
 on_every_server! {
     async fn a_record_of_the_wrong_type_is_silence_and_left_alone(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         for key in [rig.scope.memory_key(), rig.scope.record_key()] {
             rig.redis(&["SET", key, "by hand"]);
-            let error = error(&rig.voter).await;
+            let error = poll_error(&rig.voter).await;
             assert_eq!(error.kind, VoterErrorKind::Malformed);
             assert!(error.to_string().contains("`quorate reset` removes it"), "{error}");
             assert_eq!(rig.redis(&["GET", key]), "by hand");
@@ -127,16 +129,16 @@ on_every_server! {
 async fn nobody_listening_is_reported_as_such() {
     let mut server = Version::Redis70.start();
     server.kill();
-    assert_eq!(kind(&Voter::new(settings(&server.url()))).await, VoterErrorKind::Refused);
+    assert_eq!(poll_error_kind(&Voter::new(settings(&server.url()))).await, VoterErrorKind::Refused);
     let path = server.directory().join("no-socket");
     let voter = Voter::new(settings(&format!("unix://{}", path.display())));
-    assert_eq!(kind(&voter).await, VoterErrorKind::Refused);
+    assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Refused);
 }
 
 #[tokio::test]
 async fn a_name_that_does_not_resolve_is_reported_as_such() {
     let voter = Voter::new(settings("redis://no-such-host.invalid:6379"));
-    assert_eq!(kind(&voter).await, VoterErrorKind::Dns);
+    assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Dns);
 }
 
 #[tokio::test]
@@ -151,9 +153,9 @@ async fn what_does_not_speak_the_protocol_is_reported_as_such() {
         (b"$999999999999\r\n".to_vec(), false, VoterErrorKind::Unreachable),
         ([b"$999999999999\r\n".to_vec(), vec![b'x'; 100_000]].concat(), true, VoterErrorKind::Garbage),
     ] {
-        let port = port_that_says(what.clone(), is_endless);
+        let port = serve_fixed_response(what.clone(), is_endless);
         let voter = Voter::new(settings(&format!("redis://127.0.0.1:{port}")));
-        let reply = look(&voter, TEST_TIMEOUT).await;
+        let reply = poll_voter(&voter, TEST_TIMEOUT).await;
         let error = reply.error.unwrap();
         let shown = String::from_utf8_lossy(&what[..what.len().min(40)]).into_owned();
         assert_eq!((reply.response, error.kind), (VoterResponse::Silent, expected), "{shown:?}: {error}");
@@ -162,10 +164,10 @@ async fn what_does_not_speak_the_protocol_is_reported_as_such() {
 
 on_every_server! {
     async fn a_server_that_wants_replicas_before_it_writes_is_reported_as_such(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         rig.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
-        let reply = rig.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let reply = rig.send_with_high_water(grant(1, GrantTerm::Proposed(0), seen), None).await;
         if matches!(version, quorate_testkit::Version::Redis62) {
             assert!(reply.error.is_none(), "it wants replicas for commands, not for scripts");
         } else {
@@ -181,8 +183,8 @@ async fn protected_mode_is_reported_as_such() {
     // Only another host would get it from a real server.
     let refusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the \
                    default user. In this mode connections are only accepted from the loopback interface.\r\n";
-    let port = port_that_says(refusal.as_bytes().to_vec(), false);
-    let error = error(&Voter::new(settings(&format!("redis://127.0.0.1:{port}")))).await;
+    let port = serve_fixed_response(refusal.as_bytes().to_vec(), false);
+    let error = poll_error(&Voter::new(settings(&format!("redis://127.0.0.1:{port}")))).await;
     assert_eq!(error.kind, VoterErrorKind::Protected, "{error}");
     assert!(error.to_string().contains("requirepass"), "{error}");
 }

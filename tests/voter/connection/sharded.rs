@@ -3,21 +3,23 @@
 use std::time::Duration;
 
 use quorate_proto::{Operation, PollOptions, ServerUse};
-use quorate_redis::{Note, NotesAbout, Voter};
+use quorate_redis::{Note, NotesScope, Voter};
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
-use quorate_testkit::{Rig, TEST_TIMEOUT, Version, above, observation, on_every_server, settings};
+use quorate_testkit::{
+    TEST_TIMEOUT, Version, VoterFixture, high_water_at, observation, on_every_server, settings,
+};
 
 /// The same rig with a new connection through such an endpoint.
-fn sharded(rig: Rig) -> Rig {
+fn sharded(rig: VoterFixture) -> VoterFixture {
     let endpoint = ShardedEndpoint::to(rig.server.port(), Hashing::LastTag);
-    Rig { voter: Voter::new(settings(&endpoint.url())), ..rig }
+    VoterFixture { voter: Voter::new(settings(&endpoint.url())), ..rig }
 }
 
 on_every_server! {
     async fn a_memory_keeps_its_records_and_makes_every_client_use_the_keys_of_a_sharded_server(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let direct = rig.voter.clone();
-        let held = rig.taken_by(1).await;
+        let held = rig.grant_and_observe(1).await;
         rig.redis(&["DEL", rig.scope.lease_key()]);
         let rig = sharded(rig);
         assert_eq!(rig.observe().await.seen, held.seen);
@@ -25,7 +27,7 @@ on_every_server! {
         assert_eq!(rig.propose(2).await.seen, held.seen);
         assert_eq!(rig.field(":format"), "2-sharded");
 
-        let rig = Rig { voter: direct, ..rig };
+        let rig = VoterFixture { voter: direct, ..rig };
         rig.confirm(1, held.term).await;
         assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
         let operator = Voter::new(settings(&rig.server.url()));
@@ -37,8 +39,8 @@ on_every_server! {
 
 #[tokio::test]
 async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
-    let rig = Rig::new(Version::Redis70);
-    let kinds = [NotesAbout::Prefix, NotesAbout::Election].map(|about| rig.scope.notes(about, "wishes"));
+    let rig = VoterFixture::new(Version::Redis70);
+    let kinds = [NotesScope::Prefix, NotesScope::Election].map(|about| rig.scope.notes(about, "wishes"));
     let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
     rig.voter.notes(&kinds[1..], &note("before"), TEST_TIMEOUT).await.unwrap();
     let rig = sharded(rig);
@@ -50,9 +52,9 @@ async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
 /// The statistics are those of one shard, and the memory's slot may have been at another.
 #[tokio::test]
 async fn a_sharded_server_is_never_unused() {
-    let rig = sharded(Rig::new(Version::Redis70));
-    let seen = above(rig.propose(1).await.memory.instance, 0);
-    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
-    let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(seen)).await;
+    let rig = sharded(VoterFixture::new(Version::Redis70));
+    let seen = high_water_at(rig.propose(1).await.memory.instance, 0);
+    let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
+    let reply = rig.send_with_high_water(Operation::Observe { proposal: Some(1), options }, Some(seen)).await;
     assert_eq!(observation(reply.response).server_use, Some(ServerUse::Used));
 }

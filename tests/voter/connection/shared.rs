@@ -6,25 +6,25 @@ use futures_util::future::join_all;
 use quorate::Voters;
 use quorate_local_redis::LocalServer;
 use quorate_proto::{Ballot, MAX_TTL, Operation, VoterRequest, VoterResponse};
-use quorate_redis::{NotesAbout, Scope, Voter, VoterErrorKind};
-use quorate_testkit::candidate::{LETTERS, Voters as Servers};
+use quorate_redis::{NotesScope, Scope, Voter, VoterErrorKind};
+use quorate_testkit::candidate::{VOTER_NAMES, Voters as Servers};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{Rig, TEST_TIMEOUT, TTL, Version, WHO, eventually, scope, settings};
+use quorate_testkit::{HOLDER_JSON, TEST_TIMEOUT, TTL, Version, VoterFixture, eventually, scope, settings};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::{answered, look, repeat_until};
+use super::{is_observation, poll_voter, repeat_until};
 
 /// One way to a distant voter.
-const FAR: Duration = Duration::from_millis(100);
+const DISTANT_DELAY: Duration = Duration::from_millis(100);
 /// For tests that count connections: a silence of three round trips rightly leads to a new one, and a stall is shorter.
-const FARTHER: Duration = Duration::from_millis(250);
+const VERY_DISTANT_DELAY: Duration = Duration::from_millis(250);
 /// The timeout of a ttl of 1 s: too short for a distant voter.
-const HASTY: Duration = Duration::from_millis(50);
+const TOO_SHORT_TIMEOUT: Duration = Duration::from_millis(50);
 /// Enough for a voter nearby, also on a busy machine.
-const USUAL: Duration = Duration::from_millis(500);
+const NORMAL_TIMEOUT: Duration = Duration::from_millis(500);
 /// No test waits for this long.
-const ENDLESS: Duration = MAX_TTL;
+const ENDLESS_TIMEOUT: Duration = MAX_TTL;
 
 fn behind_a_forwarder(delay: Duration) -> (LocalServer, Forwarder, Voter) {
     let server = Version::Redis70.start();
@@ -38,15 +38,19 @@ fn keep_polling(voter: &Voter, timeout: Duration) -> JoinSet<()> {
     let voter = voter.clone();
     JoinSet::from_iter([async move {
         loop {
-            look(&voter, timeout).await;
+            poll_voter(&voter, timeout).await;
         }
     }])
 }
 
 /// If this thread stalls, a response may be read before the timeout is noticed.
 async fn time_out_often(voter: &Voter) {
-    let times_out =
-        async || look(voter, HASTY).await.error.is_some_and(|error| error.kind == VoterErrorKind::Timeout);
+    let times_out = async || {
+        poll_voter(voter, TOO_SHORT_TIMEOUT)
+            .await
+            .error
+            .is_some_and(|error| error.kind == VoterErrorKind::Timeout)
+    };
     for _ in 0..40 {
         repeat_until("a timeout", &times_out).await;
     }
@@ -54,11 +58,14 @@ async fn time_out_often(voter: &Voter) {
 
 #[tokio::test]
 async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
-    let (_server, address, voter) = behind_a_forwarder(FARTHER);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    let (_server, address, voter) = behind_a_forwarder(VERY_DISTANT_DELAY);
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     time_out_often(&voter).await;
-    repeat_until("a timeout", async || voter.members(&scope(), "group", None, HASTY).await.is_err()).await;
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    repeat_until("a timeout", async || {
+        voter.members(&scope(), "group", None, TOO_SHORT_TIMEOUT).await.is_err()
+    })
+    .await;
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     // A machine that stalls may cause a few attempts.
     assert!(address.accepted() <= 4, "{} connections", address.accepted());
 }
@@ -66,8 +73,8 @@ async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
 #[tokio::test]
 async fn the_same_holds_for_a_voter_that_has_become_slow() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
-    address.delay(FARTHER);
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
+    address.delay(VERY_DISTANT_DELAY);
     time_out_often(&voter).await;
     let before = address.accepted();
     time_out_often(&voter).await;
@@ -78,35 +85,35 @@ async fn the_same_holds_for_a_voter_that_has_become_slow() {
 #[tokio::test]
 async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_one() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let mut dead = Version::Redis70.start();
     dead.kill();
     address.redirect_new_connections(dead.port());
     server.suspend().unwrap();
     repeat_until("it tries another connection", async || {
-        !answered(&look(&voter, HASTY).await) && address.accepted() > 1
+        !is_observation(&poll_voter(&voter, TOO_SHORT_TIMEOUT).await) && address.accepted() > 1
     })
     .await;
     let before = address.accepted();
-    let (reply, ()) = tokio::join!(look(&voter, TEST_TIMEOUT), async {
+    let (reply, ()) = tokio::join!(poll_voter(&voter, TEST_TIMEOUT), async {
         eventually("the one with the long timeout has tried, too", || address.accepted() > before).await;
         server.resume().unwrap();
     });
-    assert!(answered(&reply), "{:?}", reply.error);
+    assert!(is_observation(&reply), "{:?}", reply.error);
 }
 
 #[tokio::test]
 async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() {
-    let (server, address, voter) = behind_a_forwarder(FAR);
+    let (server, address, voter) = behind_a_forwarder(DISTANT_DELAY);
     let (sender, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), sender);
-    let _hasty = keep_polling(&voter, HASTY);
+    let _hasty = keep_polling(&voter, TOO_SHORT_TIMEOUT);
     eventually("the hasty one connects", || address.accepted() > 0).await;
-    let reply = look(&voter, TEST_TIMEOUT).await;
-    assert!(answered(&reply), "{:?}", reply.error);
+    let reply = poll_voter(&voter, TEST_TIMEOUT).await;
+    assert!(is_observation(&reply), "{:?}", reply.error);
     eventually("it is subscribed", || server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders"))
         .await;
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     assert_eq!(voter.warnings(&scope()).subscription, None);
 }
 
@@ -115,43 +122,47 @@ async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     address.cut();
     let (long_wait, ()) =
-        tokio::join!(tokio::time::timeout(TEST_TIMEOUT * 3, look(&voter, ENDLESS)), async {
+        tokio::join!(tokio::time::timeout(TEST_TIMEOUT * 3, poll_voter(&voter, ENDLESS_TIMEOUT)), async {
             eventually("the one with the long timeout connects", || address.accepted() == 1).await;
-            address.forget_connections();
+            address.blackhole_connections();
             address.heal();
-            repeat_until("the other one is answered", async || answered(&look(&voter, USUAL).await)).await;
+            repeat_until("the other one is answered", async || {
+                is_observation(&poll_voter(&voter, NORMAL_TIMEOUT).await)
+            })
+            .await;
         });
-    assert!(answered(&long_wait.unwrap()), "the new connection serves both");
+    assert!(is_observation(&long_wait.unwrap()), "the new connection serves both");
 }
 
 #[tokio::test]
 async fn a_dead_connection_is_replaced_while_requests_with_long_timeouts_hang_on_it() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, ENDLESS).await));
-    address.forget_connections();
-    let _hanging: Vec<_> = (0..10).map(|_| keep_polling(&voter, ENDLESS)).collect();
-    let key = scope().notes(NotesAbout::Prefix, "wishes");
+    assert!(is_observation(&poll_voter(&voter, ENDLESS_TIMEOUT).await));
+    address.blackhole_connections();
+    let _hanging: Vec<_> = (0..10).map(|_| keep_polling(&voter, ENDLESS_TIMEOUT)).collect();
+    let key = scope().notes(NotesScope::Prefix, "wishes");
     let read = async |timeout| voter.notes(std::slice::from_ref(&key), &[], timeout).await;
     tokio::select! {
         biased;
-        _ = read(ENDLESS) => unreachable!("its connection is dead"),
+        _ = read(ENDLESS_TIMEOUT) => unreachable!("its connection is dead"),
         () = repeat_until("polls and notes are answered", async || {
-            answered(&look(&voter, USUAL).await) && read(USUAL).await.is_ok()
+            is_observation(&poll_voter(&voter, NORMAL_TIMEOUT).await) && read(NORMAL_TIMEOUT).await.is_ok()
         }) => {}
     }
 }
 
 /// How many of a flood of polls were answered before one later request.
-async fn answered_before(operation: Operation, timeout: Duration) -> usize {
-    let rig = Rig::joined(Version::Redis70).await;
-    let address = Forwarder::slow(rig.server.port(), FAR);
+async fn responses_before(operation: Operation, timeout: Duration) -> usize {
+    let rig = VoterFixture::joined(Version::Redis70).await;
+    let address = Forwarder::slow(rig.server.port(), DISTANT_DELAY);
     let voter = Voter::new(settings(&address.url()));
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let request = VoterRequest { operation, high_water: None, sent: None, list: None };
-    let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
-    let (polls, one) = tokio::join!(biased; flood, voter.send_request(&rig.scope, &request, WHO, timeout));
+    let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| poll_voter(&voter, ENDLESS_TIMEOUT))));
+    let (polls, one) =
+        tokio::join!(biased; flood, voter.send_request(&rig.scope, &request, HOLDER_JSON, timeout));
     assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
-    assert!(polls.iter().all(answered));
+    assert!(polls.iter().all(is_observation));
     polls.iter().filter(|poll| poll.received.is_before(one.received)).count()
 }
 
@@ -160,13 +171,14 @@ const FLOOD: usize = 4000;
 
 #[tokio::test]
 async fn a_request_does_not_wait_behind_thousands_with_another_timeout() {
-    let before = answered_before(Operation::observe(None), TEST_TIMEOUT).await;
+    let before = responses_before(Operation::observe(None), TEST_TIMEOUT).await;
     assert!(before < FLOOD / 2, "{before}");
 }
 
 #[tokio::test]
 async fn a_renewal_does_not_wait_behind_thousands_of_polls() {
-    let before = answered_before(Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }, ENDLESS).await;
+    let before =
+        responses_before(Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }, ENDLESS_TIMEOUT).await;
     assert!(before < FLOOD / 2, "{before}");
 }
 
@@ -180,17 +192,17 @@ async fn thousands_of_subscriptions_do_not_break_the_connection() {
     }
     repeat_until("all are subscribed, and stay so", async || {
         let is_subscribed = server.command(&["INFO", "stats"]).unwrap().contains("pubsub_channels:10000");
-        answered(&look(&voter, TEST_TIMEOUT).await) && is_subscribed
+        is_observation(&poll_voter(&voter, TEST_TIMEOUT).await) && is_subscribed
     })
     .await;
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     assert_eq!(address.accepted(), 1);
 }
 
 #[tokio::test]
 async fn listeners_that_come_and_go_together_share_their_commands() {
     let (server, _address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
+    assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let shows = |section, text| server.command(&["INFO", section]).unwrap().contains(text);
     let (listener, _notifications) = mpsc::channel(1);
     let scopes: Vec<_> =
@@ -211,10 +223,10 @@ async fn listeners_that_come_and_go_together_share_their_commands() {
 
 fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forwarder>, Voters) {
     // It runs a runtime of its own.
-    let servers = std::thread::spawn(move || Servers::experienced(3, ttl)).join().unwrap();
+    let servers = std::thread::spawn(move || Servers::warmed_up(3, ttl)).join().unwrap();
     let addresses: Vec<_> =
         servers.servers.iter().map(|server| Forwarder::slow(server.port(), delay)).collect();
-    let voters = Voters::new(LETTERS.into_iter().zip(addresses.iter().map(Forwarder::url))).unwrap();
+    let voters = Voters::new(VOTER_NAMES.into_iter().zip(addresses.iter().map(Forwarder::url))).unwrap();
     (servers, addresses, voters)
 }
 
@@ -244,7 +256,7 @@ async fn the_shortest_leadership_outlives_dead_connections() {
     let long = voters.lock("long").ttl(MAX_TTL).wait(TEST_TIMEOUT).take().await.unwrap();
     let short = voters.lock("short").ttl(ttl).wait(TEST_TIMEOUT).take().await.unwrap();
     for address in &addresses {
-        address.forget_connections();
+        address.blackhole_connections();
     }
     assert!(tokio::time::timeout(ttl * 4 / 3, short.lost()).await.is_err());
     repeat_until("both are verified", async || short.verify().await && long.verify().await).await;

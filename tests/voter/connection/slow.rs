@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use quorate_proto::Ballot;
-use quorate_testkit::mock::{Mock, bulk, like_redis};
+use quorate_testkit::mock::{Mock, bulk, default_redis_reply};
 use quorate_testkit::{eventually, not_tested, scope, settings};
 
 use super::*;
@@ -16,7 +16,7 @@ async fn voter(respond: impl Fn(usize) -> usize + Send + Sync + 'static) -> (Vot
     let counted = Arc::clone(&commands);
     let mock = Mock::new(move |_, words| {
         if words[0] != "EVALSHA" {
-            return like_redis(words, &[], "");
+            return default_redis_reply(words, &[], "");
         }
         let is_counted = words.iter().any(|word| word == "orders");
         let responses = if is_counted { respond(counted.fetch_add(1, Ordering::SeqCst) + 1) } else { 1 };
@@ -29,7 +29,7 @@ async fn voter(respond: impl Fn(usize) -> usize + Send + Sync + 'static) -> (Vot
 
 async fn poll_other_election(voter: &Voter) {
     let request = Operation::observe(Some(1)).into();
-    let reply = voter.send_request(&scope().for_election("other"), &request, WHO, TEST_TIMEOUT).await;
+    let reply = voter.send_request(&scope().for_election("other"), &request, HOLDER_JSON, TEST_TIMEOUT).await;
     assert_eq!(reply.response, VoterResponse::Amnesia);
 }
 
@@ -55,15 +55,15 @@ async fn after_a_slow_response_a_request_does_not_wait_for_the_one_before() {
     if !is_near() {
         return not_tested("a near voter: no round trip took less than 1 ms");
     }
-    tokio::join!(look(&voter, TIMEOUT), look(&voter, TIMEOUT));
+    tokio::join!(poll_voter(&voter, TIMEOUT), poll_voter(&voter, TIMEOUT));
     assert_eq!(commands.load(Ordering::SeqCst), 1, "two polls share a command");
     assert!(is_near(), "a slow response does not make a voter distant");
 
     let later = async {
         eventually("the second command has come", || commands.load(Ordering::SeqCst) == 2).await;
-        look(&voter, TIMEOUT).await
+        poll_voter(&voter, TIMEOUT).await
     };
-    let replies: [Reply; 2] = tokio::join!(look(&voter, TIMEOUT), later).into();
+    let replies: [Reply; 2] = tokio::join!(poll_voter(&voter, TIMEOUT), later).into();
     assert!(replies.iter().all(|reply| reply.response == VoterResponse::Amnesia), "{replies:?}");
 }
 
@@ -77,7 +77,7 @@ async fn the_timeout_of_a_request_behind_a_single_one_counts_from_the_response_t
     .await;
     let scope = scope();
     let release = Operation::Release { ballot: Ballot(1) }.into();
-    let single = voter.send_request(&scope, &release, WHO, TIMEOUT);
-    let replies: [Reply; 2] = tokio::join!(biased; single, look(&voter, TIMEOUT)).into();
+    let single = voter.send_request(&scope, &release, HOLDER_JSON, TIMEOUT);
+    let replies: [Reply; 2] = tokio::join!(biased; single, poll_voter(&voter, TIMEOUT)).into();
     assert!(replies.iter().all(|reply| reply.response == VoterResponse::Amnesia), "{replies:?}");
 }

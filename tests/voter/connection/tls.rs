@@ -4,7 +4,7 @@ use quorate_local_redis::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
 use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version, settings, start};
 
-use super::{SHORT, answered, error, kind, look, repeat_until};
+use super::{SHORT_TIMEOUT, is_observation, poll_error, poll_error_kind, poll_voter, repeat_until};
 
 /// Certificates of one authority: PEM files for a server, for us, and of another authority.
 struct Certificates {
@@ -41,17 +41,17 @@ impl Certificates {
     }
 
     /// The 6.2 and 8.1 that the tests can install are built without TLS.
-    fn server(&self, asks_for_ours: &str) -> LocalServer {
-        start(self.options(asks_for_ours))
+    fn server(&self, auth_clients: &str) -> LocalServer {
+        start(self.options(auth_clients))
     }
 
-    fn options(&self, asks_for_ours: &str) -> ServerOptions {
+    fn options(&self, auth_clients: &str) -> ServerOptions {
         let mut options = Version::Redis70
             .options()
             .line(format!("tls-cert-file {}", self.path("server.crt").display()))
             .line(format!("tls-key-file {}", self.path("server.key").display()))
             .line(format!("tls-ca-cert-file {}", self.path("ca.crt").display()))
-            .line(format!("tls-auth-clients {asks_for_ours}"));
+            .line(format!("tls-auth-clients {auth_clients}"));
         options.is_tls = true;
         options
     }
@@ -78,8 +78,8 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
     let certificates = Certificates::new();
     let server = certificates.server("no");
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, name));
-    let reply = look(&voter("ca.crt", Some("redis.test")), TEST_TIMEOUT).await;
-    assert!(answered(&reply), "{:?}", reply.error);
+    let reply = poll_voter(&voter("ca.crt", Some("redis.test")), TEST_TIMEOUT).await;
+    assert!(is_observation(&reply), "{:?}", reply.error);
     for (ca, name, expected) in [
         ("other.crt", Some("redis.test"), "UnknownIssuer"),
         ("ca.crt", None, "not valid for name"),
@@ -87,12 +87,12 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
         ("missing.crt", None, "missing.crt"),
         ("server.key", None, "no certificate"),
     ] {
-        let error = error(&voter(ca, name)).await;
+        let error = poll_error(&voter(ca, name)).await;
         assert_eq!(error.kind, VoterErrorKind::Tls, "{error}");
         assert!(error.to_string().contains(expected), "{error}");
     }
     let of_the_system = voter_of(&server, TlsSettings::default());
-    assert_eq!(kind(&of_the_system).await, VoterErrorKind::Tls);
+    assert_eq!(poll_error_kind(&of_the_system).await, VoterErrorKind::Tls);
 }
 
 #[tokio::test]
@@ -100,16 +100,16 @@ async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read
     let certificates = Certificates::new();
     let server = certificates.server("yes");
     let mut tls = certificates.trusting("ca.crt", Some("redis.test"));
-    assert_eq!(kind(&voter_of(&server, tls.clone())).await, VoterErrorKind::Tls, "without one");
+    assert_eq!(poll_error_kind(&voter_of(&server, tls.clone())).await, VoterErrorKind::Tls, "without one");
     let cert_file = certificates.path("own.crt");
     let key_file = certificates.path("own.key");
     tls.identity = Some(TlsIdentity { cert_file: cert_file.clone(), key_file: key_file.clone() });
     let voter = voter_of(&server, tls);
-    assert_eq!(kind(&voter).await, VoterErrorKind::Tls, "before it is mounted");
+    assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Tls, "before it is mounted");
     std::fs::copy(certificates.path("client.crt"), cert_file).unwrap();
     std::fs::copy(certificates.path("client.key"), key_file).unwrap();
-    let reply = look(&voter, TEST_TIMEOUT).await;
-    assert!(answered(&reply), "{:?}", reply.error);
+    let reply = poll_voter(&voter, TEST_TIMEOUT).await;
+    assert!(is_observation(&reply), "{:?}", reply.error);
 }
 
 #[tokio::test]
@@ -118,15 +118,16 @@ async fn a_scheme_that_the_server_does_not_speak_is_reported_as_such() {
     let plain = Version::Redis70.start();
     let voter = voter_of(&plain, certificates.trusting("ca.crt", None));
     // A plain server waits for the end of a line that a handshake need not have.
-    let kind = look(&voter, SHORT).await.error.unwrap().kind;
+    let kind = poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().kind;
     assert!(matches!(kind, VoterErrorKind::Tls | VoterErrorKind::Timeout), "{kind:?}");
-    let is_named = async || look(&voter, SHORT).await.error.unwrap().to_string().contains("scheme");
+    let is_named =
+        async || poll_voter(&voter, SHORT_TIMEOUT).await.error.unwrap().to_string().contains("scheme");
     repeat_until("the scheme is named", is_named).await;
     let encrypted = certificates.server("no");
     let voter = Voter::new(settings(&encrypted.url().replace("rediss://", "redis://")));
-    let kind = error(&voter).await.kind;
+    let kind = poll_error(&voter).await.kind;
     assert!(matches!(kind, VoterErrorKind::Garbage | VoterErrorKind::Unreachable), "{kind:?}");
-    assert!(error(&voter).await.to_string().contains("scheme"));
+    assert!(poll_error(&voter).await.to_string().contains("scheme"));
 }
 
 /// What one `openssl req -x509` makes: an authority that signs itself.
@@ -146,11 +147,11 @@ async fn a_server_may_show_the_very_certificate_that_is_trusted() {
     self_signed(folder, "server", |_| {});
     let server = certificates.server("no");
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, Some(name)));
-    let reply = look(&voter("server.crt", "redis.test"), TEST_TIMEOUT).await;
-    assert!(answered(&reply), "{:?}", reply.error);
-    let another = error(&voter("server.crt", "other.test")).await;
+    let reply = poll_voter(&voter("server.crt", "redis.test"), TEST_TIMEOUT).await;
+    assert!(is_observation(&reply), "{:?}", reply.error);
+    let another = poll_error(&voter("server.crt", "other.test")).await;
     assert!(another.to_string().contains("tls.serverName"), "its name counts as ever: {another}");
-    let stranger = error(&voter("other.crt", "redis.test")).await;
+    let stranger = poll_error(&voter("other.crt", "redis.test")).await;
     assert!(stranger.to_string().contains("CA:FALSE"), "another authority does not vouch for it: {stranger}");
 }
 
@@ -162,7 +163,8 @@ async fn a_trusted_certificate_that_has_expired_is_refused() {
         params.not_after = rcgen::date_time_ymd(2021, 1, 1);
     });
     let server = certificates.server("no");
-    let expired = error(&voter_of(&server, certificates.trusting("server.crt", Some("redis.test")))).await;
+    let expired =
+        poll_error(&voter_of(&server, certificates.trusting("server.crt", Some("redis.test")))).await;
     assert!(expired.kind == VoterErrorKind::Tls && expired.to_string().contains("renew"), "{expired}");
 }
 
@@ -179,8 +181,8 @@ async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
             settings.endpoint.add_tls(&certificates.trusting(authority, Some("redis.test"))).unwrap();
             Voter::new(settings)
         };
-        let reply = look(&voter("ca.crt"), TEST_TIMEOUT).await;
-        assert!(answered(&reply), "{url}: {:?}", reply.error);
-        assert_eq!(kind(&voter("other.crt")).await, VoterErrorKind::Tls, "{url}");
+        let reply = poll_voter(&voter("ca.crt"), TEST_TIMEOUT).await;
+        assert!(is_observation(&reply), "{url}: {:?}", reply.error);
+        assert_eq!(poll_error_kind(&voter("other.crt")).await, VoterErrorKind::Tls, "{url}");
     }
 }

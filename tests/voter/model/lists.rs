@@ -6,7 +6,7 @@ use quorate_proto::{
 use quorate_redis::{Listed, Scope, VoterLists};
 use quorate_testkit::Version;
 
-use super::{Pair, Step, TTLS, distorted, for_sequences};
+use super::{ServerAndModel, Step, TTLS, maybe_corrupt, run_random_sequences};
 
 const CASES: u32 = 48;
 /// The lists and versions of a change, of a rival, of the way back, and of processes with one list.
@@ -24,7 +24,7 @@ const CALLERS: [(&str, u32, ListStage); 12] = [
     ("a,d,e", 3, ListStage::Present),
     ("a,b,c", 11, ListStage::Present),
 ];
-const REACHABLE: [&str; 8] = [
+const EXPECTED_RESPONSES: [&str; 8] = [
     "Confirmed",
     "LaterList",
     "Mismatch",
@@ -35,9 +35,9 @@ const REACHABLE: [&str; 8] = [
     "a grant above the floor, over a record",
 ];
 
-impl Pair {
+impl ServerAndModel {
     /// Makes this caller the sender of the next requests. Returns its value of `:voters`.
-    fn call_as(&mut self, (lists, number, stage): (&str, u32, ListStage)) -> String {
+    fn set_caller(&mut self, (lists, number, stage): (&str, u32, ListStage)) -> String {
         let (former, present) = lists.split_once('>').unwrap_or(("", lists));
         let listed = |name| match (former.contains(name), present.contains(name)) {
             (true, true) => Some((name, Listed::Both)),
@@ -54,24 +54,24 @@ impl Pair {
     }
 
     /// Most steps come from the caller whose value the voter has.
-    async fn take_all(&mut self, steps: Vec<Step>) {
+    async fn run_with_list_changes(&mut self, steps: Vec<Step>) {
         let mut usual = CALLERS[0];
         for step in steps {
             let other = CALLERS[usize::from(step.term / 4) % CALLERS.len()];
             let caller = if step.term.is_multiple_of(4) { other } else { usual };
-            let value = self.call_as(caller);
+            let value = self.set_caller(caller);
             let before = self.model.electorate().map(str::to_owned);
             match step.kind {
                 // Events at the server are compared elsewhere, and are slow.
                 5..=13 | 93.. => self.raise_and_grant(step).await,
-                _ => self.take(step).await,
+                _ => self.run_step(step).await,
             }
             let stored = self.rig.redis(&["HGET", self.scopes[0].memory_key(), ":voters"]);
             assert_eq!(stored, self.model.electorate().unwrap_or_default(), "after {step:?} of {caller:?}");
             if stored == value {
                 usual = caller;
                 if before.is_some_and(|before| before != value) {
-                    self.reached.insert("a voter that moves on".into());
+                    self.covered_responses.insert("a voter that moves on".into());
                 }
             }
         }
@@ -86,7 +86,7 @@ impl Pair {
         };
         let instance = shown.memory.instance;
         let ttl = TTLS[2];
-        if step.info < 7 {
+        if step.selector < 7 {
             let floor = Some(1);
             let waited = shown.memory.waited;
             let unused_for = std::time::Duration::ZERO;
@@ -94,9 +94,9 @@ impl Pair {
             self.send_request(&scope, join.into(), false).await;
         }
         let floor = 1000 * (1 + Term::from(step.term));
-        let raise = Operation::Raise { instance: distorted(shown.seen, step.choice).instance, floor };
+        let raise = Operation::Raise { instance: maybe_corrupt(shown.seen, step.choice).instance, floor };
         if self.send_request(&scope, raise.into(), false).await != VoterResponse::Joined {
-            self.reached.insert("a refused raise".into());
+            self.covered_responses.insert("a refused raise".into());
             return;
         }
         let VoterResponse::Observed(shown) = self.send_request(&scope, poll.into(), false).await else {
@@ -118,7 +118,7 @@ impl Pair {
             RecordLocation::Nowhere => "a grant above the floor, without a record",
             RecordLocation::Memory => "a grant above the floor, over a record",
         };
-        self.reached.insert(what.into());
+        self.covered_responses.insert(what.into());
     }
 }
 
@@ -126,8 +126,13 @@ impl Pair {
 #[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_while_the_voters_are_changed() {
     for (version, trust) in [(Version::Redis62, TrustServers::None), (Version::Valkey81, TrustServers::All)] {
-        let reached = for_sequences(Pair::new(version, trust), CASES, &Pair::take_all);
-        let missing: Vec<_> = REACHABLE.iter().filter(|kind| !reached.contains(**kind)).collect();
-        assert!(missing.is_empty(), "{trust:?}: {missing:?} of {reached:?}");
+        let covered_responses = run_random_sequences(
+            ServerAndModel::new(version, trust),
+            CASES,
+            &ServerAndModel::run_with_list_changes,
+        );
+        let missing: Vec<_> =
+            EXPECTED_RESPONSES.iter().filter(|kind| !covered_responses.contains(**kind)).collect();
+        assert!(missing.is_empty(), "{trust:?}: {missing:?} of {covered_responses:?}");
     }
 }

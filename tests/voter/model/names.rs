@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use quorate_proto::{NameClaim, Operation, PollOptions, TrustServers, VoterResponse};
+use quorate_proto::{Operation, PollOptions, TrustServers, VoterRenameRequest, VoterResponse};
 use quorate_testkit::Version;
 
-use super::{Pair, Step, for_sequences};
+use super::{ServerAndModel, Step, run_random_sequences};
 
 const CASES: u32 = 24;
 /// The ttl of claims, and steps of the server's clock in seconds. No sum of steps is close to a wait or the end of a key.
 const TTL: Duration = Duration::from_secs(100);
 const WALL_STEPS: [i64; 4] = [140, 140, 700, -140];
 
-impl Pair {
-    fn call_it(&mut self, name: &'static str) {
+impl ServerAndModel {
+    fn set_voter_name(&mut self, name: &'static str) {
         self.name = name;
         self.scopes = self.scopes.clone().map(|scope| scope.at(name));
-        self.others = self.others.at(name);
+        self.other_voters_scope = self.other_voters_scope.at(name);
     }
 
     /// Lets time pass, and claims the voter for the other name. Later steps use that name if the voter has taken it.
@@ -24,26 +24,26 @@ impl Pair {
         self.wall_clock.step(WALL_STEPS[usize::from(step.choice) % WALL_STEPS.len()] * 1_000_000);
         let before = self.name;
         let stored = self.rig.field(":voter");
-        self.call_it(if stored == "a" { "b" } else { "a" });
-        let claim = Some(NameClaim { ttl: TTL });
+        self.set_voter_name(if stored == "a" { "b" } else { "a" });
+        let claim = Some(VoterRenameRequest { ttl: TTL });
         let options = PollOptions { claim, ..PollOptions::default() };
-        let proposal = (step.info != 9).then_some(step.term.into());
-        let scope = if step.info == 8 { self.others.clone() } else { self.scopes[0].clone() };
+        let proposal = (step.selector != 9).then_some(step.term.into());
+        let scope = if step.selector == 8 { self.other_voters_scope.clone() } else { self.scopes[0].clone() };
         let response =
             self.send_request(&scope, Operation::Observe { proposal, options }.into(), false).await;
         if matches!(response, VoterResponse::Observed(_)) && !stored.is_empty() {
-            self.reached.insert("a renaming".into());
+            self.covered_responses.insert("a renaming".into());
         } else {
-            self.call_it(before);
+            self.set_voter_name(before);
         }
     }
 
-    async fn take_with_claims(&mut self, steps: Vec<Step>) {
+    async fn run_with_claims(&mut self, steps: Vec<Step>) {
         for step in steps {
             match step.kind {
                 // In place of the events at the server, which are compared elsewhere.
                 0..=16 | 85.. => self.claim(step).await,
-                _ => self.take(step).await,
+                _ => self.run_step(step).await,
             }
         }
     }
@@ -58,7 +58,14 @@ fn the_model_answers_as_the_script_does_while_another_name_claims_the_voter() {
         (Version::Valkey81, TrustServers::All),
     ];
     for (version, trust) in modes {
-        let reached = for_sequences(Pair::new(version, trust), CASES, &Pair::take_with_claims);
-        assert!(reached.contains("a renaming") && reached.contains("Granted"), "{trust:?}: {reached:?}");
+        let covered_responses = run_random_sequences(
+            ServerAndModel::new(version, trust),
+            CASES,
+            &ServerAndModel::run_with_claims,
+        );
+        assert!(
+            covered_responses.contains("a renaming") && covered_responses.contains("Granted"),
+            "{trust:?}: {covered_responses:?}"
+        );
     }
 }

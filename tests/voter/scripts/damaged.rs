@@ -1,10 +1,10 @@
 //! The fast path does not hide damaged data that the rules report.
 
-use quorate_testkit::{Rig, on_real_and_simulated};
+use quorate_testkit::{VoterFixture, on_real_and_simulated};
 
 on_real_and_simulated! {
     async fn a_join_that_comes_too_late_reports_a_damaged_summary_of_its_group(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(|name| rig.field(name));
         let join = |summary: &str| {

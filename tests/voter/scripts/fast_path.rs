@@ -1,10 +1,10 @@
 //! The usual requests are handled without the rules, which take twice as long.
 
-use quorate_testkit::Rig;
+use quorate_testkit::VoterFixture;
 use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 /// The script as the program sends it, but for rules that refuse everything.
-fn without_rules() -> String {
+fn fast_path_only_script() -> String {
     let script = quorate_redis::operations_script();
     let rules = "include('rules', voter)";
     assert!(script.contains(rules));
@@ -13,10 +13,10 @@ fn without_rules() -> String {
 
 on_every_server! {
     async fn taking_renewing_watching_and_releasing_a_lease_need_no_rules(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
-        let script = without_rules();
+        let script = fast_path_only_script();
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
         let words = |kind: &'static str| {
             let keys = ["quorate:memory", "quorate:{new}:record", "quorate:{new}:lease"];
@@ -46,10 +46,10 @@ on_every_server! {
 
 on_every_server! {
     async fn a_record_that_may_not_be_removed_keeps_the_version_that_its_batch_has_shown(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
-        let script = without_rules();
+        let script = fast_path_only_script();
         let [voters, voter] = [":voters", ":voter"].map(memory);
         let ballot = format!("quorate:{}", "1".repeat(32));
         let held = format!("1 0 5 10000 {ballot} who");
@@ -71,7 +71,7 @@ on_every_server! {
 
 on_real_and_simulated! {
     async fn an_abbreviated_instance_still_reveals_a_rollback(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
         let ballot = format!("quorate:{}", "1".repeat(32));

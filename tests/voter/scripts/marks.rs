@@ -3,27 +3,29 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, ClockId, GrantTerm, HostReading, MAX_TTL, Observation, Operation, PollOptions, RecordLocation,
-    RecordVersion, Refusal, VoterRequest, VoterResponse,
+    Ballot, ClockId, GrantTerm, HostClockReading, MAX_TTL, Observation, Operation, PollOptions,
+    RecordLocation, RecordVersion, Refusal, VoterRequest, VoterResponse,
 };
 use quorate_redis::Scope;
 use quorate_testkit::on_real_and_simulated;
 use quorate_testkit::wall_clock::WallClock;
-use quorate_testkit::{NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, above, grant, observation};
+use quorate_testkit::{
+    HOLDER_JSON, NAMES, TEST_TIMEOUT, TTL, Version, VoterFixture, grant, high_water_at, observation,
+};
 
 /// More than a test takes, so that the server's clock never limits what a mark proves after such a step.
 const HOUR_US: i64 = 3_600_000_000;
 
-struct Stepped {
-    rig: Rig,
+struct SteppedClockFixture {
+    rig: VoterFixture,
     wall_clock: WallClock,
 }
 
-impl Stepped {
+impl SteppedClockFixture {
     fn new(version: Version) -> Self {
         let wall_clock = WallClock::new();
         Self {
-            rig: Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary()))),
+            rig: VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary()))),
             wall_clock,
         }
     }
@@ -35,27 +37,28 @@ impl Stepped {
         operation: Operation,
         seen: Option<RecordVersion>,
     ) -> VoterResponse {
-        self.ask_about("orders", (host, second), operation, seen).await
+        self.send_request_for("orders", (host, second), operation, seen).await
     }
 
-    async fn ask_about(
+    async fn send_request_for(
         &self,
         election: &str,
         (host, second): (u64, u64),
         operation: Operation,
         seen: Option<RecordVersion>,
     ) -> VoterResponse {
-        let sent = Some(HostReading { clock: ClockId(host), boot_ms: second * 1000, raw_ms: second * 1000 });
+        let sent =
+            Some(HostClockReading { clock: ClockId(host), boot_ms: second * 1000, raw_ms: second * 1000 });
         let request = VoterRequest {
             operation,
-            high_water: seen.map(|seen| above(seen.instance, seen.version)),
+            high_water: seen.map(|seen| high_water_at(seen.instance, seen.version)),
             sent,
             list: None,
         };
         let reply = self
             .rig
             .voter
-            .send_request(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, TEST_TIMEOUT)
+            .send_request(&Scope::new("quorate", election, NAMES, "a"), &request, HOLDER_JSON, TEST_TIMEOUT)
             .await;
         assert!(reply.error.is_none(), "{:?}", reply.error);
         reply.response
@@ -67,16 +70,16 @@ impl Stepped {
         seen: Option<RecordVersion>,
         unchanged: Option<Duration>,
     ) -> Observation {
-        let options = PollOptions { asks_marks: true, unchanged, ..PollOptions::default() };
+        let options = PollOptions { reads_wait_time: true, unchanged, ..PollOptions::default() };
         observation(self.send_request(at, Operation::Observe { proposal: Some(1), options }, seen).await)
     }
 
     /// What the marks of a host prove to its next process, in ms.
-    async fn proven(&self, at: (u64, u64)) -> Option<u128> {
+    async fn proven_unchanged_ms(&self, at: (u64, u64)) -> Option<u128> {
         self.poll(at, None, None).await.unchanged.map(|unchanged| unchanged.as_millis())
     }
 
-    fn fields(&self, prefix: char) -> usize {
+    fn count_fields(&self, prefix: char) -> usize {
         self.rig
             .redis(&["HKEYS", self.rig.scope.memory_key()])
             .lines()
@@ -87,50 +90,50 @@ impl Stepped {
 
 on_real_and_simulated! {
     async fn the_holder_s_mark_counts_for_its_host_only_and_never_moves_back(version) {
-        let mut test = Stepped::new(version);
+        let mut test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
         test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
         let confirm = Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL };
         for second in [110, 105] {
             assert_eq!(test.send_request((1, second), confirm, None).await, VoterResponse::Confirmed { term: 101 });
         }
-        assert!(test.proven((1, 100_000)).await < Some(1_000_000), "a clone: the server's clock has not advanced so far");
+        assert!(test.proven_unchanged_ms((1, 100_000)).await < Some(1_000_000), "a clone: the server's clock has not advanced so far");
         test.wall_clock.step(HOUR_US);
-        assert_eq!((test.proven((1, 130)).await, test.proven((2, 130)).await), (Some(19_999), None));
+        assert_eq!((test.proven_unchanged_ms((1, 130)).await, test.proven_unchanged_ms((2, 130)).await), (Some(19_999), None));
         // A renewal without clocks may have been sent at any time.
         test.rig.confirm(1, 101).await;
         test.send_request((1, 111), confirm, None).await;
-        assert_eq!(test.proven((1, 130)).await, None);
+        assert_eq!(test.proven_unchanged_ms((1, 130)).await, None);
         test.rig.release(1).await;
-        assert_eq!((test.fields('='), test.fields('~')), (0, 0));
+        assert_eq!((test.count_fields('='), test.count_fields('~')), (0, 0));
     }
 }
 
 on_real_and_simulated! {
     async fn an_observer_s_first_mark_stays_until_the_holder_renews_and_changes_no_version(version) {
-        let mut test = Stepped::new(version);
+        let mut test = SteppedClockFixture::new(version);
         test.rig.join(100).await;
-        let seen = test.rig.taken_by(1).await.seen;
+        let seen = test.rig.grant_and_observe(1).await.seen;
         let watched = Some(Duration::from_secs(3));
         for host in 1..=17 {
             assert_eq!(test.poll((host, 100), Some(seen), watched).await.seen, seen);
         }
         test.poll((1, 104), Some(seen), Some(Duration::ZERO)).await;
         test.wall_clock.step(HOUR_US);
-        assert_eq!([test.proven((1, 108)).await, test.proven((17, 108)).await], [Some(10_999); 2]);
-        assert_eq!(test.proven((16, 108)).await, None, "the next host took the last place");
+        assert_eq!([test.proven_unchanged_ms((1, 108)).await, test.proven_unchanged_ms((17, 108)).await], [Some(10_999); 2]);
+        assert_eq!(test.proven_unchanged_ms((16, 108)).await, None, "the next host took the last place");
         test.poll((16, 108), Some(seen), watched).await;
-        assert!(test.proven((16, 108)).await.is_some() && test.proven((1, 108)).await.is_none(), "the oldest has had its time");
+        assert!(test.proven_unchanged_ms((16, 108)).await.is_some() && test.proven_unchanged_ms((1, 108)).await.is_none(), "the oldest has had its time");
 
         test.rig.confirm(1, 101).await;
         test.poll((2, 200), Some(seen), watched).await;
-        assert_eq!(test.proven((2, 300)).await, None);
+        assert_eq!(test.proven_unchanged_ms((2, 300)).await, None);
     }
 }
 
 on_real_and_simulated! {
     async fn a_memory_is_as_old_as_the_mark_of_a_host_that_had_seen_it(version) {
-        let mut test = Stepped::new(version);
+        let mut test = SteppedClockFixture::new(version);
         let seen = test.poll((1, 50), None, None).await.seen;
         test.poll((1, 100), Some(seen), None).await;
         test.wall_clock.step(HOUR_US);
@@ -143,9 +146,9 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_name_that_its_group_keeps_from_being_granted_gets_a_version_of_its_own(version) {
-        let test = Stepped::new(version);
+        let test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
-        let group = format!(":rest:{:03x}", quorate_proto::group_of("orders"));
+        let group = format!(":rest:{:03x}", quorate_proto::hash_bucket_of("orders"));
         let release_another = |version: u64| {
             test.rig.redis(&["HSET", test.rig.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
         };
@@ -156,19 +159,19 @@ on_real_and_simulated! {
         assert_eq!((pinned.location, pinned.seen.released), (RecordLocation::Memory, true));
         release_another(6);
         let blank = RecordVersion { version: 0, ..seen };
-        test.ask_about("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
+        test.send_request_for("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
         assert_eq!(test.rig.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
     }
 }
 
 on_real_and_simulated! {
     async fn a_pin_stays_until_a_grant_over_it_is_confirmed(version) {
-        let test = Stepped::new(version);
+        let test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
         let release = |ballot| test.send_request((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
         test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), RecordVersion { version: 7, ..seen }), None).await;
         release(1).await;
-        assert_eq!(test.fields('='), 1, "after the release of a ballot that was refused");
+        assert_eq!(test.count_fields('='), 1, "after the release of a ballot that was refused");
         for (ballot, records) in [(2, 1), (3, 0)] {
             let taking = grant(ballot, GrantTerm::Proposed(0), test.rig.observe().await.seen);
             assert!(matches!(test.send_request((1, 100), taking, None).await, VoterResponse::Granted { .. }));
@@ -176,7 +179,7 @@ on_real_and_simulated! {
                 test.send_request((1, 100), Operation::Confirm { ballot: Ballot(ballot), term: 1, ttl: TTL }, None).await;
             }
             release(ballot).await;
-            assert_eq!(test.fields('='), records);
+            assert_eq!(test.count_fields('='), records);
         }
     }
 }
@@ -184,31 +187,31 @@ on_real_and_simulated! {
 on_real_and_simulated! {
     #[ignore = "slow"]
     async fn a_crash_loop_leaves_no_more_records_the_longer_it_goes_on(version) {
-        let mut test = Stepped::new(version);
+        let mut test = SteppedClockFixture::new(version);
         let instance = test.rig.join(100).await.memory.instance;
         for number in 0..1500 {
             let removals = test.rig.field(":removals").parse().unwrap_or(0);
             let free = RecordVersion { instance, holder: None, version: removals, released: true };
             let taking = grant(u128::from(number), GrantTerm::Free(0), free);
-            let response = test.ask_about(&format!("job-{number}"), (1, 100 + number), taking, None).await;
+            let response = test.send_request_for(&format!("job-{number}"), (1, 100 + number), taking, None).await;
             assert!(matches!(response, VoterResponse::Granted { .. }), "{response:?}");
             if number % 10 == 0 {
                 test.wall_clock.step(10_000_000);
             }
         }
-        assert!(test.fields('=') < 400 && test.fields('~') == test.fields('='), "{}", test.fields('='));
+        assert!(test.count_fields('=') < 400 && test.count_fields('~') == test.count_fields('='), "{}", test.count_fields('='));
     }
 }
 
 on_real_and_simulated! {
     async fn an_assumed_ttl_falls_to_that_of_the_holders_once_the_memory_is_older(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         let join = |floor, waited, add| {
             Operation::Join { instance: seen.instance, floor, add, waited, ttl: MAX_TTL, unused_for: Duration::ZERO }
         };
         rig.send_request(join(Some(100), Duration::ZERO, MAX_TTL)).await;
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL);
         rig.send_request(join(None, MAX_TTL, TTL)).await;
         assert_eq!(rig.observe().await.memory.longest_ttl, TTL);
@@ -217,7 +220,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_suggested_term_is_cut_to_the_server_s_clock_and_a_leader_s_is_not(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let far = 4_000_000_000_000;
         let VoterResponse::Granted { term, .. } = rig.grant(1, far, rig.observe().await.seen).await else { panic!("refused") };
         assert!(term <= rig.observe().await.time_us / 1000 + 500, "{term}");

@@ -8,7 +8,7 @@ use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
 use quorate_redis::Voter;
-use quorate_testkit::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
+use quorate_testkit::{LEGACY_ACL_RULES, TTL, VoterFixture, grant, high_water_at, observation, settings};
 use quorate_testkit::{on_every_server, on_real_and_simulated};
 
 const RECORD: &str = "quorate:{orders}:record";
@@ -16,7 +16,7 @@ const HOLDER: Ballot = Ballot(7);
 const FORMER_WHO: &str = r#"{"identity":"former one"}"#;
 
 /// Writes a record that [`HOLDER`] holds, with version 40, term 500 and a ttl of 20 s; then the changes.
-fn write_record(rig: &Rig, changes: &[&str]) {
+fn write_record(rig: &VoterFixture, changes: &[&str]) {
     let info = rig.redis(&["INFO"]);
     let fact = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().to_owned();
     let run = format!("{} {}", fact("run_id:"), fact("master_replid:"));
@@ -28,25 +28,25 @@ fn write_record(rig: &Rig, changes: &[&str]) {
     rig.redis(&[&["HSET", RECORD][..], &owner, &state, &numbers, changes].concat());
 }
 
-fn write_lease(rig: &Rig) {
+fn write_lease(rig: &VoterFixture) {
     rig.redis(&["SET", rig.scope.lease_key(), &HOLDER.to_string(), "PX", "19000"]);
 }
 
-fn write_field(rig: &Rig, field: &str, text: &str) {
+fn write_field(rig: &VoterFixture, field: &str, text: &str) {
     rig.redis(&["HSET", rig.scope.memory_key(), field, text]);
 }
 
-fn has_record(rig: &Rig) -> bool {
+fn has_record(rig: &VoterFixture) -> bool {
     rig.redis(&["EXISTS", RECORD]) == "1"
 }
 
-fn writes(rig: &Rig) -> String {
+fn write_counter(rig: &VoterFixture) -> String {
     rig.redis(&["INFO", "persistence"]).lines().filter(|line| line.starts_with("rdb_changes")).collect()
 }
 
 /// Takes and releases the name, so that its group has a field. Returns that field's name.
-async fn group(rig: &Rig) -> String {
-    rig.taken_by(1).await;
+async fn create_group_summary(rig: &VoterFixture) -> String {
+    rig.grant_and_observe(1).await;
     rig.release(1).await;
     let fields = rig.redis(&["HKEYS", rig.scope.memory_key()]);
     fields.split_whitespace().find(|field| field.starts_with(":rest:")).unwrap().to_owned()
@@ -54,7 +54,7 @@ async fn group(rig: &Rig) -> String {
 
 on_real_and_simulated! {
     async fn a_held_record_stays_held_and_its_lease_key_keeps_its_time(version) {
-        for rig in [Rig::new(version), Rig::joined(version).await] {
+        for rig in [VoterFixture::new(version), VoterFixture::joined(version).await] {
             write_record(&rig, &[]);
             write_lease(&rig);
             let shown = rig.propose(9).await;
@@ -76,7 +76,7 @@ on_real_and_simulated! {
     async fn a_released_record_is_granted_at_once_with_the_next_term(version) {
         // The second one has joined, and nobody has led.
         for holder in [HOLDER.to_string(), String::new()] {
-            let rig = Rig::new(version);
+            let rig = VoterFixture::new(version);
             write_record(&rig, &["released", "1", "holder", &holder]);
             let shown = rig.propose(9).await;
             assert_eq!((shown.location, shown.seen.released), (RecordLocation::Memory, true));
@@ -88,7 +88,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn no_request_passes_a_record_by_in_a_memory_that_is_old(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let free = rig.observe().await;
         let instance = free.memory.instance;
         let waited = Duration::ZERO;
@@ -110,7 +110,7 @@ on_real_and_simulated! {
 on_real_and_simulated! {
     async fn a_record_that_does_not_count_leaves_its_term_and_ttl_as_hints(version) {
         for is_of_an_earlier_life in [false, true] {
-            let mut rig = Rig::new(version);
+            let mut rig = VoterFixture::new(version);
             write_record(&rig, &["standing", if is_of_an_earlier_life { "member" } else { "joining" }]);
             write_lease(&rig);
             if is_of_an_earlier_life {
@@ -123,15 +123,15 @@ on_real_and_simulated! {
             assert_eq!(rig.grant(2, 0, shown.seen).await, VoterResponse::Refused(Refusal::Joining));
             let joined = rig.join(100).await;
             assert_eq!(joined.memory.lost_ttl, 2 * TTL);
-            assert_eq!(rig.taken_by(2).await.term, 501);
+            assert_eq!(rig.grant_and_observe(2).await.term, 501);
         }
     }
 }
 
 on_real_and_simulated! {
     async fn version_and_term_exceed_those_of_the_note_and_of_the_group(version) {
-        let rig = Rig::joined(version).await;
-        let group = group(&rig).await;
+        let rig = VoterFixture::joined(version).await;
+        let group = create_group_summary(&rig).await;
         for (note, rest, converted) in [
             ("90 0 300", "10 1 200", "91 0 500"),
             ("10 0 700", "95 1 200", "96 0 700"),
@@ -150,7 +150,7 @@ on_real_and_simulated! {
 on_real_and_simulated! {
     async fn a_note_whose_record_is_gone_or_does_not_count_stays_held(version) {
         for has_joining_record in [false, true] {
-            let rig = Rig::joined(version).await;
+            let rig = VoterFixture::joined(version).await;
             write_field(&rig, "=orders", "90 0 500 40000 - ");
             write_lease(&rig);
             if has_joining_record {
@@ -167,8 +167,8 @@ on_real_and_simulated! {
 on_real_and_simulated! {
     /// A program of format 1 that is started by mistake finds none of its records, and begins a released one.
     async fn a_released_record_frees_no_name_that_is_held_in_the_memory(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         write_record(&rig, &["released", "1", "holder", ""]);
         let shown = rig.observe().await;
         assert_eq!((shown.seen.holder, shown.seen.released), (Some(Ballot(1)), false));
@@ -177,13 +177,13 @@ on_real_and_simulated! {
         assert_eq!((shown.seen.holder, shown.seen.released, has_record(&rig)), (Some(Ballot(1)), false, false));
         assert_eq!(rig.grant(2, 0, shown.seen).await, VoterResponse::Refused(Refusal::Held));
         rig.release(1).await;
-        assert_eq!(rig.taken_by(2).await.term, 501);
+        assert_eq!(rig.grant_and_observe(2).await.term, 501);
     }
 }
 
 on_real_and_simulated! {
     async fn a_foreign_key_is_left_as_it_is(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let key = rig.scope.lease_key();
         for setup in [["SET", key, "redlock"].as_slice(), &["HSET", key, "a", "hash"]] {
             rig.redis(&["DEL", key, rig.scope.memory_key()]);
@@ -198,27 +198,27 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_record_of_other_voters_is_a_mismatch_and_is_not_converted(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         for (change, electorate_differs) in [(["electorate", "1 a,x,y"], true), (["format", "0"], true), (["voter", "b"], false)] {
             write_record(&rig, &change);
             write_lease(&rig);
-            let before = writes(&rig);
+            let before = write_counter(&rig);
             assert_eq!(rig.send_request(Operation::observe(Some(9))).await, VoterResponse::Mismatch { electorate_differs, has_holder: true });
-            assert_eq!(writes(&rig), before);
+            assert_eq!(write_counter(&rig), before);
         }
     }
 }
 
 on_real_and_simulated! {
     async fn a_damaged_field_frees_no_name_and_spoils_no_number_of_the_memory(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         for field in ["version", "term", "ttl", "holder", "released", "who"] {
             // The largest version cannot grow.
             let too_large = [if field == "term" { "9007199254740992" } else { "9007199254740991" }, "18446744073709551616"];
             for damaged in ["", "by hand", "-5", "1e3", "a\tb\nc"].into_iter().chain(too_large) {
                 rig.redis(&["HDEL", rig.scope.memory_key(), "=orders"]);
                 write_record(&rig, &[field, damaged]);
-                let reply = rig.put(Operation::observe(Some(9)), None).await;
+                let reply = rig.send_with_high_water(Operation::observe(Some(9)), None).await;
                 assert!(reply.error.is_none(), "{field} {damaged:?}: {:?}", reply.error);
                 let shown = observation(reply.response);
                 assert_eq!((shown.seen.released, has_record(&rig)), (false, false), "{field} {damaged:?}");
@@ -231,45 +231,45 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn a_user_with_the_former_rights_converts(version) {
-        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
+        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}")));
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
         write_record(&rig, &[]);
         write_lease(&rig);
         assert!(matches!(rig.propose(9).await.key, LeaseKey::Holders { .. }));
         assert_eq!(rig.release(HOLDER.0).await, VoterResponse::Released);
-        assert_eq!((rig.taken_by(2).await.term, has_record(&rig)), (501, false));
+        assert_eq!((rig.grant_and_observe(2).await.term, has_record(&rig)), (501, false));
     }
 }
 
 on_real_and_simulated! {
     async fn a_poll_that_only_looks_shows_the_record_and_writes_nothing(version) {
-        for (rig, has_memory) in [(Rig::new(version), false), (Rig::joined(version).await, true)] {
+        for (rig, has_memory) in [(VoterFixture::new(version), false), (VoterFixture::joined(version).await, true)] {
             write_record(&rig, &[]);
             write_lease(&rig);
-            let before = writes(&rig);
-            let reply = rig.put(Operation::observe(None), None).await;
+            let before = write_counter(&rig);
+            let reply = rig.send_with_high_water(Operation::observe(None), None).await;
             let shown = observation(reply.response);
             let details = reply.details.unwrap();
             assert_eq!((shown.standing, shown.seen.holder, shown.term), (Standing::Member, Some(HOLDER), 500));
             assert!(matches!(shown.key, LeaseKey::Holders { .. }), "{shown:?}");
             assert_eq!((details.who.as_str(), details.electorate.as_deref()), (FORMER_WHO, Some("1 a,b,c")));
-            assert_eq!(writes(&rig), before);
+            assert_eq!(write_counter(&rig), before);
 
             rig.redis(&["DEL", rig.scope.lease_key()]);
             write_record(&rig, &["standing", "joining"]);
-            let before = writes(&rig);
+            let before = write_counter(&rig);
             assert_eq!(rig.send_request(Operation::observe(None)).await != VoterResponse::Amnesia, has_memory);
-            assert_eq!(writes(&rig), before);
+            assert_eq!(write_counter(&rig), before);
         }
     }
 }
 
 on_real_and_simulated! {
     async fn the_version_that_such_a_poll_has_shown_is_not_a_sign_of_a_rollback(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         write_record(&rig, &[]);
-        let seen = observation(rig.put(Operation::observe(None), None).await.response).seen;
-        let reply = rig.put(Operation::observe(Some(9)), Some(above(seen.instance, seen.version))).await;
+        let seen = observation(rig.send_with_high_water(Operation::observe(None), None).await.response).seen;
+        let reply = rig.send_with_high_water(Operation::observe(Some(9)), Some(high_water_at(seen.instance, seen.version))).await;
         let shown = observation(reply.response);
         assert_eq!((shown.seen.instance, shown.seen.version, shown.memory.has_floor), (seen.instance, 41, true));
     }

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use quorate_proto::{
     Ballot, GrantTerm, Instance, LeaseKey, MAX_TTL, Memory, Observation, Operation, RecordLocation,
-    RecordVersion, Refusal, Standing, VoterResponse, group_of,
+    RecordVersion, Refusal, Standing, VoterResponse, hash_bucket_of,
 };
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::on_real_and_simulated;
-use quorate_testkit::{Rig, TTL, WHO, grant, ripen};
+use quorate_testkit::{HOLDER_JSON, TTL, VoterFixture, grant, join_as_aged};
 
 /// A join that gives a floor, or adds to the time that was counted.
 fn join(instance: Instance, floor: Option<u64>, waited: u64, add: u64) -> Operation {
@@ -23,7 +23,7 @@ fn lease_of(ballot: u128) -> String {
 
 on_real_and_simulated! {
     async fn a_voter_without_a_memory_begins_one_only_from_a_proposal(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia);
         assert_eq!(rig.redis(&["DBSIZE"]), "0");
 
@@ -42,8 +42,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_voter_that_lost_its_data_answers_everything_but_an_observation_with_amnesia(version) {
-        let rig = Rig::new(version);
-        let other = Rig::joined(version).await;
+        let rig = VoterFixture::new(version);
+        let other = VoterFixture::joined(version).await;
         let seen = other.observe().await.seen;
         let ballot = Ballot(1);
         for operation in [
@@ -51,7 +51,7 @@ on_real_and_simulated! {
             grant(1, GrantTerm::Adopt(1), seen),
             Operation::Confirm { ballot, term: 1, ttl: TTL },
             Operation::Release { ballot },
-            ripen(seen.instance, 1, TTL),
+            join_as_aged(seen.instance, 1, TTL),
         ] {
             assert_eq!(rig.send_request(operation).await, VoterResponse::Amnesia, "{operation:?}");
         }
@@ -61,7 +61,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_join_gives_a_floor_once_and_counts_no_time_twice(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let instance = rig.propose(1).await.memory.instance;
         let stale = Instance { proposal: 2, ..instance };
         let refused = VoterResponse::Refused(Refusal::Changed);
@@ -86,7 +86,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_name_that_nobody_holds_is_free_once_the_memory_is_older_than_the_ttl(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let instance = rig.propose(1).await.memory.instance;
         let seen = rig.observe().await.seen;
         assert_eq!(rig.send_request(join(instance, None, 0, 11)).await, VoterResponse::Joined);
@@ -102,9 +102,9 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_grant_takes_a_free_name_with_the_larger_of_hint_and_its_next_term(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
-        let begun = boot();
+        let begun = boot_time();
         assert_eq!(rig.grant(1, 50, seen).await, VoterResponse::Granted { term: 101, version: 1 });
         let held = rig.observe().await;
         assert_eq!((held.seen.holder, held.seen.released, held.term), (Some(Ballot(1)), false, 101));
@@ -112,7 +112,7 @@ on_real_and_simulated! {
         let LeaseKey::Holders { left } = held.key else { panic!("{:?}", held.key) };
         assert!(left <= TTL && left + since(begun) + Duration::from_millis(2) > TTL, "{left:?}");
         assert_eq!(rig.lease(), lease_of(1));
-        assert!(rig.field("=orders").ends_with(WHO));
+        assert!(rig.field("=orders").ends_with(HOLDER_JSON));
 
         assert_eq!(rig.release(1).await, VoterResponse::Released);
         let response = rig.grant(2, 500, rig.observe().await.seen).await;
@@ -122,8 +122,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_grant_of_what_has_changed_since_is_refused(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(5).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(5).await;
         rig.release(5).await;
         let seen = rig.observe().await.seen;
         let instance = Instance { time_us: seen.instance.time_us + 1, ..seen.instance };
@@ -140,8 +140,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_grant_that_relies_on_a_release_is_refused_by_a_held_record_without_its_lease_key(version) {
-        let rig = Rig::joined(version).await;
-        let seen = rig.taken_by(1).await.seen;
+        let rig = VoterFixture::joined(version).await;
+        let seen = rig.grant_and_observe(1).await.seen;
         rig.redis(&["DEL", rig.scope.lease_key()]);
         let notified = RecordVersion { released: true, ..seen };
         assert_eq!(rig.grant(2, 0, notified).await, VoterResponse::Refused(Refusal::Changed));
@@ -151,7 +151,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_repeated_grant_renews_and_one_after_its_release_is_refused(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         assert_eq!(rig.grant(1, 0, seen).await, VoterResponse::Granted { term: 101, version: 1 });
         rig.redis(&["PEXPIRE", rig.scope.lease_key(), "500"]);
@@ -166,8 +166,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_held_key_is_refused_unless_it_stood_still(version) {
-        let rig = Rig::joined(version).await;
-        let seen = rig.taken_by(1).await.seen;
+        let rig = VoterFixture::joined(version).await;
+        let seen = rig.grant_and_observe(1).await.seen;
         assert_eq!(rig.grant(2, 0, seen).await, VoterResponse::Refused(Refusal::Held));
         let stood = Operation::Grant {
             ballot: Ballot(2), ttl: TTL, seen, key_did_not_expire: true, term: GrantTerm::Proposed(0),
@@ -183,11 +183,11 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn an_adopt_takes_a_member_without_raising_its_term_and_a_joining_voter_of_this_very_instance(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1 });
 
-        let joining = Rig::new(version);
+        let joining = VoterFixture::new(version);
         let seen = joining.propose(3).await.seen;
         assert_eq!(joining.grant(1, 5, seen).await, VoterResponse::Refused(Refusal::Joining));
         let instance = Instance { proposal: 4, ..seen.instance };
@@ -204,9 +204,9 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_confirm_raises_verifies_and_renews_or_is_lost(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         assert_eq!(rig.confirm(1, 5).await, VoterResponse::Lost, "nobody holds it");
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         rig.redis(&["DEL", rig.scope.lease_key()]);
         assert_eq!(rig.confirm(1, 300).await, VoterResponse::Confirmed { term: 300 });
         assert_eq!(rig.lease(), lease_of(1));
@@ -220,11 +220,11 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_release_takes_effect_once_and_deletes_only_its_own_key(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        let before = rig.everything();
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        let before = rig.dump_state();
         assert_eq!(rig.release(2).await, VoterResponse::Released);
-        assert_eq!(rig.everything(), before, "another ballot's release changes nothing");
+        assert_eq!(rig.dump_state(), before, "another ballot's release changes nothing");
         assert_eq!(rig.release(1).await, VoterResponse::Released);
         assert_eq!(rig.redis(&["DBSIZE"]), "1", "the lease key is gone");
         let released = rig.observe().await;
@@ -238,7 +238,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_released_record_is_removed_once_the_name_is_free_without_it(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         assert_eq!(rig.send_request(join(seen.instance, Some(100), 0, 0)).await, VoterResponse::Joined);
         assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(700), seen)).await, VoterResponse::Granted { term: 700, version: 1 });
@@ -254,8 +254,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn counting_the_time_removes_what_crashed_holders_left_and_nothing_else(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         let crashed = "for i = 1, 300 do redis.call('HSET', KEYS[1], '=name-' .. i, '7 0 ' .. i .. ' 10000 quorate:1 {}') end";
         rig.redis(&["EVAL", crashed, "1", rig.scope.memory_key()]);
         let records = || rig.redis(&["HKEYS", rig.scope.memory_key()]).lines().filter(|field| field.starts_with('=')).count();
@@ -270,7 +270,7 @@ on_real_and_simulated! {
             }
         }
         // Who takes such a name later gets a larger term.
-        let group = format!(":rest:{:03x}", group_of("name-300"));
+        let group = format!(":rest:{:03x}", hash_bucket_of("name-300"));
         let rest = rig.field(&group);
         let [_, _, term, ..] = rest.split(' ').collect::<Vec<_>>()[..] else { panic!("{rest}") };
         assert!(term.parse::<u64>().unwrap() >= 300, "{rest}");
@@ -279,7 +279,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_release_does_not_overtake_an_adoption_that_loads_the_marker(version) {
-        let rig = Rig::new(version);
+        let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         let adopting = rig.send_request(grant(1, GrantTerm::Adopt(900), seen));
         let (adopted, _) = futures_util::future::join(adopting, rig.release(1)).await;

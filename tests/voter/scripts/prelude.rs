@@ -9,8 +9,8 @@ use quorate_proto::{
 };
 use quorate_redis::{Scope, Voter, VoterErrorKind};
 use quorate_testkit::{
-    FORMER_RIGHTS, NAMES, RIGHTS, Rig, TEST_TIMEOUT, TTL, WHO, above, eventually, grant, observation, ripen,
-    settings,
+    ACL_RULES, HOLDER_JSON, LEGACY_ACL_RULES, NAMES, TEST_TIMEOUT, TTL, VoterFixture, eventually, grant,
+    high_water_at, join_as_aged, observation, settings,
 };
 use quorate_testkit::{on_every_server, on_real_and_simulated};
 
@@ -20,7 +20,7 @@ fn another_election() -> Scope {
 
 on_real_and_simulated! {
     async fn a_foreign_key_is_never_touched_nor_granted_over(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         let key = rig.scope.lease_key().to_owned();
         for (setup, is_lasting) in [
             (vec!["SET", &key, "redlock", "PX", "60000"], false),
@@ -38,7 +38,7 @@ on_real_and_simulated! {
             assert_eq!(rig.redis(&["DUMP", &key]), before);
         }
         rig.redis(&["DEL", &key]);
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
         rig.redis(&["SET", &key, "redlock", "PX", "60000"]);
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 }, "the record alone");
         let seen = rig.observe().await.seen;
@@ -51,8 +51,8 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_key_of_the_holder_is_cut_to_its_ttl_and_a_stale_key_of_ours_deleted(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         let key = rig.scope.lease_key();
         for words in [["PEXPIRE", key, "90000"].as_slice(), &["PERSIST", key]] {
             rig.redis(words);
@@ -71,23 +71,23 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_memory_of_others_is_a_mismatch_that_writes_nothing_even_after_amnesia(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        let before = rig.everything();
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        let before = rig.dump_state();
         for (names, name, electorate_differs, expected) in [
             (["a", "b", "d"].as_slice(), "a", true, ["1 a,b,c", "1 a,b,d"]),
             (&NAMES, "b", false, ["for the voter a, not b", "URLs swapped"]),
         ] {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let request = VoterRequest::from(Operation::observe(Some(1)));
-            let reply = rig.voter.send_request(&scope, &request, WHO, TEST_TIMEOUT).await;
+            let reply = rig.voter.send_request(&scope, &request, HOLDER_JSON, TEST_TIMEOUT).await;
             assert_eq!(reply.response, VoterResponse::Mismatch { electorate_differs, has_holder: true });
             let error = reply.error.unwrap();
             assert_eq!(error.kind, VoterErrorKind::Mismatch);
             assert!(expected.iter().all(|expected| error.to_string().contains(expected)), "{error}");
             assert!(error.to_string().starts_with("its data belongs to another configuration"), "{error}");
         }
-        assert_eq!(rig.everything(), before);
+        assert_eq!(rig.dump_state(), before);
 
         rig.redis(&["HDEL", rig.scope.memory_key(), ":run"]);
         rig.redis(&["HSET", rig.scope.memory_key(), ":format", "3"]);
@@ -98,19 +98,19 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_rollback_of_this_very_instance_is_amnesia(version) {
-        let rig = Rig::joined(version).await;
-        let held = rig.taken_by(1).await.seen;
+        let rig = VoterFixture::joined(version).await;
+        let held = rig.grant_and_observe(1).await.seen;
         let observe = Operation::observe(Some(9));
-        let same = observation(rig.put(observe, Some(above(held.instance, held.version))).await.response);
+        let same = observation(rig.send_with_high_water(observe, Some(high_water_at(held.instance, held.version))).await.response);
         assert_eq!(same.seen, held, "the version itself is not a rollback");
         let mut other = held.instance;
         other.proposal = 77;
-        let unrelated = observation(rig.put(observe, Some(above(other, 1000))).await.response);
+        let unrelated = observation(rig.send_with_high_water(observe, Some(high_water_at(other, 1000))).await.response);
         assert_eq!(unrelated.seen, held, "nor is another instance's");
 
         let confirm = Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL };
-        assert_eq!(rig.put(confirm, Some(above(held.instance, held.version + 1))).await.response, VoterResponse::Amnesia);
-        let forgot = observation(rig.put(observe, Some(above(held.instance, held.version + 1))).await.response);
+        assert_eq!(rig.send_with_high_water(confirm, Some(high_water_at(held.instance, held.version + 1))).await.response, VoterResponse::Amnesia);
+        let forgot = observation(rig.send_with_high_water(observe, Some(high_water_at(held.instance, held.version + 1))).await.response);
         assert_eq!(forgot.standing, Standing::Joining);
         assert_ne!(forgot.seen.instance, held.instance);
         assert_eq!((forgot.seen.holder, forgot.seen.version, forgot.seen.released), (None, 0, true));
@@ -123,13 +123,13 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_restart_with_its_data_is_amnesia_and_a_foreign_key_survives_it(version) {
-        let mut rig = Rig::joined(version).await;
-        let held = rig.taken_by(1).await;
+        let mut rig = VoterFixture::joined(version).await;
+        let held = rig.grant_and_observe(1).await;
         rig.redis(&["SET", rig.scope.lease_key(), "redlock"]);
         rig.server.restart(RestartData::Saved).unwrap();
         let confirm = Operation::Confirm { ballot: Ballot(1), term: held.term, ttl: TTL };
         // The old connection may be found dead only by using it.
-        let response = match rig.put(confirm, None).await.response {
+        let response = match rig.send_with_high_water(confirm, None).await.response {
             VoterResponse::Silent => rig.send_request(confirm).await,
             response => response,
         };
@@ -145,8 +145,8 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn a_fail_over_to_a_stale_replica_and_back_is_amnesia_by_the_history_of_writes(version) {
-        let rig = Rig::joined(version).await;
-        let held = rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        let held = rig.grant_and_observe(1).await;
         let replica = version.start();
         replica.replicate(Some(&rig.server)).unwrap();
         eventually("the replica has the copy", || {
@@ -154,7 +154,7 @@ on_every_server! {
         }).await;
         replica.replicate(None).unwrap();
         rig.server.replicate(Some(&replica)).unwrap();
-        let reply = rig.put(Operation::observe(Some(2)), None).await;
+        let reply = rig.send_with_high_water(Operation::observe(Some(2)), None).await;
         assert_eq!(reply.response, VoterResponse::Replica);
         let kind = reply.error.unwrap().kind;
         assert!(matches!(kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{kind:?}");
@@ -172,7 +172,7 @@ on_every_server! {
 on_real_and_simulated! {
     async fn a_memory_without_a_field_that_is_always_written_counts_as_absent(version) {
         for field in [":run", ":instance", ":waited"] {
-            let rig = Rig::joined(version).await;
+            let rig = VoterFixture::joined(version).await;
             rig.redis(&["HDEL", rig.scope.memory_key(), field]);
             assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia, "{field}");
         }
@@ -181,27 +181,27 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_damaged_field_is_an_error_for_that_election_alone(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         let other = another_election();
-        let look = VoterRequest::from(Operation::observe(Some(4)));
+        let poll = VoterRequest::from(Operation::observe(Some(4)));
         for damaged in ["by hand", "1 0 many 10000 -", "1 2 3 4 -", ""] {
             rig.redis(&["HSET", rig.scope.memory_key(), "=orders", damaged]);
-            let before = rig.everything();
-            let reply = rig.put(Operation::observe(Some(4)), None).await;
+            let before = rig.dump_state();
+            let reply = rig.send_with_high_water(Operation::observe(Some(4)), None).await;
             let error = reply.error.unwrap();
             assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Other), "{damaged:?}");
             assert!(error.to_string().contains("`quorate reset` removes it") && error.to_string().contains("damaged"), "{error}");
-            let reply = rig.voter.send_request(&other, &look, WHO, TEST_TIMEOUT).await;
+            let reply = rig.voter.send_request(&other, &poll, HOLDER_JSON, TEST_TIMEOUT).await;
             assert_eq!(observation(reply.response).standing, Standing::Member);
-            assert_eq!(rig.everything(), before);
+            assert_eq!(rig.dump_state(), before);
         }
     }
 }
 
 on_real_and_simulated! {
     async fn a_longest_ttl_that_nobody_writes_excludes_no_voter(version) {
-        let rig = Rig::joined(version).await;
+        let rig = VoterFixture::joined(version).await;
         for damaged in ["by hand", "-5", "600001", "18446744073709551616"] {
             rig.redis(&["HSET", rig.scope.memory_key(), ":told", damaged]);
             assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL, "{damaged}");
@@ -211,20 +211,20 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_renewal_raises_a_longest_ttl_that_is_too_short(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         let longest = rig.field(":told");
         rig.redis(&["HSET", rig.scope.memory_key(), ":told", "1000"]);
         let term = rig.observe().await.term;
-        rig.put(Operation::Confirm { ballot: Ballot(1), term, ttl: TTL }, None).await;
+        rig.send_with_high_water(Operation::Confirm { ballot: Ballot(1), term, ttl: TTL }, None).await;
         assert_eq!(rig.field(":told"), longest);
     }
 }
 
 on_real_and_simulated! {
     async fn the_memory_never_has_a_ttl(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         rig.redis(&["PEXPIRE", rig.scope.memory_key(), "60000"]);
         rig.confirm(1, 0).await;
         assert_eq!(rig.redis(&["PTTL", rig.scope.memory_key()]), "-1");
@@ -233,9 +233,9 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn a_ttl_or_term_out_of_range_is_refused_without_a_change(version) {
-        let rig = Rig::joined(version).await;
-        let seen = rig.taken_by(1).await.seen;
-        let before = rig.everything();
+        let rig = VoterFixture::joined(version).await;
+        let seen = rig.grant_and_observe(1).await.seen;
+        let before = rig.dump_state();
         let ballot = Ballot(1);
         let confirm = |term, ttl| Operation::Confirm { ballot, term, ttl };
         for operation in [
@@ -243,30 +243,30 @@ on_real_and_simulated! {
             confirm(0, Duration::from_millis(600_001)),
             confirm(TERM_LIMIT, TTL),
             grant(1, GrantTerm::Adopt(TERM_LIMIT), seen),
-            ripen(seen.instance, TERM_LIMIT, TTL),
-            ripen(seen.instance, 1, Duration::from_millis(600_001)),
+            join_as_aged(seen.instance, TERM_LIMIT, TTL),
+            join_as_aged(seen.instance, 1, Duration::from_millis(600_001)),
         ] {
-            let reply = rig.put(operation, None).await;
+            let reply = rig.send_with_high_water(operation, None).await;
             assert_eq!(reply.response, VoterResponse::Silent, "{operation:?}");
             assert_eq!(reply.error.unwrap().kind, VoterErrorKind::Other);
         }
-        assert_eq!(rig.everything(), before);
+        assert_eq!(rig.dump_state(), before);
         let largest = TERM_LIMIT - 1;
         assert_eq!(rig.confirm(1, largest).await, VoterResponse::Confirmed { term: largest }, "exactly");
         rig.release(1).await;
         let seen = rig.observe().await.seen;
-        let beyond = rig.put(grant(2, GrantTerm::Proposed(0), seen), None).await;
+        let beyond = rig.send_with_high_water(grant(2, GrantTerm::Proposed(0), seen), None).await;
         assert_eq!(beyond.response, VoterResponse::Silent, "there is no next term");
     }
 }
 
 on_real_and_simulated! {
     async fn an_observation_shows_people_who_holds_the_voter(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        let reply = rig.put(Operation::observe(None), None).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        let reply = rig.send_with_high_water(Operation::observe(None), None).await;
         let details = reply.details.unwrap();
-        assert_eq!(details.who, WHO);
+        assert_eq!(details.who, HOLDER_JSON);
         assert_eq!(details.electorate.as_deref(), Some("1 a,b,c"));
         assert_eq!(details.eviction_policy, "noeviction");
         let shown = format!("_version:{}\r\n", details.server_version);
@@ -276,16 +276,16 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     async fn elections_on_one_voter_do_not_touch_each_other(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
-        let before = rig.everything();
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
+        let before = rig.dump_state();
         let other = another_election();
         let request = VoterRequest::from(Operation::observe(Some(4)));
-        let seen = observation(rig.voter.send_request(&other, &request, WHO, TEST_TIMEOUT).await.response);
+        let seen = observation(rig.voter.send_request(&other, &request, HOLDER_JSON, TEST_TIMEOUT).await.response);
         assert_eq!((seen.standing, seen.location, seen.term), (Standing::Member, RecordLocation::Nowhere, 100));
-        assert_eq!(rig.everything(), before);
+        assert_eq!(rig.dump_state(), before);
         let request = VoterRequest::from(grant(2, GrantTerm::Proposed(900), seen.seen));
-        let response = rig.voter.send_request(&other, &request, WHO, TEST_TIMEOUT).await.response;
+        let response = rig.voter.send_request(&other, &request, HOLDER_JSON, TEST_TIMEOUT).await.response;
         assert_eq!(response, VoterResponse::Granted { term: 900, version: 1 });
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
     }
@@ -293,23 +293,23 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn a_user_who_may_not_delete_fields_does_everything_and_leaves_released_records(version) {
-        for (rights, left) in [(FORMER_RIGHTS, true), (RIGHTS, false)] {
+        for (rights, left) in [(LEGACY_ACL_RULES, true), (ACL_RULES, false)] {
             let line = format!("user quorate on >secret {rights}");
-            let mut rig = Rig::with(version.options().line(line));
+            let mut rig = VoterFixture::with(version.options().line(line));
             rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
             let instance = rig.join(100).await.memory.instance;
             // Many others have been released.
             rig.redis(&["HSET", rig.scope.memory_key(), ":removals", "1000"]);
             for ballot in 1..=3 {
-                let term = rig.taken_by(ballot).await.term;
+                let term = rig.grant_and_observe(ballot).await.term;
                 assert_eq!(rig.confirm(ballot, term).await, VoterResponse::Confirmed { term });
                 assert_eq!(rig.release(ballot).await, VoterResponse::Released);
                 let released = rig.observe().await;
                 assert_eq!((released.seen.released, released.term, released.key), (true, term, LeaseKey::Free));
                 assert_eq!(released.location == RecordLocation::Memory, left);
                 // What the release told its listeners is never more than the voter knows later.
-                let reported = above(instance, rig.field(":removals").parse().unwrap());
-                let reply = rig.put(Operation::observe(None), Some(reported)).await;
+                let reported = high_water_at(instance, rig.field(":removals").parse().unwrap());
+                let reply = rig.send_with_high_water(Operation::observe(None), Some(reported)).await;
                 assert!(matches!(reply.response, VoterResponse::Observed(_)), "{:?}", reply.response);
             }
         }
@@ -318,15 +318,15 @@ on_every_server! {
 
 on_real_and_simulated! {
     async fn a_record_with_a_ttl_that_nobody_writes_is_reported_and_can_be_surveyed(version) {
-        let rig = Rig::joined(version).await;
-        rig.taken_by(1).await;
+        let rig = VoterFixture::joined(version).await;
+        rig.grant_and_observe(1).await;
         let text = rig.field("=orders");
         let words: Vec<&str> = text.splitn(5, ' ').collect();
         for damaged in ["0", "600001", "9007199254740993", "18446744073709551615"] {
             let record = [&words[..3], &[damaged], &words[4..]].concat().join(" ");
             rig.redis(&["HSET", rig.scope.memory_key(), "=orders", &record]);
             for proposal in [None, Some(4)] {
-                let reply = rig.put(Operation::observe(proposal), None).await;
+                let reply = rig.send_with_high_water(Operation::observe(proposal), None).await;
                 let error = reply.error.unwrap();
                 assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Malformed), "{damaged}");
                 assert!(error.to_string().contains("TTL") && error.to_string().contains("quorate reset"), "{error}");

@@ -1,9 +1,10 @@
 //! When a voter takes another name, and what it keeps.
 
-use quorate_proto::{NameClaim, Operation, PollOptions, VoterResponse};
+use quorate_proto::{Operation, PollOptions, VoterRenameRequest, VoterResponse};
 use quorate_redis::{Scope, VoterLists, VoterSettings};
 use quorate_testkit::{
-    NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, on_every_server, on_real_and_simulated, settings,
+    HOLDER_JSON, NAMES, TEST_TIMEOUT, TTL, Version, VoterFixture, on_every_server, on_real_and_simulated,
+    settings,
 };
 
 const MEMORY: &str = "quorate:memory";
@@ -12,7 +13,7 @@ const PERIOD_US: u64 = 11_000_000;
 const LONG_AGO_US: u64 = 700_000_000;
 
 /// Moves the server's time in one word of a field back.
-fn backdate(rig: &Rig, field: &str, word: usize, by_us: u64) {
+fn backdate(rig: &VoterFixture, field: &str, word: usize, by_us: u64) {
     let mut words: Vec<_> = rig.field(field).split(' ').map(str::to_owned).collect();
     if let Ok(time_us) = words[word].parse::<u64>() {
         words[word] = (time_us - by_us).to_string();
@@ -21,17 +22,17 @@ fn backdate(rig: &Rig, field: &str, word: usize, by_us: u64) {
 }
 
 /// A period passes. Returns whether the voter then answers a claim for the name `b`.
-async fn is_renamed(rig: &Rig, scope: &Scope) -> bool {
+async fn is_renamed(rig: &VoterFixture, scope: &Scope) -> bool {
     backdate(rig, ":idle", 0, PERIOD_US);
-    let options = PollOptions { claim: Some(NameClaim { ttl: TTL }), ..PollOptions::default() };
+    let options = PollOptions { claim: Some(VoterRenameRequest { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
-    let reply = rig.voter.send_request(&scope.at("b"), &poll.into(), WHO, TEST_TIMEOUT).await;
+    let reply = rig.voter.send_request(&scope.at("b"), &poll.into(), HOLDER_JSON, TEST_TIMEOUT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);
     matches!(reply.response, VoterResponse::Observed(_))
 }
 
 /// How many claims it takes, if up to four are enough.
-async fn claims_needed(rig: &Rig, scope: &Scope) -> Option<u32> {
+async fn claims_needed(rig: &VoterFixture, scope: &Scope) -> Option<u32> {
     for claims in 1..=4 {
         if is_renamed(rig, scope).await {
             return Some(claims);
@@ -42,8 +43,8 @@ async fn claims_needed(rig: &Rig, scope: &Scope) -> Option<u32> {
 
 on_real_and_simulated! {
     async fn an_idle_voter_takes_the_name_after_two_periods_and_keeps_its_list_and_highest_term(version) {
-        let rig = Rig::joined(version).await;
-        let term = rig.taken_by(1).await.term.to_string();
+        let rig = VoterFixture::joined(version).await;
+        let term = rig.grant_and_observe(1).await.term.to_string();
         assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
         let fields = [":voter", ":voters", ":highest", ":told", ":floor", "=orders", ":idle"].map(|name| rig.field(name));
         assert_eq!(fields, ["b", "1 a,b,c", &term, "10000", "", "", ""]);
@@ -53,8 +54,8 @@ on_real_and_simulated! {
 
 on_every_server! {
     async fn a_voter_that_is_renewed_or_polled_keeps_its_name(version) {
-        let rig = Rig::joined(version).await;
-        let term = rig.taken_by(1).await.term;
+        let rig = VoterFixture::joined(version).await;
+        let term = rig.grant_and_observe(1).await.term;
         for _ in 0..4 {
             assert!(!is_renamed(&rig, &rig.scope).await);
             assert_eq!(rig.confirm(1, term).await, VoterResponse::Confirmed { term });
@@ -70,7 +71,7 @@ on_every_server! {
 }
 
 /// The scope of a client that has these hosts for the voters a, b and c.
-fn configured(hosts: [&str; 3]) -> Scope {
+fn scope_with_hosts(hosts: [&str; 3]) -> Scope {
     let voter = |(name, host): (&str, &str)| VoterSettings {
         name: name.to_owned(),
         ..settings(&format!("redis://{host}"))
@@ -81,8 +82,8 @@ fn configured(hosts: [&str; 3]) -> Scope {
 
 const HOSTS: [&str; 3] = ["one", "two", "three"];
 
-async fn joined_at_hosts(version: Version) -> Rig {
-    let rig = Rig { scope: configured(HOSTS), ..Rig::new(version) };
+async fn joined_at_hosts(version: Version) -> VoterFixture {
+    let rig = VoterFixture { scope: scope_with_hosts(HOSTS), ..VoterFixture::new(version) };
     rig.join(100).await;
     rig
 }
@@ -90,11 +91,11 @@ async fn joined_at_hosts(version: Version) -> Rig {
 on_real_and_simulated! {
     async fn only_a_client_with_the_same_address_for_the_stored_name_renames_a_voter(version) {
         let rig = joined_at_hosts(version).await;
-        let before = rig.everything();
+        let before = rig.dump_state();
         for swapped in [["two", "one", "three"], ["two.example", "one.example", "three.example"]] {
-            assert_eq!(claims_needed(&rig, &configured(swapped)).await, None);
+            assert_eq!(claims_needed(&rig, &scope_with_hosts(swapped)).await, None);
         }
-        assert_eq!(rig.everything(), before);
+        assert_eq!(rig.dump_state(), before);
         assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
         assert_eq!(rig.field(":address"), "");
     }
@@ -110,9 +111,9 @@ on_real_and_simulated! {
             assert_eq!(is_renamed(&rig, &rig.scope).await, is_last);
         }
 
-        let without_address = Rig::joined(version).await;
+        let without_address = VoterFixture::joined(version).await;
         backdate(&without_address, ":instance", 1, LONG_AGO_US);
-        assert_eq!(claims_needed(&without_address, &configured(HOSTS)).await, None);
+        assert_eq!(claims_needed(&without_address, &scope_with_hosts(HOSTS)).await, None);
         assert_eq!(without_address.field(":idle"), "");
     }
 }

@@ -7,21 +7,23 @@ use quorate_proto::{Operation, PollOptions, ServerUse, VoterResponse};
 use quorate_redis::Voter;
 use quorate_testkit::on_every_server;
 use quorate_testkit::wall_clock::WallClock;
-use quorate_testkit::{RIGHTS, Rig, TTL, above, observation, settings};
+use quorate_testkit::{ACL_RULES, TTL, VoterFixture, high_water_at, observation, settings};
 
 /// What a new process finds.
-async fn is_unused(rig: &mut Rig, login: &str) -> bool {
+async fn is_unused(rig: &mut VoterFixture, login: &str) -> bool {
     rig.voter = Voter::new(settings(&rig.server.url().replace("://", &format!("://{login}"))));
     let instance = rig.propose(1).await.memory.instance;
-    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
     let asking = Operation::Observe { proposal: Some(1), options };
-    observation(rig.put(asking, Some(above(instance, 0))).await.response).server_use.unwrap()
+    observation(rig.send_with_high_water(asking, Some(high_water_at(instance, 0))).await.response)
+        .server_use
+        .unwrap()
         != ServerUse::Used
 }
 
 on_every_server! {
     async fn a_server_is_unused_until_it_gets_a_floor_and_again_after_a_restart(version) {
-        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {RIGHTS}")));
+        let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
         rig.redis(&["SET", "somebody else's", "data"]);
         assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia, "as status and check do");
         assert!(is_unused(&mut rig, "quorate:secret@").await);
@@ -47,7 +49,7 @@ on_every_server! {
         let is_promoted: &[&[&str]] = &[&["REPLICAOF", "127.0.0.1", "1"], &["REPLICAOF", "NO", "ONE"]];
         let others: [&[&[&str]]; 4] = [&[&["FLUSHALL"]], &[&["FLUSHDB"]], &[&["SWAPDB", "0", "1"]], &[&["CONFIG", "RESETSTAT"]]];
         for commands in others.into_iter().chain([evicts, is_promoted]) {
-            let mut rig = Rig::new(version);
+            let mut rig = VoterFixture::new(version);
             for words in commands {
                 rig.redis(words);
             }
@@ -58,13 +60,13 @@ on_every_server! {
 
 on_every_server! {
     async fn a_process_that_has_seen_a_floor_trusts_no_server_at_that_address(version) {
-        let mut rig = Rig::joined(version).await;
+        let mut rig = VoterFixture::joined(version).await;
         rig.server.restart(RestartData::Empty).unwrap();
         // The old connection may be found dead only by using it.
-        rig.put(Operation::observe(None), None).await;
+        rig.send_with_high_water(Operation::observe(None), None).await;
         let instance = rig.propose(2).await.memory.instance;
-        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
-        let reply = rig.put(Operation::Observe { proposal: Some(2), options }, Some(above(instance, 0))).await;
+        let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
+        let reply = rig.send_with_high_water(Operation::Observe { proposal: Some(2), options }, Some(high_water_at(instance, 0))).await;
         assert_eq!(observation(reply.response).server_use, Some(ServerUse::Used));
     }
 }
@@ -72,7 +74,7 @@ on_every_server! {
 on_every_server! {
     async fn only_the_uptime_before_the_memory_began_is_stored_less_two_seconds(version) {
         let mut wall_clock = WallClock::new();
-        let rig = Rig::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
+        let rig = VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
         wall_clock.step(100_000_000);
         let instance = rig.propose(1).await.memory.instance;
         wall_clock.step(1_000_000_000);
@@ -81,8 +83,8 @@ on_every_server! {
             info.split("uptime_in_seconds:").nth(1).unwrap().split('\r').next().unwrap().parse::<u64>().unwrap()
         };
         quorate_testkit::eventually("the server has read its clock", || uptime() >= 1100).await;
-        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
-        let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(above(instance, 0))).await;
+        let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
+        let reply = rig.send_with_high_water(Operation::Observe { proposal: Some(1), options }, Some(high_water_at(instance, 0))).await;
         let Some(ServerUse::Unused(unused_for)) = observation(reply.response).server_use else { panic!("used") };
         let add = Duration::ZERO;
         let waited = Duration::ZERO;
@@ -90,6 +92,6 @@ on_every_server! {
         let memory = rig.observe().await.memory;
         assert!((96..=uptime() - 1002).contains(&memory.unused_for.as_secs()), "{memory:?}");
         assert_eq!(memory.age, Duration::ZERO, "elections do not count it");
-        rig.taken_by(1).await;
+        rig.grant_and_observe(1).await;
     }
 }

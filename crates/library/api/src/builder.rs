@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 use tracing::Dispatch;
 use tracing::subscriber::NoSubscriber;
 
-pub(super) use self::configured::Configured;
+pub(super) use self::configured::AgentSettings;
 pub(super) use self::defaults::Defaults;
 use super::election::Election;
 use super::error::Error;
@@ -32,7 +32,7 @@ use super::voters::Voters;
 /// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register
 /// that dispatcher, so a log statement that first runs under it would stay disabled for the rest of the
 /// program.
-pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
+pub(super) static DISCARD_LOGS: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
 /// Describes a candidate before it starts. Voters from `Voters::from_env` bring their own defaults.
 #[derive(Clone, Debug)]
@@ -54,19 +54,19 @@ pub struct ElectionBuilder {
     #[cfg(feature = "metrics")]
     metrics: Option<Metrics>,
     /// The settings from the program's configuration. Set only in `quorate agent`.
-    configured: Option<Arc<Configured>>,
+    configured: Option<Arc<AgentSettings>>,
 }
 
 /// A guard that keeps an election or a set registered in the program's metrics. `None` if the program has no
 /// metrics.
-type InMetrics = Option<Box<dyn Send>>;
+type MetricsGuard = Option<Box<dyn Send>>;
 
 /// A set of elections that has been started on this process's `Node`.
 pub(super) struct StartedSet {
     pub(super) set: ElectionSet,
     pub(super) directory: Directory,
     pub(super) timing: Timing,
-    pub(super) in_metrics: InMetrics,
+    pub(super) metrics_guard: MetricsGuard,
 }
 
 impl ElectionBuilder {
@@ -180,7 +180,7 @@ impl ElectionBuilder {
         self = self.or(&voters.defaults);
         let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
-        let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
+        let (joined, metrics_guard) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let joined = voters
                 .node(self.prefix())
                 .join(settings.clone(), self.preference(), sink)
@@ -193,7 +193,7 @@ impl ElectionBuilder {
         let run = Box::pin(run);
         task::spawn(async move {
             run.await;
-            drop(in_metrics);
+            drop(metrics_guard);
         });
         Ok(election)
     }
@@ -202,13 +202,13 @@ impl ElectionBuilder {
     pub(super) fn lock_request(
         &self,
         voters: &Voters,
-        is_one_try: bool,
+        is_try_lock: bool,
         takes_turns: bool,
     ) -> Result<LockRequest, Error> {
         Ok(LockRequest {
             settings: self.lock_settings(voters)?,
             node: voters.node(self.prefix()),
-            lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try },
+            lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_try_lock },
             takes_turns,
             metrics_sink: self.configured.as_ref().map(|configured| Arc::clone(&configured.lock_sink)),
         })
@@ -224,15 +224,16 @@ impl ElectionBuilder {
     ) -> Result<StartedSet, Error> {
         self = self.or(&voters.defaults);
         let settings = self.settings(voters, name, LeasePolicy::Election)?;
-        let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
-            let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
-            let node = voters.node(self.prefix());
-            let set = node
-                .join_set(names, settings.clone(), self.preference(), directory.clone())
-                .map_err(|error| Error::for_election(&error))?;
-            Ok(((set, directory.clone()), Some(directory)))
-        })?;
-        Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
+        let ((set, directory), metrics_guard) =
+            self.with_metrics(&settings.candidate_info, voters, |sink| {
+                let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
+                let node = voters.node(self.prefix());
+                let set = node
+                    .join_set(names, settings.clone(), self.preference(), directory.clone())
+                    .map_err(|error| Error::for_election(&error))?;
+                Ok(((set, directory.clone()), Some(directory)))
+            })?;
+        Ok(StartedSet { set, directory, timing: settings.timing, metrics_guard })
     }
 
     /// Copies this builder for another lock, or for another slot of a lock.
@@ -242,7 +243,7 @@ impl ElectionBuilder {
 
     /// The validated name of the lock, without a slot suffix.
     pub(super) fn lock_name(&self) -> Result<String, Error> {
-        check_election(&self.election).map_err(|unfit| Error::unfit("lock", &self.election, unfit))
+        check_election(&self.election).map_err(|invalid| Error::invalid("lock", &self.election, invalid))
     }
 
     pub(super) fn prefix(&self) -> &str {
@@ -282,7 +283,7 @@ impl ElectionBuilder {
         info: &CandidateInfo,
         voters: &Voters,
         start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
-    ) -> Result<(T, InMetrics), Error> {
+    ) -> Result<(T, MetricsGuard), Error> {
         #[cfg(feature = "metrics")]
         if let Some(metrics) = &self.metrics {
             let (started, registration) = metrics.register(info, voters, start)?;
@@ -299,7 +300,8 @@ impl ElectionBuilder {
         name: &str,
         policy: LeasePolicy,
     ) -> Result<driver::ElectionSettings, Error> {
-        let election = check_election(name).map_err(|unfit| Error::unfit(policy.noun(), name, unfit))?;
+        let election =
+            check_election(name).map_err(|invalid| Error::invalid(policy.noun(), name, invalid))?;
         let Preference { priority, .. } = self.preference();
         if !PRIORITY.contains(&priority) {
             let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
@@ -314,16 +316,17 @@ impl ElectionBuilder {
                 "leave it out, or choose TrustServers::None or TrustServers::Data",
             ));
         }
-        check_key_prefix(self.prefix()).map_err(|unfit| Error::unfit("key_prefix", self.prefix(), unfit))?;
+        check_key_prefix(self.prefix())
+            .map_err(|invalid| Error::invalid("key_prefix", self.prefix(), invalid))?;
         for (setting, text) in
             [("identity", &self.identity), ("cluster", &self.cluster), ("address", &self.address)]
         {
             let text = text.as_deref().unwrap_or_default();
-            check_display_text(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
+            check_display_text(text).map_err(|invalid| Error::invalid(setting, text, invalid))?;
         }
         let (timing, margins) = self.timing(&voters.defaults)?;
         if let Some(configured) = &self.configured {
-            return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, policy));
+            return Ok(configured.settings_for(slot_name(&election, self.slot), timing, margins, policy));
         }
         let identity = self.identity.clone().map_or_else(host_name, Ok)?;
         let info = CandidateInfo {

@@ -6,7 +6,7 @@
 use std::future::pending;
 use std::time::Duration;
 
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::clock;
 use quorate_proto::Moment;
 use tokio::runtime::Handle;
@@ -17,22 +17,22 @@ const MIN_SLEEP: Duration = Duration::from_millis(1);
 /// Returns when either of the host's clocks has reached `until`. The boot-clock timer runs on `runtime`,
 /// which must have I/O enabled. A timer of the caller's runtime is the fallback if `runtime` is blocked or
 /// has shut down.
-pub(super) async fn pass(until: Moment, runtime: &Handle) {
+pub(super) async fn wait_until(until: Moment, runtime: &Handle) {
     let mut alarm = {
         let _inside = runtime.enter();
-        Alarm::new().ok()
+        DeadlineTimer::new().ok()
     };
     loop {
         let now = clock::now().at;
         if !now.is_before(until) {
             return;
         }
-        let rung = async {
+        let timer_fired = async {
             let Some(alarm) = &mut alarm else { return pending().await };
             if alarm.wait(until, now).await.is_err() {
                 pending::<()>().await;
             }
         };
-        let _ = tokio::time::timeout(until.observer_elapsed(now).max(MIN_SLEEP), rung).await;
+        let _ = tokio::time::timeout(until.observer_elapsed(now).max(MIN_SLEEP), timer_fired).await;
     }
 }

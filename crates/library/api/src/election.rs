@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_runtime::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, REQUESTS_OF_ONE_TRY, Snapshot,
-    Verifier, VoterStatus,
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, Snapshot,
+    TRY_LOCK_ROUND_TRIPS, Verifier, VoterStatus,
 };
 use quorate_steering::{JoinedElection, Node};
 use tokio::runtime::Handle;
@@ -20,7 +20,7 @@ use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
 use super::leadership_slot::{LeadershipSlot, SlotState};
 use super::observer::Observer;
-use super::overload::name_overload;
+use super::overload::attribute_to_overload;
 
 /// How long a lock is waited for before the log says that voters are missing.
 const WARN_AFTER: Duration = Duration::from_secs(5);
@@ -60,7 +60,7 @@ pub(super) struct SharedElection {
     /// The runtime on which the election's task runs.
     pub(super) runtime: Handle,
     /// How long a campaign that does not wait for the lease may wait for the voters' responses.
-    pub(super) longest_try: Duration,
+    pub(super) try_timeout: Duration,
     /// Cancelled when the election has ended, and its last history entry and its departure are written to the voters.
     /// `None` for a lock, and for an election of a set.
     has_left: Option<CancellationToken>,
@@ -82,7 +82,7 @@ impl Election {
             shutdown: CancellationToken::new(),
             node: joined.node.clone(),
             runtime: Handle::current(),
-            longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
+            try_timeout: voter_timeout * TRY_LOCK_ROUND_TRIPS,
             has_left: joined.candidacy_ended(),
         };
         let running = joined.run(inner.slot.clone(), inner.shutdown.clone());
@@ -138,11 +138,11 @@ impl Election {
     /// The errors of [`campaign_within`](Self::campaign_within), wrapped in a [`NotAcquired`].
     pub async fn campaign_explained(&mut self, limit: Duration) -> Result<Leadership, NotAcquired> {
         let (result, waited) = if limit.is_zero() {
-            (self.try_once(None).await, self.inner.longest_try)
+            (self.try_once(None).await, self.inner.try_timeout)
         } else {
             (self.campaign_until(limit, GiveUp::Never).await, limit)
         };
-        result.map_err(|refused| name_overload(&self.inner.node, refused, waited))
+        result.map_err(|refused| attribute_to_overload(&self.inner.node, refused, waited))
     }
 
     /// Campaigns without a time limit, and logs a warning if too few voters respond.
@@ -152,7 +152,7 @@ impl Election {
         if let Ok(ended) = tokio::time::timeout(WARN_AFTER, &mut campaign).await {
             return ended;
         }
-        if let error @ Error::VotersMissing { .. } = inner.why_not(WARN_AFTER).error {
+        if let error @ Error::VotersMissing { .. } = inner.explain_not_acquired(WARN_AFTER).error {
             warn!(%error, "still waiting for a lock");
         }
         campaign.await
@@ -163,7 +163,7 @@ impl Election {
     pub(super) async fn try_once(&mut self, limit: Option<Duration>) -> Result<Leadership, NotAcquired> {
         match limit {
             Some(limit) => self.campaign_until(limit, GiveUp::IfTaken).await,
-            None => self.campaign_until(self.inner.longest_try, GiveUp::AtOnce).await,
+            None => self.campaign_until(self.inner.try_timeout, GiveUp::AtOnce).await,
         }
     }
 
@@ -171,13 +171,13 @@ impl Election {
         let refused = match tokio::time::timeout(limit, self.campaign_for(give_up)).await {
             Ok(Ok(Some(leadership))) => return Ok(leadership),
             Ok(Err(error)) => return Err(error.into()),
-            Ok(Ok(None)) | Err(_) => self.inner.why_not(limit),
+            Ok(Ok(None)) | Err(_) => self.inner.explain_not_acquired(limit),
         };
         // The process may exit right after the error, so a lock first stores its waiting time at the voters.
         // The election's task limits that step. The timeout here covers a task that is not running.
         let mut progress = self.inner.control.progress();
         let has_left = progress.wait_for(|progress| !progress.is_trying);
-        let _ = tokio::time::timeout(self.inner.longest_try, has_left).await;
+        let _ = tokio::time::timeout(self.inner.try_timeout, has_left).await;
         Err(refused)
     }
 
@@ -189,20 +189,21 @@ impl Election {
         }
         let mut changes = inner.slot.watch();
         let mut progress = inner.control.progress();
-        let campaign = Campaign::begin(&inner.control);
+        let campaign = CampaignGuard::begin(&inner.control);
         loop {
             if let Some(term) = inner.slot.take() {
                 campaign.won();
                 return Ok(Some(Leadership::new(term, Arc::clone(inner))));
             }
-            let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, cannot_succeed, .. } =
-                progress.borrow_and_update().clone();
+            let ElectionProgress {
+                foreign, lacks_usable_quorum, is_taken, is_queued, cannot_succeed, ..
+            } = progress.borrow_and_update().clone();
             // One voter stores another list of voters or another format. If a majority still matches this candidate,
             // that voter blocks the campaign only while it shows a holder, so a caller that can wait keeps waiting.
             if let Some(foreign) = foreign
-                && (is_outvoted || give_up != GiveUp::Never)
+                && (lacks_usable_quorum || give_up != GiveUp::Never)
             {
-                return Err(inner.in_vain(&foreign));
+                return Err(inner.mismatch_error(&foreign));
             }
             if (is_taken || is_queued) && give_up != GiveUp::Never
                 || cannot_succeed && give_up == GiveUp::AtOnce
@@ -245,7 +246,7 @@ impl Election {
 
     /// Waits until the voters' data matches this candidate's configuration again, or until the election's
     /// task has ended.
-    pub(super) async fn repaired(&self) {
+    pub(super) async fn mismatch_resolved(&self) {
         let _ = self.inner.control.progress().wait_for(|progress| progress.foreign.is_none()).await;
     }
 
@@ -271,8 +272,8 @@ impl Election {
     }
 
     fn ended(&self) -> Error {
-        let unasked = || "because it failed or its runtime is shutting down".to_owned();
-        Error::Ended { cause: self.inner.ended.get().cloned().unwrap_or_else(unasked) }
+        let default_cause = || "because it failed or its runtime is shutting down".to_owned();
+        Error::Ended { cause: self.inner.ended.get().cloned().unwrap_or_else(default_cause) }
     }
 }
 
@@ -288,7 +289,7 @@ impl fmt::Debug for Election {
 }
 
 impl SharedElection {
-    fn in_vain(&self, foreign: &ForeignRecord) -> Error {
+    fn mismatch_error(&self, foreign: &ForeignRecord) -> Error {
         match foreign {
             ForeignRecord::Voters(theirs) => {
                 let ours = self.handle.candidate_info().voters.text().to_owned();
@@ -302,9 +303,9 @@ impl SharedElection {
     }
 
     /// Why this candidate does not lead, according to the voters' latest responses.
-    pub(super) fn why_not(&self, waited: Duration) -> NotAcquired {
+    pub(super) fn explain_not_acquired(&self, waited: Duration) -> NotAcquired {
         if let Some(foreign) = &self.control.progress().borrow().foreign {
-            return self.in_vain(foreign).into();
+            return self.mismatch_error(foreign).into();
         }
         let now = clock::now();
         let wait = self.handle.wait();
@@ -315,20 +316,20 @@ impl SharedElection {
         if let Some(holder) = &mut holder {
             (holder.renewed_ago, holder.retry_in) = (renewed_ago, retry_in);
         }
-        let (answering, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
-        let has_no_news = answering.is_empty() && silent.iter().all(|voter| voter.error.is_none());
+        let (responding, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
+        let has_no_responses = responding.is_empty() && silent.iter().all(|voter| voter.error.is_none());
         if let Some(pause) = self.handle.pause() {
             return Error::Paused { election: lock, details: pause.details() }.into();
         }
         let mut has_pending_voter = false;
-        let error = if has_no_news && waited < self.longest_try / REQUESTS_OF_ONE_TRY {
+        let error = if has_no_responses && waited < self.try_timeout / TRY_LOCK_ROUND_TRIPS {
             // The caller's time limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_RESPONSE_YET.to_owned());
             // If the failed voters alone prevent a quorum, do not report a voter whose response is still
             // pending.
-            let not_failed = answering.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
+            let not_failed = responding.iter().chain(silent.iter().filter(|voter| voter.error.is_none()));
             let names = not_failed.map(|voter| voter.name.as_str());
             let needs_pending = self.handle.candidate_info().voters.is_quorum(names);
             has_pending_voter = needs_pending && silent.iter().any(|voter| voter.error.is_none());
@@ -337,7 +338,7 @@ impl SharedElection {
             Error::VotersMissing { lock, missing }
         } else if holder.is_some() || self.handle.is_taken() {
             Error::Locked { lock, holder }
-        } else if !self.handle.has_able_quorum() {
+        } else if !self.handle.has_eligible_quorum() {
             Error::VotersStarted { lock }
         } else if self.control.progress().borrow().is_queued {
             Error::Locked { lock, holder: None }
@@ -355,12 +356,12 @@ impl Drop for SharedElection {
 }
 
 /// Stops campaigning when it is dropped, unless the campaign was won.
-struct Campaign<'a> {
+struct CampaignGuard<'a> {
     control: &'a CandidateControl,
     is_won: bool,
 }
 
-impl<'a> Campaign<'a> {
+impl<'a> CampaignGuard<'a> {
     fn begin(control: &'a CandidateControl) -> Self {
         control.campaign();
         Self { control, is_won: false }
@@ -371,7 +372,7 @@ impl<'a> Campaign<'a> {
     }
 }
 
-impl Drop for Campaign<'_> {
+impl Drop for CampaignGuard<'_> {
     fn drop(&mut self) {
         if !self.is_won {
             self.control.stop_campaigning();

@@ -30,7 +30,7 @@ use super::voters::Voters;
 /// The default value of the metrics label `election` for a set of elections. The key `metrics.setName` has the same default.
 const DEFAULT_NAME: &str = "several";
 /// The TTL divided by this number is how long a program does not campaign in an election that it has resigned by itself.
-const PAUSE_PART_OF_TTL: u32 = 4;
+const RESIGN_COOLDOWN_TTL_DIVISOR: u32 = 4;
 
 /// What the program has to do about one of its elections.
 #[derive(Debug)]
@@ -124,7 +124,7 @@ impl Elections {
     ///
     /// [`Error::Setting`] for the first invalid name; then nothing changes.
     pub fn set_names<N: Into<String>>(&self, names: impl IntoIterator<Item = N>) -> Result<(), Error> {
-        let names = checked(names.into_iter().map(Into::into))?;
+        let names = validate_names(names.into_iter().map(Into::into))?;
         self.names.send_if_modified(|before| std::mem::replace(before, names) != *before);
         Ok(())
     }
@@ -163,7 +163,7 @@ impl Elections {
         while let Ok(message) = self.assignments.try_recv() {
             if let Message::Lead(leadership, _) = message {
                 // The program has not received this leadership, so no work has begun.
-                leadership.has_stopped();
+                leadership.mark_work_stopped();
             }
         }
     }
@@ -233,21 +233,21 @@ impl ElectionsBuilder {
                 Error::out_of_range("weight", &WEIGHT, "leave it out for 1").with_value(&weight.to_string())
             );
         }
-        let names = checked(names.into_iter())?;
-        let StartedSet { set, directory, timing, in_metrics } =
+        let names = validate_names(names.into_iter())?;
+        let StartedSet { set, directory, timing, metrics_guard } =
             each.start_set(voters, &name, names.clone(), (balance == Balance::Share).then_some(weight))?;
         let (sender, assignments) = mpsc::unbounded_channel();
         let (names, changes) = watch::channel(names);
         let task = task::spawn(async move {
-            take_part(set, timing, changes, sender).await;
-            drop(in_metrics);
+            run_election_set(set, timing, changes, sender).await;
+            drop(metrics_guard);
         });
         Ok(Elections { names, assignments, stops: StopTimer::new(), directory, task })
     }
 }
 
 /// Runs until [`Elections`] is dropped or ended, and everything is released.
-async fn take_part(
+async fn run_election_set(
     mut set: ElectionSet,
     timing: Timing,
     mut names: watch::Receiver<BTreeSet<String>>,
@@ -265,10 +265,10 @@ async fn take_part(
             },
             (joined, removed) = set.next() => {
                 let (election, run) = Election::new(joined, timing.voter_timeout);
-                workers.spawn(task::own(run));
+                workers.spawn(task::bind_to_process(run));
                 let assignments = assignments.clone();
-                let pause = timing.ttl / PAUSE_PART_OF_TTL;
-                workers.spawn(task::own(ElectionWorker { election, removed, assignments, pause }.run()));
+                let cooldown = timing.ttl / RESIGN_COOLDOWN_TTL_DIVISOR;
+                workers.spawn(task::bind_to_process(ElectionWorker { election, removed, assignments, cooldown }.run()));
             }
         }
     }
@@ -276,9 +276,9 @@ async fn take_part(
 }
 
 /// The normalized names without duplicates.
-fn checked(names: impl Iterator<Item = String>) -> Result<BTreeSet<String>, Error> {
+fn validate_names(names: impl Iterator<Item = String>) -> Result<BTreeSet<String>, Error> {
     let check = |name: String| {
-        quorate_redis::check_election(&name).map_err(|unfit| Error::unfit("election", &name, unfit))
+        quorate_redis::check_election(&name).map_err(|invalid| Error::invalid("election", &name, invalid))
     };
     names.map(check).collect()
 }

@@ -18,7 +18,7 @@ use quorate_runtime::{ElectionError, Leader, seconds};
 #[non_exhaustive]
 pub enum Error {
     /// A setting is invalid.
-    #[error("{setting}{} {rule}: {remedy}", shown(value.as_deref()))]
+    #[error("{setting}{} {rule}: {remedy}", describe_value(value.as_deref()))]
     Setting {
         /// The setting, named like the method that sets it.
         setting: String,
@@ -78,7 +78,7 @@ pub enum Error {
         ours: TrustServers,
     },
     /// Somebody else has the lock, or leads the election.
-    #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, by))]
+    #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, describe_holder))]
     Locked {
         /// The name of the lock or the election.
         lock: String,
@@ -88,7 +88,7 @@ pub enum Error {
         holder: Option<Box<Leader>>,
     },
     /// Other holders have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
-    #[error("all {} slots of {lock} are locked, by {}", holders.len(), named(holders))]
+    #[error("all {} slots of {lock} are locked, by {}", holders.len(), describe_holders(holders))]
     AllLocked {
         /// The lock's name.
         lock: String,
@@ -96,7 +96,7 @@ pub enum Error {
         holders: Vec<Option<Leader>>,
     },
     /// The voters that respond do not show whether somebody [has the lock](crate::LockBuilder::holder).
-    #[error("cannot tell who has {lock}, because too few voters answer: {}", listed(missing))]
+    #[error("cannot tell who has {lock}, because too few voters answer: {}", describe_missing(missing))]
     HolderUnknown {
         /// The lock's name.
         lock: String,
@@ -104,7 +104,7 @@ pub enum Error {
         missing: BTreeMap<String, String>,
     },
     /// Fewer than a majority of the voters respond, so nobody can lock anything.
-    #[error("{lock} cannot be locked, because too few voters answer: {}", listed(missing))]
+    #[error("{lock} cannot be locked, because too few voters answer: {}", describe_missing(missing))]
     VotersMissing {
         /// The lock's name.
         lock: String,
@@ -131,7 +131,7 @@ pub enum Error {
     },
     /// This program asks for more locks than it can handle. The error says nothing about the name or the
     /// voters.
-    #[error("{lock} was not locked, because {}", overload(*requests, *are_for_name, *waited))]
+    #[error("{lock} was not locked, because {}", describe_overload(*requests, *are_for_name, *waited))]
     Overloaded {
         /// The lock's name.
         lock: String,
@@ -240,7 +240,7 @@ impl Error {
         }
     }
 
-    pub(super) fn unfit(setting: &str, value: &str, InvalidText { rule, remedy }: InvalidText) -> Self {
+    pub(super) fn invalid(setting: &str, value: &str, InvalidText { rule, remedy }: InvalidText) -> Self {
         Self::setting(setting, rule, remedy).with_value(value)
     }
 
@@ -250,7 +250,7 @@ impl Error {
     }
 }
 
-fn by(holder: &Leader) -> String {
+fn describe_holder(holder: &Leader) -> String {
     let identity = holder.identity.as_deref().unwrap_or("somebody unknown");
     let renewed = holder.renewed_ago.map(|ago| format!(", last renewed {} ago", seconds(ago)));
     let retry =
@@ -263,7 +263,7 @@ fn by(holder: &Leader) -> String {
     )
 }
 
-fn overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
+fn describe_overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
     let process = format!("this process (pid {})", std::process::id());
     if !waited.is_zero() {
         let waited = seconds(waited);
@@ -276,7 +276,7 @@ fn overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
     format!("{process} has {requests} open requests for {what}, which is its limit: ask for fewer at a time")
 }
 
-fn named(holders: &[Option<Leader>]) -> String {
+fn describe_holders(holders: &[Option<Leader>]) -> String {
     let name = |holder: &Option<Leader>| match holder {
         Some(Leader { identity: Some(identity), term, .. }) => format!("{identity} (term {term})"),
         _ => "somebody unknown".to_owned(),
@@ -284,11 +284,11 @@ fn named(holders: &[Option<Leader>]) -> String {
     holders.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
-fn listed(missing: &BTreeMap<String, String>) -> String {
+fn describe_missing(missing: &BTreeMap<String, String>) -> String {
     let voters: Vec<_> = missing.iter().map(|(voter, cause)| format!("{voter} ({cause})")).collect();
     voters.join(", ")
 }
 
-fn shown(value: Option<&str>) -> String {
+fn describe_value(value: Option<&str>) -> String {
     value.map_or_else(String::new, |value| format!(" = \"{value}\""))
 }

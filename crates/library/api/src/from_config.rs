@@ -25,7 +25,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             owner: if config.shared_election { None } else { config.pod.as_ref().map(PodInfo::owner) },
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             revision: config.revision.clone().or_else(|| revision_in_pod_name(pod_name)),
-            address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
+            address: Some(advertised_address(&config.advertise, bound.port(), config.http.is_listen_given)),
             voters: VoterLists::from_settings(&config.voters),
             ttl: timing.core.ttl,
             margins: Margins { stop_grace: timing.stop_grace, fence_margin: timing.fence_margin },
@@ -39,7 +39,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
 
 /// The address to advertise. If no port is configured, the address has the port that was actually bound,
 /// because another agent may occupy the default port.
-fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
+fn advertised_address(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
     let address = advertise.address(port);
     match address.strip_suffix(&format!(":{DEFAULT_PORT}")) {
         Some(host) if !is_listen_given => format!("{host}:{port}"),
@@ -54,9 +54,13 @@ mod tests {
     #[test]
     fn an_agent_that_took_another_port_advertises_that_one() {
         let given = |address: &str| Advertise::Given(address.to_owned());
-        assert_eq!(advertised(&given("10.1.2.3:9797"), 40_000, false), "10.1.2.3:40000");
-        assert_eq!(advertised(&given("10.1.2.3:9797"), 8080, true), "10.1.2.3:9797", "behind a port mapping");
-        assert_eq!(advertised(&given("orders.example"), 40_000, false), "orders.example");
-        assert_eq!(advertised(&Advertise::Host("vm".to_owned()), 40_000, false), "vm:40000");
+        assert_eq!(advertised_address(&given("10.1.2.3:9797"), 40_000, false), "10.1.2.3:40000");
+        assert_eq!(
+            advertised_address(&given("10.1.2.3:9797"), 8080, true),
+            "10.1.2.3:9797",
+            "behind a port mapping"
+        );
+        assert_eq!(advertised_address(&given("orders.example"), 40_000, false), "orders.example");
+        assert_eq!(advertised_address(&Advertise::Host("vm".to_owned()), 40_000, false), "vm:40000");
     }
 }

@@ -43,7 +43,7 @@ impl Voters {
         for warning in warnings {
             tracing::warn!("{warning}");
         }
-        let mut voters = Self::of(voters.into_iter().map(Voter::new));
+        let mut voters = Self::from_connections(voters.into_iter().map(Voter::new));
         voters.defaults = Arc::new(Defaults {
             identity: Some(identity),
             cluster,

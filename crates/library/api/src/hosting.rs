@@ -12,7 +12,7 @@ use quorate_runtime::{ElectionSettings, MetricsSink};
 use quorate_steering::{ElectionEntry, Node, Preference};
 use tokio::sync::watch;
 
-use super::builder::{Configured, ElectionBuilder};
+use super::builder::{AgentSettings, ElectionBuilder};
 use super::election::{Election, SharedElection};
 use super::error::Error;
 use super::leadership::Leadership;
@@ -45,13 +45,16 @@ impl Host {
         preference: Preference,
         lock_sink: Arc<dyn MetricsSink>,
     ) -> Self {
-        let template = ElectionBuilder::configured(Configured { settings, lock_sink }, preference);
-        Self { voters: Voters::of_node(voters, key_prefix, node), template: template.key_prefix(key_prefix) }
+        let template = ElectionBuilder::configured(AgentSettings { settings, lock_sink }, preference);
+        Self {
+            voters: Voters::from_node(voters, key_prefix, node),
+            template: template.key_prefix(key_prefix),
+        }
     }
 
     /// Creates a builder for a lock with the agent's settings.
     pub fn lock(&self, name: &str, ttl: Duration) -> LockBuilder {
-        self.voters.lock(name).of_candidate(self.template.for_lock(Some(name), 0).ttl(ttl))
+        self.voters.lock(name).with_candidate(self.template.for_lock(Some(name), 0).ttl(ttl))
     }
 
     /// Starts a candidate that does not campaign yet, and returns it with an entry for the agent's directory
@@ -66,7 +69,7 @@ impl Host {
         ttl: Duration,
         sink: Arc<dyn MetricsSink>,
     ) -> Result<(Election, Arc<ElectionEntry>), Error> {
-        self.template.for_lock(Some(name), 0).ttl(ttl).start_listed(&self.voters, sink)
+        self.template.for_lock(Some(name), 0).ttl(ttl).start_with_entry(&self.voters, sink)
     }
 }
 

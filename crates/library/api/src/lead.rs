@@ -105,7 +105,7 @@ async fn resign_with_warning(leadership: Leadership) {
 
 impl Drop for ResignOnDrop<'_> {
     fn drop(&mut self) {
-        self.0.has_stopped();
+        self.0.mark_work_stopped();
         self.0.inner().give_up(self.0.term());
     }
 }

@@ -13,7 +13,7 @@ use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Claim, ElectionProgress};
 
 use self::hold_limit::HoldLimit;
-use super::deadline::pass;
+use super::deadline::wait_until;
 use super::election::SharedElection;
 use super::leadership_slot::SlotState;
 
@@ -127,9 +127,9 @@ impl Leadership {
     pub async fn wait(&self) -> EndReason {
         let reason = tokio::select! {
             biased;
-            reason = self.guard.inner.must_stop(self.guard.term) => reason,
+            reason = self.guard.inner.wait_for_stop(self.guard.term) => reason,
             // Also wait for `hold_at_most` here, because the runtime of its own timer may lag behind the caller's runtime.
-            Some(reason) = self.guard.reach_limit() => Some(reason),
+            Some(reason) = self.guard.wait_for_hold_limit() => Some(reason),
         };
         // This clone holds the leadership, so there is always a reason, unless `hold_at_most` has released the lease.
         reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
@@ -162,7 +162,7 @@ impl Leadership {
     }
 
     /// Records that the work has stopped: the lease can be released as soon as the last clone is dropped.
-    pub(super) fn has_stopped(&self) {
+    pub(super) fn mark_work_stopped(&self) {
         self.set_stopped(true);
     }
 
@@ -173,7 +173,7 @@ impl Leadership {
     async fn release_lease(self, released_term: impl Fn(&ElectionProgress) -> Term) {
         let term = self.guard.term;
         let inner = Arc::clone(&self.guard.inner);
-        self.has_stopped();
+        self.mark_work_stopped();
         let mut progress = inner.control.progress();
         inner.give_up(term);
         drop(self);
@@ -208,7 +208,7 @@ impl SharedElection {
     /// Until when the work may go on without a renewal. Ends a lapsed leadership: a late renewal does not bring it back.
     pub(super) fn work_deadline(&self, term: Term) -> Option<Moment> {
         let claim = self.claim_of(term)?;
-        if claim.leads_before_soft(clock::now().at) {
+        if claim.is_before_soft_deadline(clock::now().at) {
             return Some(claim.soft);
         }
         self.slot.end(term, EndReason::Lapsed);
@@ -223,7 +223,7 @@ impl SharedElection {
     }
 
     /// Returns the reason when the work of this leadership must stop, or `None` once the last clone is dropped.
-    pub(super) async fn must_stop(&self, term: Term) -> Option<EndReason> {
+    pub(super) async fn wait_for_stop(&self, term: Term) -> Option<EndReason> {
         let mut changes = self.slot.watch();
         loop {
             match *changes.borrow_and_update() {
@@ -237,7 +237,7 @@ impl SharedElection {
             // If no time is left, `work_deadline` ends the leadership, which wakes `changes`. Renewals only
             // add time, so waking at the old deadline is early enough. Anything that shortens the time also
             // ends the leadership.
-            let deadline = self.work_deadline(term).map(|soft| pass(soft, &self.runtime));
+            let deadline = self.work_deadline(term).map(|soft| wait_until(soft, &self.runtime));
             tokio::select! {
                 Some(()) = OptionFuture::from(deadline) => {}
                 // Cannot fail: `self` has the sender.
@@ -253,8 +253,8 @@ impl Drop for LeadershipGuard {
         let promised = *self.promised.lock().unwrap_or_else(PoisonError::into_inner);
         let claimed = self.claim().map(|claim| claim.until);
         let until = promised.into_iter().chain(claimed).reduce(Moment::latest);
-        // Call `end` first: after `let_go` another campaign may begin, and a later `end` would stop that campaign.
+        // Call `end` first: after `mark_dropped` another campaign may begin, and a later `end` would stop that campaign.
         self.inner.control.end(self.term);
-        self.inner.slot.let_go(if is_resigned { None } else { until });
+        self.inner.slot.mark_dropped(if is_resigned { None } else { until });
     }
 }

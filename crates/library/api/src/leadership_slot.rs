@@ -13,7 +13,7 @@ use quorate_runtime::{BoxFuture, Work};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use super::deadline::pass;
+use super::deadline::wait_until;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
@@ -67,7 +67,7 @@ impl LeadershipSlot {
     }
 
     /// Records that the last clone of the leadership is dropped.
-    pub(super) fn let_go(&self, until: Option<Moment>) {
+    pub(super) fn mark_dropped(&self, until: Option<Moment>) {
         self.state.send_replace(SlotState::Gone { until });
     }
 
@@ -89,7 +89,7 @@ impl LeadershipSlot {
             let state = *changes.borrow_and_update();
             match state {
                 SlotState::Held { .. } => {}
-                SlotState::Gone { until: Some(until) } => pass(until, &Handle::current()).await,
+                SlotState::Gone { until: Some(until) } => wait_until(until, &Handle::current()).await,
                 SlotState::Vacant | SlotState::Elected(_) | SlotState::Gone { until: None } => break,
             }
             if matches!(state, SlotState::Gone { .. }) {

@@ -27,12 +27,12 @@ pub(super) use self::look_ahead::WatchedNames;
 use self::own::HeldLock;
 pub(super) use self::own::HeldLocks;
 pub use self::several::{Locks, LocksBuilder};
-use self::slots::left_of;
-pub(super) use self::waiting_room::WaitingRooms;
-use super::builder::{ElectionBuilder, SILENCE};
+use self::slots::remaining_wait;
+pub(super) use self::waiting_room::LocalQueues;
+use super::builder::{DISCARD_LOGS, ElectionBuilder};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
-use super::overload::{may_be_due_to_load, name_overload};
+use super::overload::{attribute_to_overload, may_be_due_to_load};
 use super::voters::Voters;
 
 /// How often a lock request that does not wait is repeated, if it timed out because this process is overloaded.
@@ -59,7 +59,7 @@ impl Voters {
     pub fn lock(&self, name: impl Into<String>) -> LockBuilder {
         // Initialise the locks' log subscriber here and not in a task: if the process forks during the
         // initialization, the child gets a mutex that nobody unlocks.
-        LazyLock::force(&SILENCE);
+        LazyLock::force(&DISCARD_LOGS);
         LockBuilder {
             candidate: ElectionBuilder::new(name.into()).or(&self.defaults),
             voters: self.clone(),
@@ -191,14 +191,14 @@ impl LockBuilder {
         self.acquire(IfHeld::GiveUp).await
     }
 
-    pub(super) fn of_candidate(self, candidate: ElectionBuilder) -> Self {
+    pub(super) fn with_candidate(self, candidate: ElectionBuilder) -> Self {
         Self { candidate, ..self }
     }
 
     async fn acquire(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
         self.check_limit()?;
-        self.check_hold()?;
-        let taken = self.warn_if_own(if_held, pin!(self.take_any_slot(if_held))).await;
+        self.check_hold_limit()?;
+        let taken = self.warn_on_self_deadlock(if_held, pin!(self.take_any_slot(if_held))).await;
         if matches!(taken, Err(NotAcquired { error: Error::Overloaded { .. }, .. })) {
             self.voters.admission.record_refusal();
         }
@@ -215,15 +215,15 @@ impl LockBuilder {
         wait: Option<Duration>,
     ) -> Result<Lock, NotAcquired> {
         let node = || self.voters.node(self.candidate.prefix());
-        let mut requeues_left = if is_one_try(if_held, wait) { MAX_REQUEUES } else { 0 };
+        let mut requeues_left = if is_try_lock(if_held, wait) { MAX_REQUEUES } else { 0 };
         // Detect whether this process queued requests at any time during the try. Checking only at the end would miss
         // an overload, because the queue is already empty when the last tries of a burst fail.
         let load_before = self.voters.admission.load();
-        let has_met_queue = || self.voters.admission.load().has_queued_since(&load_before);
+        let has_queued = || self.voters.admission.load().has_queued_since(&load_before);
         let taken = loop {
             match self.campaign_for_slot(slot, if_held, wait).await {
                 Err(refused)
-                    if requeues_left > 0 && has_met_queue() && may_be_due_to_load(&node(), &refused) =>
+                    if requeues_left > 0 && has_queued() && may_be_due_to_load(&node(), &refused) =>
                 {
                     requeues_left -= 1;
                 }
@@ -231,7 +231,7 @@ impl LockBuilder {
             }
         };
         let leadership = taken.map_err(|refused| match wait.filter(|limit| !limit.is_zero()) {
-            Some(limit) => name_overload(&node(), refused, limit),
+            Some(limit) => attribute_to_overload(&node(), refused, limit),
             None => refused,
         })?;
         Ok(Lock { _held: self.record_held(&leadership), leadership, slot })
@@ -243,32 +243,32 @@ impl LockBuilder {
         if_held: IfHeld,
         wait: Option<Duration>,
     ) -> Result<Leadership, NotAcquired> {
-        let begun = clock::now().at;
-        let is_one_try = is_one_try(if_held, wait);
-        let wait = if is_one_try { None } else { wait };
-        let waits_in_room = if_held == IfHeld::Wait && !is_one_try;
-        let takes_turns = waits_in_room || if_held == IfHeld::Yield;
+        let started_at = clock::now().at;
+        let is_try_lock = is_try_lock(if_held, wait);
+        let wait = if is_try_lock { None } else { wait };
+        let waits_in_local_queue = if_held == IfHeld::Wait && !is_try_lock;
+        let takes_turns = waits_in_local_queue || if_held == IfHeld::Yield;
         let request = Box::new(self.candidate.for_lock(None, slot).lock_request(
             &self.voters,
-            is_one_try,
+            is_try_lock,
             takes_turns,
         )?);
         let CandidateInfo { election, ttl, .. } = &request.settings.candidate_info;
-        let _place = self.take_place(election)?;
-        let room = (self.candidate.prefix().to_owned(), election.clone(), *ttl);
-        if waits_in_room {
-            let start = || self.start_admitted(request, left_of(wait, begun));
-            return self.voters.rooms.take(room, wait, start).await;
+        let _reservation = self.reserve_request(election)?;
+        let queue_key = (self.candidate.prefix().to_owned(), election.clone(), *ttl);
+        if waits_in_local_queue {
+            let start = || self.start_admitted(request, remaining_wait(wait, started_at));
+            return self.voters.local_queues.take(queue_key, wait, start).await;
         }
-        if if_held == IfHeld::Yield && self.voters.rooms.is_occupied(&room) {
-            return Err(Error::Locked { lock: room.1, holder: None }.into());
+        if if_held == IfHeld::Yield && self.voters.local_queues.has_waiters(&queue_key) {
+            return Err(Error::Locked { lock: queue_key.1, holder: None }.into());
         }
         let mut election = self.start_admitted(request, wait).await?;
         // Boxed, so that the future of a request that is still queued in this process stays small.
-        Box::pin(election.try_once(left_of(wait, begun))).await
+        Box::pin(election.try_once(remaining_wait(wait, started_at))).await
     }
 
-    fn check_hold(&self) -> Result<(), Error> {
+    fn check_hold_limit(&self) -> Result<(), Error> {
         if self.hold_at_most == Some(Duration::ZERO) {
             let remedy = "give the longest time that the work may take, or leave it out";
             return Err(Error::setting("hold_at_most", "must be more than zero", remedy));
@@ -278,7 +278,7 @@ impl LockBuilder {
 }
 
 /// Whether the request is a single try, which waits only for the voters' responses.
-fn is_one_try(if_held: IfHeld, wait: Option<Duration>) -> bool {
+fn is_try_lock(if_held: IfHeld, wait: Option<Duration>) -> bool {
     wait.map_or(if_held != IfHeld::Wait, |limit| limit.is_zero())
 }
 
@@ -377,7 +377,7 @@ impl Lock {
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        self.leadership.has_stopped();
+        self.leadership.mark_work_stopped();
     }
 }
 

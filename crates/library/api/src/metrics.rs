@@ -13,7 +13,7 @@ use super::error::Error;
 use super::voters::Voters;
 
 /// The largest set in which each election gets its own metric series. The key `metrics.ownSeries` has the same default.
-const MAX_NAMED: usize = 100;
+const MAX_ELECTIONS_WITH_OWN_SERIES: usize = 100;
 
 /// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
 ///
@@ -57,7 +57,7 @@ impl Metrics {
     /// Adds metrics of how many requests for `voters` this program has queued or refused. The voters of a
     /// registered election are included automatically.
     pub fn watch(&self, voters: &Voters) {
-        add_new(&mut self.watched(), &voters.admission);
+        push_unique(&mut self.watched(), &voters.admission);
     }
 
     /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
@@ -68,9 +68,9 @@ impl Metrics {
         let all = sources.iter().map(|source| (&*source.series, source.elections()));
         let mut admissions = self.watched().clone();
         for source in &sources {
-            add_new(&mut admissions, &source.admission);
+            push_unique(&mut admissions, &source.admission);
         }
-        metrics::render_together(all, &admissions).unwrap_or_else(|error| {
+        metrics::render_merged(all, &admissions).unwrap_or_else(|error| {
             tracing::error!(%error, "cannot write the metrics");
             String::new()
         })
@@ -106,7 +106,7 @@ impl Metrics {
     }
 }
 
-fn add_new(all: &mut Vec<Admission>, admission: &Admission) {
+fn push_unique(all: &mut Vec<Admission>, admission: &Admission) {
     if !all.iter().any(|known| known.is_same(admission)) {
         all.push(admission.clone());
     }
@@ -120,8 +120,8 @@ impl fmt::Debug for Metrics {
 
 impl Source {
     fn new(info: &CandidateInfo, voters: &Voters) -> Result<Self, Error> {
-        let series = metrics::Metrics::new(info, MAX_NAMED).map_err(|error| Error::Ended {
-            cause: format!("because its metrics cannot be registered: {error}"),
+        let series = metrics::Metrics::new(info, MAX_ELECTIONS_WITH_OWN_SERIES).map_err(|error| {
+            Error::Ended { cause: format!("because its metrics cannot be registered: {error}") }
         })?;
         Ok(Self { series: Arc::new(series), directories: Vec::new(), admission: voters.admission.clone() })
     }

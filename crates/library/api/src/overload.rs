@@ -8,10 +8,10 @@ use super::error::{Error, NotAcquired};
 
 /// If requests are queued in this process, replaces an error that names no definite cause by `Overloaded`, or by
 /// `VotersMissing` if silent voters stall the queue.
-pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
-    match undecided(&refused) {
+pub(super) fn attribute_to_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
+    match undecided_lock_name(&refused) {
         Some(lock) if node.admission().load().queued > 0 => {
-            why_not_admitted(node, lock.to_owned(), waited).into()
+            admission_timeout_error(node, lock.to_owned(), waited).into()
         }
         _ => refused,
     }
@@ -19,11 +19,11 @@ pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration)
 
 /// Whether overload may have caused the error, because neither a holder nor missing voters explain it.
 pub(super) fn may_be_due_to_load(node: &Node, refused: &NotAcquired) -> bool {
-    undecided(refused).is_some() && node.missing_voters().is_none()
+    undecided_lock_name(refused).is_some() && node.missing_voters().is_none()
 }
 
 /// The name of the lock, if the error names no definite cause.
-fn undecided(refused: &NotAcquired) -> Option<&str> {
+fn undecided_lock_name(refused: &NotAcquired) -> Option<&str> {
     match &refused.error {
         Error::VotersMissing { .. } if !refused.has_pending_voter => None,
         Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => Some(lock),
@@ -33,7 +33,7 @@ fn undecided(refused: &NotAcquired) -> Option<&str> {
 
 /// The error for a request that timed out in this process's queue: `VotersMissing` if silent voters stall the
 /// queue, and otherwise `Overloaded`.
-pub(super) fn why_not_admitted(node: &Node, lock: String, waited: Duration) -> Error {
+pub(super) fn admission_timeout_error(node: &Node, lock: String, waited: Duration) -> Error {
     if let Some(missing) = node.missing_voters() {
         return Error::VotersMissing { lock, missing };
     }

@@ -14,13 +14,13 @@ use quorate_redis::{
 use quorate_runtime::admission::Admission;
 use quorate_steering::Node;
 use quorate_validation::{
-    CredentialsError, Duplicate, LONE_VOTER, RISK_OF_ONE_VOTER, check_voter_count, duplicates,
+    CredentialsError, Duplicate, SINGLE_VOTER_NAME, SINGLE_VOTER_WARNING, check_voter_count, duplicates,
     lacks_password, merge_credentials, with_former_voters,
 };
 
 use super::builder::Defaults;
 use super::error::Error;
-use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
+use super::lock::{HeldLocks, LocalQueues, WatchedNames};
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
@@ -36,7 +36,7 @@ pub struct Voters {
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
     /// The local queues of the program's tasks that wait for locks.
-    pub(super) rooms: Arc<WaitingRooms>,
+    pub(super) local_queues: Arc<LocalQueues>,
     /// The names that running `lock_all` calls watch before taking them.
     pub(super) watched: Arc<WatchedNames>,
     /// The defaults for settings that the builder of an election or a lock leaves unset.
@@ -78,26 +78,26 @@ impl Voters {
     ///
     /// [`Error::Setting`] if the URL is invalid.
     pub fn from_url(url: impl Into<String>) -> Result<Self, Error> {
-        Self::new([(LONE_VOTER, url)])
+        Self::new([(SINGLE_VOTER_NAME, url)])
     }
 
-    pub(super) fn of(voters: impl Iterator<Item = Voter>) -> Self {
+    pub(super) fn from_connections(voters: impl Iterator<Item = Voter>) -> Self {
         Self {
             all: voters.collect(),
             nodes: Arc::default(),
             admission: Admission::default(),
             held: Arc::default(),
-            rooms: Arc::default(),
+            local_queues: Arc::default(),
             watched: Arc::default(),
             defaults: Arc::default(),
         }
     }
 
     /// Creates voters that reuse an existing node and its admission control.
-    pub(super) fn of_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
+    pub(super) fn from_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
         let admission = node.admission().clone();
         let nodes = Arc::new(Mutex::new(BTreeMap::from([(key_prefix.to_owned(), node)])));
-        Self { nodes, admission, ..Self::of(voters.iter().cloned()) }
+        Self { nodes, admission, ..Self::from_connections(voters.iter().cloned()) }
     }
 
     /// Creates a builder for voters with more settings: credentials, certificates, or former voters.
@@ -279,14 +279,14 @@ impl VotersBuilder {
         }
         let former = self.former_voters.iter().map(|(name, url)| self.settings(name, url));
         let all = with_former_voters(all, former.collect::<Result<_, _>>()?)
-            .map_err(|unfit| Error::setting("former_voters", unfit.rule, unfit.remedy))?;
+            .map_err(|invalid| Error::setting("former_voters", invalid.rule, invalid.remedy))?;
         if let Some(risk) = quorate_validation::risk_of_trust(self.trust) {
             tracing::warn!(setting = "trust_servers", value = self.trust.word(), "reduced safety: {risk}");
         }
         if self.voters.len() == 1 && !self.is_single_allowed {
-            tracing::warn!("reduced safety: {RISK_OF_ONE_VOTER}");
+            tracing::warn!("reduced safety: {SINGLE_VOTER_WARNING}");
         }
-        Ok(Voters::of(all.into_iter().map(Voter::new)))
+        Ok(Voters::from_connections(all.into_iter().map(Voter::new)))
     }
 
     fn check_count(&self) -> Result<(), Error> {
@@ -319,10 +319,10 @@ impl VotersBuilder {
     }
 
     fn settings(&self, name: &str, url: &Url) -> Result<VoterSettings, Error> {
-        check_voter(name).map_err(|unfit| {
+        check_voter(name).map_err(|invalid| {
             // Hide a name that contains `@`: it may be a misplaced URL with a password.
             let shown = if name.contains('@') { "…" } else { name };
-            Error::unfit("voter", shown, unfit)
+            Error::invalid("voter", shown, invalid)
         })?;
         let (mut endpoint, from_url) = Endpoint::parse(&url.0).map_err(|error| Error::url(name, error))?;
         endpoint.add_tls(&self.tls).map_err(|error| Error::url(name, error))?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::ResetPolicy;
 use quorate_redis::VoterSettings;
-use quorate_validation::RISK_OF_ONE_VOTER;
+use quorate_validation::SINGLE_VOTER_WARNING;
 
 use super::environment::{self, Environment};
 use super::keys::{ALLOW_SINGLE_VOTER, CONFIG_ENVIRONMENT, VOTERS};
@@ -85,8 +85,8 @@ fn validate(
     let key_prefix = fields::key_prefix(&mut validator);
     let identity = fields::identity(&mut validator, environment);
     let cluster = fields::display_name(&mut validator, "cluster");
-    if validator.switch(ALLOW_SINGLE_VOTER, false) == Some(false) && voters::is_single(values) {
-        warnings.push(format!("reduced safety: {RISK_OF_ONE_VOTER}"));
+    if validator.boolean(ALLOW_SINGLE_VOTER, false) == Some(false) && voters::is_single(values) {
+        warnings.push(format!("reduced safety: {SINGLE_VOTER_WARNING}"));
     }
     let timing = timing::validate(&mut validator);
     let on_epoch_reset = fields::on_epoch_reset(&mut validator);

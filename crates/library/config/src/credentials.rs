@@ -11,12 +11,12 @@ use quorate_host::files::{self, FileError};
 use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
 
 use super::environment::Environment;
-use super::problem::{Problem, ProblemNoted, Problems};
+use super::problem::{Problem, ProblemRecorded, Problems};
 use super::validator::checked_file;
 use super::values::{SourcedValue, SourcedValues};
 
 /// A voter's own credentials, completed by the common ones.
-pub(super) fn credentials_or(own: Credentials, common: &Credentials) -> Credentials {
+pub(super) fn credentials_with_defaults(own: Credentials, common: &Credentials) -> Credentials {
     let (password, previous_password_file) = match own.password {
         Some(password) => (Some(password), own.previous_password_file),
         None => (common.password.clone(), common.previous_password_file.clone()),
@@ -28,7 +28,7 @@ pub(super) fn credentials_or(own: Credentials, common: &Credentials) -> Credenti
 }
 
 /// A voter's own TLS settings, completed by the common ones.
-pub(super) fn tls_or(own: TlsSettings, common: &TlsSettings) -> TlsSettings {
+pub(super) fn tls_with_defaults(own: TlsSettings, common: &TlsSettings) -> TlsSettings {
     TlsSettings {
         ca_file: own.ca_file.or_else(|| common.ca_file.clone()),
         identity: own.identity.or_else(|| common.identity.clone()),
@@ -68,8 +68,8 @@ impl AuthSection<'_> {
         };
         match (self.entry(file_key), self.entry(variable_key)) {
             (None, None) => Ok(None),
-            (Some(file), Some(variable)) if file.origin.is_stronger_than(&variable.origin) => in_file(file),
-            (Some(file), Some(variable)) if variable.origin.is_stronger_than(&file.origin) => {
+            (Some(file), Some(variable)) if file.origin.overrides(&variable.origin) => in_file(file),
+            (Some(file), Some(variable)) if variable.origin.overrides(&file.origin) => {
                 self.password_in_variable(keys, variable)
             }
             (Some(file), Some(_)) => {
@@ -199,8 +199,8 @@ impl AuthSection<'_> {
         key: &str,
         read: fn(&Path) -> Result<T, FileError>,
         problems: &mut Problems,
-    ) -> Result<Option<PathBuf>, ProblemNoted> {
+    ) -> Result<Option<PathBuf>, ProblemRecorded> {
         let Some(entry) = self.entry(key) else { return Ok(None) };
-        problems.record(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemNoted)
+        problems.record(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemRecorded)
     }
 }

@@ -126,7 +126,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_printed_is_read_back(ns in any::<u64>()) {
+        fn formatted_duration_round_trips(ns in any::<u64>()) {
             let duration = Duration::from_nanos(ns);
             prop_assert_eq!(parse(&format(duration)), Some(duration));
         }

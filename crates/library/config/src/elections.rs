@@ -16,9 +16,9 @@ use quorate_redis::{InvalidText, check_election};
 use quorate_validation::WEIGHT;
 
 use self::pattern::Pattern;
-use super::problem::{Origin, shown};
+use super::problem::{Origin, sanitize_value};
 use super::validator::Validator;
-use super::values::{LIST, SourcedValue};
+use super::values::{LIST_SEPARATOR, SourcedValue};
 
 /// The most elections in a set. A larger number is probably a typo in a range.
 const MAX_ELECTIONS: usize = 10_000;
@@ -27,7 +27,7 @@ const MAX_ELECTIONS: usize = 10_000;
 const MAX_EXPANDED: usize = 10 * MAX_ELECTIONS;
 /// The size limit of a file of names: enough for the maximum number of names of the maximum length, in UTF-16
 /// with `\r\n`.
-const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
+const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// The configuration of a set of elections.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub struct ElectionNames {
 
 /// Whether a command needs the name of an election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ElectionName {
+pub enum NameRequirement {
     /// The command acts on the configured elections.
     Required,
     /// The command acts on all elections of the key prefix, or only on the voters.
@@ -68,31 +68,29 @@ pub enum ElectionName {
 /// set's first name. The name is empty if no election is configured.
 pub(super) fn elections(
     validator: &mut Validator<'_>,
-    name: ElectionName,
+    name: NameRequirement,
     warnings: &mut Vec<String>,
 ) -> Option<(String, Option<ElectionSet>)> {
     let is_balanced = validator.one_of("balance", true, &[("share", true), ("none", false)]);
     let weight = validator.number("weight", 1, WEIGHT);
-    let several = |names: BTreeSet<String>, file| {
+    let set = |names: BTreeSet<String>, file| {
         let is_balanced = is_balanced?;
         let weight = weight?;
         let first = names.first().cloned().unwrap_or_default();
         Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
     };
     // If both keys are set, the source with the higher precedence wins.
-    let written = match (validator.text("election"), validator.text("electionFile")) {
-        (Some(election), Some(file)) if file.origin.is_stronger_than(&election.origin) => (None, Some(file)),
-        (Some(election), Some(file)) if election.origin.is_stronger_than(&file.origin) => {
-            (Some(election), None)
-        }
-        written => written,
+    let raw = match (validator.text("election"), validator.text("electionFile")) {
+        (Some(election), Some(file)) if file.origin.overrides(&election.origin) => (None, Some(file)),
+        (Some(election), Some(file)) if election.origin.overrides(&file.origin) => (Some(election), None),
+        raw => raw,
     };
     let is_for_this_process = |given: &SourcedValue| !matches!(given.origin, Origin::File { .. });
-    if name == ElectionName::Ignored && written.0.or(written.1).is_some_and(is_for_this_process) {
+    if name == NameRequirement::Ignored && raw.0.or(raw.1).is_some_and(is_for_this_process) {
         warnings.push("election is ignored: the clients of an agent name theirs".to_owned());
     }
-    match written {
-        (None, None) if name != ElectionName::Required => Some((String::new(), None)),
+    match raw {
+        (None, None) if name != NameRequirement::Required => Some((String::new(), None)),
         (None, None) => {
             validator.refuse(
                 "election",
@@ -111,16 +109,16 @@ pub(super) fn elections(
                 .map_err(|InvalidText { rule, remedy }| validator.refuse("electionFile", rule, remedy))
                 .ok()?;
             warnings.extend(read.warnings);
-            several(read.names, Some(path))
+            set(read.names, Some(path))
         }
         (Some(election), None) => {
             let refuse = |InvalidText { rule, remedy }| validator.refuse("election", rule, remedy);
-            let texts = election.value.split(LIST);
+            let texts = election.value.split(LIST_SEPARATOR);
             warnings.extend(typos::warnings(texts.clone().map(|text| (&election.origin, text))));
-            if !election.value.contains(LIST) && !Pattern::parse(&election.value).has_range() {
+            if !election.value.contains(LIST_SEPARATOR) && !Pattern::parse(&election.value).has_range() {
                 return check_election(&election.value).map_err(refuse).ok().map(|name| (name, None));
             }
-            several(names(texts).map_err(refuse).ok()?, None)
+            set(names(texts).map_err(refuse).ok()?, None)
         }
     }
 }
@@ -137,7 +135,7 @@ pub fn read(path: &Path) -> Result<ElectionNames, InvalidText> {
         rule: format!("names a file that {why}"),
         remedy: "give a file that this process may read, with one name a line",
     };
-    let bytes = files::read_at_most(path, FILE_LIMIT_BYTES)
+    let bytes = files::read_at_most(path, MAX_FILE_BYTES)
         .map_err(|error| unreadable(format!("cannot be read, {error}")))?;
     let text = files::text(bytes).ok_or_else(|| unreadable("is not text in UTF-8 or UTF-16".to_owned()))?;
     parse_file(path, &text)
@@ -163,15 +161,15 @@ fn parse_file(path: &Path, text: &str) -> Result<ElectionNames, InvalidText> {
 /// # Errors
 ///
 /// A name is invalid, or there are too many.
-pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>, InvalidText> {
+pub fn names<'a>(raw: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>, InvalidText> {
     let mut names = BTreeSet::new();
-    for pattern in patterns(written)? {
+    for pattern in patterns(raw)? {
         for name in pattern.names() {
-            let unfit = |InvalidText { rule, remedy }| InvalidText {
-                rule: format!("has the name \"{}\", which {rule}", shown(&name)),
+            let invalid_name = |InvalidText { rule, remedy }| InvalidText {
+                rule: format!("has the name \"{}\", which {rule}", sanitize_value(&name)),
                 remedy,
             };
-            names.insert(check_election(&name).map_err(unfit)?);
+            names.insert(check_election(&name).map_err(invalid_name)?);
             if names.len() > MAX_ELECTIONS {
                 return Err(too_many());
             }
@@ -181,11 +179,11 @@ pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<Stri
 }
 
 /// Parses each distinct text as a pattern. Fails if the patterns would expand to far too many names.
-fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
+fn patterns<'a>(raw: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
     let mut patterns = Vec::new();
     let mut known = BTreeSet::new();
     let mut total = 0_usize;
-    for text in written.filter(|text| known.insert(*text)) {
+    for text in raw.filter(|text| known.insert(*text)) {
         let pattern = Pattern::parse(text);
         let count = pattern.count()?;
         total = total.saturating_add(count);

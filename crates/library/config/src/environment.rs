@@ -24,13 +24,13 @@ const PREFIX: &str = "QUORATE_";
 
 /// Variables that `quorate exec` passes to its command and that belong to no configuration key. At least one of them
 /// is always set, so they show that this process runs under `exec`.
-const HANDED_TO_WORK: [&str; 2] = ["QUORATE_TERM", "QUORATE_ADDRESS"];
+const EXEC_MARKER_VARIABLES: [&str; 2] = ["QUORATE_TERM", "QUORATE_ADDRESS"];
 /// Further variables that `quorate exec` passes to its command, and that belong to no configuration key.
-const ALSO_HANDED_TO_WORK: [&str; 2] = ["QUORATE_SLOT", "QUORATE_HELD"];
+const OTHER_EXEC_VARIABLES: [&str; 2] = ["QUORATE_SLOT", "QUORATE_HELD"];
 /// Keys whose variables `quorate exec` sets for its command to describe the outer election. Inside that command, the
 /// configuration file overrides these variables.
-const WEAK_IN_WORK: [&str; 2] = ["election", "identity"];
-const IGNORED_IN_WORK: &str = "statusFile";
+const FALLBACK_KEYS_INSIDE_EXEC: [&str; 2] = ["election", "identity"];
+const IGNORED_KEY_INSIDE_EXEC: &str = "statusFile";
 
 /// The environment of a process: its variables, and the name of its host.
 #[derive(Clone, Debug, Default)]
@@ -81,24 +81,28 @@ impl Environment {
 
 /// Reads the environment into `values`, where it replaces what earlier sources have set. Returns warnings.
 pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mut Problems) -> Vec<String> {
-    let is_work = HANDED_TO_WORK.iter().any(|name| environment.raw(name).is_some());
+    let is_inside_exec = EXEC_MARKER_VARIABLES.iter().any(|name| environment.raw(name).is_some());
     for key in KEYS {
         let name = keys::environment_name(key.path);
         let Some(raw) = environment.raw(&name) else { continue };
-        let is_said_already = WEAK_IN_WORK.contains(&key.path) && values.get(key.path).is_some();
-        if is_work && (is_said_already || key.path == IGNORED_IN_WORK) {
+        let is_already_set = FALLBACK_KEYS_INSIDE_EXEC.contains(&key.path) && values.get(key.path).is_some();
+        if is_inside_exec && (is_already_set || key.path == IGNORED_KEY_INSIDE_EXEC) {
             continue;
         }
         let origin = Origin::Environment { name };
         let is_list = VOTER_LISTS.contains(&key.path);
         match raw.to_str() {
-            Some(text) if is_list && may_cut_a_password(&on_one_line(text)) => {
+            Some(text) if is_list && may_split_password(&join_lines(text)) => {
                 let rule = "has a comma that may be part of a password, because no URL follows it";
                 let remedy = "write a comma in a password as %2C, and each voter as name=redis://host:port";
                 problems.push(Problem::new(key.path, rule, remedy).at(&origin));
             }
             Some(text) if is_list => {
-                values.set_voters(key.path, entries(&on_one_line(text)).iter().map(String::as_str), &origin);
+                values.set_voters(
+                    key.path,
+                    split_voters(&join_lines(text)).iter().map(String::as_str),
+                    &origin,
+                );
             }
             Some(text) => values.set(key.path, text, origin),
             None => {
@@ -106,12 +110,16 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
             }
         }
     }
-    environment.variables.keys().filter_map(|name| warning(&name.to_string_lossy())).collect()
+    environment
+        .variables
+        .keys()
+        .filter_map(|name| unknown_variable_warning(&name.to_string_lossy()))
+        .collect()
 }
 
 /// Splits a comma-separated list into voters. Commas between the hosts of a Sentinel or cluster URL do not
 /// split.
-fn entries(list: &str) -> Vec<String> {
+fn split_voters(list: &str) -> Vec<String> {
     let is_among_hosts = |entry: &str| {
         entry.split_once("://").is_some_and(|(start, rest)| {
             let start = start.to_ascii_lowercase();
@@ -119,7 +127,7 @@ fn entries(list: &str) -> Vec<String> {
         })
     };
     let mut entries = Vec::<String>::new();
-    let mut goes_on = false;
+    let mut is_in_host_list = false;
     for piece in list.split(',') {
         match entries.last_mut() {
             // A connection string (`host:6380,password=…`) stays whole, so that its password is not taken for a voter
@@ -129,12 +137,12 @@ fn entries(list: &str) -> Vec<String> {
             {
                 entry.extend([",", piece]);
             }
-            Some(entry) if goes_on && !piece.trim().is_empty() && !piece.contains("://") => {
+            Some(entry) if is_in_host_list && !piece.trim().is_empty() && !piece.contains("://") => {
                 entry.extend([",", piece.trim_start()]);
-                goes_on = !piece.contains(['/', '?']);
+                is_in_host_list = !piece.contains(['/', '?']);
             }
             _ => {
-                goes_on = is_among_hosts(piece);
+                is_in_host_list = is_among_hosts(piece);
                 entries.push(piece.to_owned());
             }
         }
@@ -144,11 +152,11 @@ fn entries(list: &str) -> Vec<String> {
 
 /// Whether a comma may have split a password in a list of voters. The error about the next entry would then
 /// reveal part of the password.
-fn may_cut_a_password(list: &str) -> bool {
+fn may_split_password(list: &str) -> bool {
     let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
     // The URL of a socket may lack the two slashes.
     let is_url = |entry: &str| entry.contains("://") || entry.to_ascii_lowercase().contains("unix:/");
-    let entries = entries(list);
+    let entries = split_voters(list);
     let mut pieces =
         entries.iter().enumerate().skip(1).filter(|(_, entry)| !entry.trim().is_empty() && !is_url(entry));
     pieces.any(|(index, _)| {
@@ -158,7 +166,7 @@ fn may_cut_a_password(list: &str) -> bool {
 }
 
 /// The warning for a variable of this name, if it is unknown and begins with `QUORATE_`.
-fn warning(name: &str) -> Option<String> {
+fn unknown_variable_warning(name: &str) -> Option<String> {
     if !name.starts_with(PREFIX) || name == CONFIG_ENVIRONMENT || is_injected(name) {
         return None;
     }
@@ -183,14 +191,14 @@ fn warning(name: &str) -> Option<String> {
 
 fn is_injected(name: &str) -> bool {
     let is_key = || KEYS.iter().any(|key| keys::environment_name(key.path) == name);
-    HANDED_TO_WORK.contains(&name)
-        || ALSO_HANDED_TO_WORK.contains(&name)
+    EXEC_MARKER_VARIABLES.contains(&name)
+        || OTHER_EXEC_VARIABLES.contains(&name)
         || ((name.contains("_SERVICE_") || name.contains("_PORT")) && !is_key())
 }
 
 /// Converts a list with one voter per line into a comma-separated list. Also removes the newline that a Kubernetes
 /// Secret may leave after a username or password.
-fn on_one_line(text: &str) -> String {
+fn join_lines(text: &str) -> String {
     if !text.trim().contains('\n') {
         return text.to_owned();
     }
@@ -211,14 +219,14 @@ mod tests {
             "c=redis://c",
             "d",
         ];
-        assert_eq!(entries(&voters.join(",")), voters);
-        assert!(!may_cut_a_password(&[voters[0], voters[1]].join(",")));
-        assert!(may_cut_a_password("a=redis+sentinel://s1,s2/main?sentinel_password=p,q"));
+        assert_eq!(split_voters(&voters.join(",")), voters);
+        assert!(!may_split_password(&[voters[0], voters[1]].join(",")));
+        assert!(may_split_password("a=redis+sentinel://s1,s2/main?sentinel_password=p,q"));
     }
 
     #[test]
     fn sockets_and_whole_passwords_are_not_taken_for_pieces() {
-        assert!(!may_cut_a_password("a=redis://:p@a,b=unix:/run/redis@b.sock,c=redis://:p%2Cq@c"));
+        assert!(!may_split_password("a=redis://:p@a,b=unix:/run/redis@b.sock,c=redis://:p%2Cq@c"));
     }
 
     proptest::proptest! {
@@ -231,7 +239,7 @@ mod tests {
         #[test]
         fn a_comma_in_a_password_is_noticed(password in "[a1=@?#/,]{0,6},[a1=@?#:,]{0,6}", separator in "[,\n]") {
             let list = ["a=redis://a", &format!("b=redis://user:{password}@b"), "c=redis://c"].join(&separator);
-            proptest::prop_assert!(may_cut_a_password(&on_one_line(&list)));
+            proptest::prop_assert!(may_split_password(&join_lines(&list)));
         }
     }
 
@@ -251,13 +259,13 @@ mod tests {
             "QUORATE_CONFIG",
             "PATH",
         ] {
-            assert_eq!(warning(name), None, "{name}");
+            assert_eq!(unknown_variable_warning(name), None, "{name}");
         }
     }
 
     #[test]
     fn what_exec_says_about_its_election_gives_no_orders_to_one_inside() {
-        let handed = [
+        let inherited = [
             ("QUORATE_TERM", "7"),
             ("QUORATE_ELECTION", "outer"),
             ("QUORATE_IDENTITY", "outer-1"),
@@ -274,22 +282,25 @@ mod tests {
                 read(&Environment::new(variables.iter().copied(), None), &mut values, &mut problems),
                 [""; 0]
             );
-            let said = |key| values.get(key).map(|entry| entry.value.clone());
-            (said("election"), said("identity"), said("statusFile"))
+            let value_of = |key| values.get(key).map(|entry| entry.value.clone());
+            (value_of("election"), value_of("identity"), value_of("statusFile"))
         };
         let own = |name: &str| Some(name.to_owned());
-        assert_eq!(election(&handed, Some("inner")), (own("inner"), own("outer-1"), None));
-        assert_eq!(election(&handed, None), (own("outer"), own("outer-1"), None));
-        let standby = [&[("QUORATE_ADDRESS", "127.0.0.1:9797")], &handed[1..]].concat();
+        assert_eq!(election(&inherited, Some("inner")), (own("inner"), own("outer-1"), None));
+        assert_eq!(election(&inherited, None), (own("outer"), own("outer-1"), None));
+        let standby = [&[("QUORATE_ADDRESS", "127.0.0.1:9797")], &inherited[1..]].concat();
         assert_eq!(election(&standby, Some("inner")), (own("inner"), own("outer-1"), None));
-        assert_eq!(election(&handed[1..], Some("inner")), (own("outer"), own("outer-1"), own("/run/outer")));
+        assert_eq!(
+            election(&inherited[1..], Some("inner")),
+            (own("outer"), own("outer-1"), own("/run/outer"))
+        );
     }
 
     #[test]
     fn an_unknown_name_warns_with_the_nearest_known_one() {
-        let text = warning("QUORATE_TIMING_TLL").unwrap_or_default();
+        let text = unknown_variable_warning("QUORATE_TIMING_TLL").unwrap_or_default();
         assert!(text.contains("QUORATE_TIMING_TLL") && text.contains("QUORATE_TIMING_TTL"), "{text}");
-        assert!(warning("QUORATE_TTL").unwrap_or_default().ends_with("QUORATE_TIMING_TTL"));
+        assert!(unknown_variable_warning("QUORATE_TTL").unwrap_or_default().ends_with("QUORATE_TIMING_TTL"));
     }
 
     #[test]

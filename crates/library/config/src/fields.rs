@@ -11,7 +11,7 @@ use quorate_validation::would_never_halt;
 use super::environment::Environment;
 use super::keys::{HARD_FENCE, WATCHDOG};
 use super::log::{Log, LogFormat, LogLevel};
-use super::problem::ProblemNoted;
+use super::problem::ProblemRecorded;
 use super::validator::{Validator, checked_file};
 use super::values::SourcedValue;
 use super::{Http, MetricsConfig, RESET_POLICIES, Watchdog, reset_policy};
@@ -22,15 +22,18 @@ const DEFAULT_OWN_SERIES: u16 = 100;
 const MAX_OWN_SERIES: u16 = 10_000;
 
 pub(super) fn key_prefix(validator: &mut Validator<'_>) -> Option<String> {
-    let Some(entry) = validator.written("keyPrefix") else { return Some(DEFAULT_KEY_PREFIX.to_owned()) };
-    fit(validator, "keyPrefix", check_key_prefix(&entry.value))?;
+    let Some(entry) = validator.raw_value("keyPrefix") else { return Some(DEFAULT_KEY_PREFIX.to_owned()) };
+    record_if_invalid(validator, "keyPrefix", check_key_prefix(&entry.value))?;
     Some(entry.value.clone())
 }
 
 /// Reads and validates an optional key whose value is a display name, such as `identity`.
-pub(super) fn display_name(validator: &mut Validator<'_>, key: &str) -> Result<Option<String>, ProblemNoted> {
+pub(super) fn display_name(
+    validator: &mut Validator<'_>,
+    key: &str,
+) -> Result<Option<String>, ProblemRecorded> {
     let Some(entry) = validator.text(key) else { return Ok(None) };
-    fit(validator, key, check_display_text(&entry.value)).ok_or(ProblemNoted)?;
+    record_if_invalid(validator, key, check_display_text(&entry.value)).ok_or(ProblemRecorded)?;
     Ok(Some(entry.value.clone()))
 }
 
@@ -52,7 +55,11 @@ pub(super) fn on_epoch_reset(validator: &mut Validator<'_>) -> Option<ResetPolic
     validator.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy)
 }
 
-fn fit<T>(validator: &mut Validator<'_>, key: &str, checked: Result<T, InvalidText>) -> Option<T> {
+fn record_if_invalid<T>(
+    validator: &mut Validator<'_>,
+    key: &str,
+    checked: Result<T, InvalidText>,
+) -> Option<T> {
     checked.map_err(|InvalidText { rule, remedy }| validator.refuse(key, rule, remedy)).ok()
 }
 
@@ -91,8 +98,8 @@ fn listen(validator: &mut Validator<'_>) -> Option<SocketAddr> {
 
 pub(super) fn metrics(validator: &mut Validator<'_>) -> Option<MetricsConfig> {
     let own_series = validator.number("metrics.ownSeries", DEFAULT_OWN_SERIES, 0..=MAX_OWN_SERIES);
-    let written = validator.text("metrics.setName").map_or(DEFAULT_SET_NAME, |entry| entry.value.as_str());
-    let set_name = fit(validator, "metrics.setName", check_election(written));
+    let raw_value = validator.text("metrics.setName").map_or(DEFAULT_SET_NAME, |entry| entry.value.as_str());
+    let set_name = record_if_invalid(validator, "metrics.setName", check_election(raw_value));
     Some(MetricsConfig { set_name: set_name?, own_series: own_series?.into() })
 }
 
@@ -106,17 +113,17 @@ pub(super) fn log(validator: &mut Validator<'_>) -> Option<Log> {
 /// set, the source with the higher precedence wins.
 pub(super) fn watchdog(
     validator: &mut Validator<'_>,
-) -> Result<(&'static str, Option<Watchdog>), ProblemNoted> {
-    let present = validator.written(WATCHDOG);
-    let former = validator.written(HARD_FENCE);
+) -> Result<(&'static str, Option<Watchdog>), ProblemRecorded> {
+    let present = validator.raw_value(WATCHDOG);
+    let former = validator.raw_value(HARD_FENCE);
     let is_later = |one: Option<&SourcedValue>, other: Option<&SourcedValue>| {
-        one.zip(other).is_some_and(|(one, other)| one.origin.is_stronger_than(&other.origin))
+        one.zip(other).is_some_and(|(one, other)| one.origin.overrides(&other.origin))
     };
     let mut read = |name: &str, is_overridden: bool| match validator.text(name) {
         Some(_) if !is_overridden => validator
             .choice(name, Watchdog::None, Watchdog::ALL, Watchdog::word)
             .map(Some)
-            .ok_or(ProblemNoted),
+            .ok_or(ProblemRecorded),
         _ => Ok(None),
     };
     let by_present = read(WATCHDOG, is_later(former, present));
@@ -126,7 +133,7 @@ pub(super) fn watchdog(
             let word = other.word();
             let rule = format!("contradicts {HARD_FENCE} = \"{word}\", its former name");
             validator.refuse(WATCHDOG, rule, "keep one of the two");
-            Err(ProblemNoted)
+            Err(ProblemRecorded)
         }
         (None, Some(kind)) => Ok((HARD_FENCE, Some(kind))),
         (kind, _) => Ok((WATCHDOG, kind)),
@@ -134,14 +141,14 @@ pub(super) fn watchdog(
 }
 
 /// Reads the optional path of the status file. Does not check whether the file can be written.
-pub(super) fn status_file(validator: &mut Validator<'_>) -> Result<Option<PathBuf>, ProblemNoted> {
+pub(super) fn status_file(validator: &mut Validator<'_>) -> Result<Option<PathBuf>, ProblemRecorded> {
     let Some(entry) = validator.text("statusFile") else { return Ok(None) };
     let path = PathBuf::from(&entry.value);
     if path.file_name().is_some() && !entry.value.ends_with('/') {
         return Ok(Some(path));
     }
     validator.refuse("statusFile", "must be the path of a file", "give one such as /run/quorate/status.json");
-    Err(ProblemNoted)
+    Err(ProblemRecorded)
 }
 
 pub(super) fn trust_servers(

@@ -6,13 +6,13 @@ use std::net::IpAddr;
 use quorate_redis::{is_dns_label, object_name};
 
 use super::keys::{KEYS, Key, find};
-use super::problem::{ConfigError, Problem, ProblemNoted};
+use super::problem::{ConfigError, Problem, ProblemRecorded};
 use super::validator::Validator;
 use super::{Config, Environment};
 
 /// The Kubernetes objects in which the leader is published. All are off by default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GateSettings {
+pub struct PublisherSettings {
     /// The key of the label on the leader's pod.
     pub pod_label: Option<String>,
     /// The Service without selector whose endpoints name the leader.
@@ -54,10 +54,10 @@ impl PodInfo {
     }
 }
 
-impl GateSettings {
+impl PublisherSettings {
     /// Whether the leader is published in any Kubernetes object.
     #[must_use]
-    pub fn is_any(&self) -> bool {
+    pub fn is_any_enabled(&self) -> bool {
         *self != Self::default()
     }
 }
@@ -67,13 +67,13 @@ const DEFAULT_LABEL: &str = "quorate.dev/role";
 /// annotations.
 const SUFFIX_LENGTH: usize = 9;
 /// The longest name, without prefix, of a label or an annotation.
-const NAME_LIMIT: usize = 63;
-const SUBDOMAIN_LIMIT: usize = 253;
+const MAX_NAME_LENGTH: usize = 63;
+const MAX_SUBDOMAIN_LENGTH: usize = 253;
 /// The variables that locate a Kubernetes API server: inside a pod, and outside a pod.
-const SERVERS: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
+const API_SERVER_VARIABLES: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
 
 /// The keys that publish a single leader in a Kubernetes object, each with the reason why a set of elections cannot use it.
-const FOR_ONE_ELECTION: [(&str, &str); 4] = [
+const SINGLE_ELECTION_KEYS: [(&str, &str); 4] = [
     ("gates.podLabel.enabled", "labels the one pod that leads, and in a set every pod leads some elections"),
     (
         "gates.endpointSlice.enabled",
@@ -111,17 +111,24 @@ pub(super) fn revision(environment: &Environment) -> Option<String> {
 }
 
 /// Reads the keys under `gates`: in which Kubernetes objects the leader is published, and the names of those objects.
-pub(super) fn gates(
+pub(super) fn publishers(
     validator: &mut Validator<'_>,
     election: Option<&str>,
-) -> Result<GateSettings, ProblemNoted> {
+) -> Result<PublisherSettings, ProblemRecorded> {
     let lease = election.map(object_name);
-    let pod_label = named(validator, "gates.podLabel.enabled", "gates.podLabel.key", Some(DEFAULT_LABEL));
-    let slice = named(validator, "gates.endpointSlice.enabled", "gates.endpointSlice.service", None);
-    let pod_deletion_cost = is_on(validator, "gates.podDeletionCost.enabled");
-    let events = is_on(validator, "gates.events.enabled");
-    let mirror = named(validator, "gates.leaseMirror.enabled", "gates.leaseMirror.name", lease.as_deref());
-    Ok(GateSettings {
+    let pod_label =
+        published_object_name(validator, "gates.podLabel.enabled", "gates.podLabel.key", Some(DEFAULT_LABEL));
+    let slice =
+        published_object_name(validator, "gates.endpointSlice.enabled", "gates.endpointSlice.service", None);
+    let pod_deletion_cost = is_enabled(validator, "gates.podDeletionCost.enabled");
+    let events = is_enabled(validator, "gates.events.enabled");
+    let mirror = published_object_name(
+        validator,
+        "gates.leaseMirror.enabled",
+        "gates.leaseMirror.name",
+        lease.as_deref(),
+    );
+    Ok(PublisherSettings {
         pod_label: pod_label?,
         endpoint_slice: slice?,
         pod_deletion_cost: pod_deletion_cost?,
@@ -130,24 +137,24 @@ pub(super) fn gates(
     })
 }
 
-fn is_on(validator: &mut Validator<'_>, key: &str) -> Result<bool, ProblemNoted> {
-    let is_on = validator.switch(key, false).ok_or(ProblemNoted)?;
-    if is_on && !cfg!(feature = "kubernetes") {
+fn is_enabled(validator: &mut Validator<'_>, key: &str) -> Result<bool, ProblemRecorded> {
+    let is_enabled = validator.boolean(key, false).ok_or(ProblemRecorded)?;
+    if is_enabled && !cfg!(feature = "kubernetes") {
         let remedy = "set it to false, or build with the feature kubernetes";
         validator.refuse(key, "is not part of this build", remedy);
-        return Err(ProblemNoted);
+        return Err(ProblemRecorded);
     }
-    Ok(is_on)
+    Ok(is_enabled)
 }
 
 /// Reads from `key` the name of the label, Service or Lease that publishes the leader. `None` if the key `switch` is off.
-fn named(
+fn published_object_name(
     validator: &mut Validator<'_>,
     switch: &str,
     key: &str,
     default: Option<&str>,
-) -> Result<Option<String>, ProblemNoted> {
-    if !is_on(validator, switch)? {
+) -> Result<Option<String>, ProblemRecorded> {
+    if !is_enabled(validator, switch)? {
         return Ok(None);
     }
     let Some(name) = validator.text(key).map(|entry| entry.value.as_str()).or(default) else {
@@ -157,26 +164,26 @@ fn named(
             let remedy = "name a Service without selector, in the namespace of the pod";
             validator.refuse(key, "must be given", remedy);
         }
-        return Err(ProblemNoted);
+        return Err(ProblemRecorded);
     };
     let (is_good, rule, remedy) = match key {
         "gates.podLabel.key" => (
             is_label_key(name),
             format!(
                 "must be the key of a label: [DNS-1123 subdomain/]name, with a name of at most {} characters",
-                NAME_LIMIT - SUFFIX_LENGTH
+                MAX_NAME_LENGTH - SUFFIX_LENGTH
             ),
             "give one such as quorate.dev/role",
         ),
         "gates.endpointSlice.service" => (
             is_dns_label(name),
-            format!("must be the name of a Service: a DNS label of at most {NAME_LIMIT} characters"),
+            format!("must be the name of a Service: a DNS label of at most {MAX_NAME_LENGTH} characters"),
             "give its name alone, without the namespace",
         ),
         _ => (
-            name.len() <= SUBDOMAIN_LIMIT && is_dns(name),
+            name.len() <= MAX_SUBDOMAIN_LENGTH && is_dns_subdomain(name),
             format!(
-                "must be the name of a Lease: a DNS-1123 subdomain of at most {SUBDOMAIN_LIMIT} characters"
+                "must be the name of a Lease: a DNS-1123 subdomain of at most {MAX_SUBDOMAIN_LENGTH} characters"
             ),
             "give one such as orders-writer",
         ),
@@ -185,7 +192,7 @@ fn named(
         return Ok(Some(name.to_owned()));
     }
     validator.refuse(key, rule, remedy);
-    Err(ProblemNoted)
+    Err(ProblemRecorded)
 }
 
 impl Config {
@@ -195,15 +202,15 @@ impl Config {
     /// # Errors
     ///
     /// The first requirement of a key under `gates` that is not met.
-    pub fn check_place(&self, environment: &Environment) -> Result<(), ConfigError> {
-        let mut gates = KEYS.iter().filter(|key| key.path.starts_with("gates."));
-        let Some(Key { path: key, .. }) = gates.find(|key| (key.shown)(self).is_some()) else {
+    pub fn check_publisher_environment(&self, environment: &Environment) -> Result<(), ConfigError> {
+        let mut publishers = KEYS.iter().filter(|key| key.path.starts_with("gates."));
+        let Some(Key { path: key, .. }) = publishers.find(|key| (key.printed_value)(self).is_some()) else {
             return Ok(());
         };
         let refuse = |key: &str, rule: String, remedy: &str| Err(Problem::new(key, rule, remedy).into());
-        let is_on = |key: &str| find(key).is_some_and(|key| (key.shown)(self).is_some());
+        let is_enabled = |key: &str| find(key).is_some_and(|key| (key.printed_value)(self).is_some());
         if let Some((key, why)) =
-            FOR_ONE_ELECTION.iter().find(|(key, _)| self.election_set.is_some() && is_on(key))
+            SINGLE_ELECTION_KEYS.iter().find(|(key, _)| self.election_set.is_some() && is_enabled(key))
         {
             return refuse(
                 key,
@@ -211,7 +218,7 @@ impl Config {
                 "set it to false; gates.events and `quorate status` show who leads what",
             );
         }
-        if SERVERS.iter().all(|name| environment.raw(name).is_none()) {
+        if API_SERVER_VARIABLES.iter().all(|name| environment.raw(name).is_none()) {
             let rule = "needs a Kubernetes API server, and this process is not in a pod".to_owned();
             return refuse(key, rule, "set it to false, or give a KUBECONFIG outside of a pod");
         }
@@ -223,7 +230,8 @@ impl Config {
             let remedy = "take them from metadata.name and metadata.namespace, by the downward API";
             return refuse(key, rule, remedy);
         }
-        if self.gates.endpoint_slice.is_some() && pod(environment).is_none_or(|pod| pod.addresses.is_empty())
+        if self.publishers.endpoint_slice.is_some()
+            && pod(environment).is_none_or(|pod| pod.addresses.is_empty())
         {
             let rule = "needs POD_IP with an IP address, which the environment does not have".to_owned();
             let remedy = "take it from status.podIP, by the downward API";
@@ -236,15 +244,15 @@ impl Config {
 fn is_label_key(text: &str) -> bool {
     let (prefix, name) = text.split_once('/').map_or((None, text), |(prefix, name)| (Some(prefix), name));
     let is_inner = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    prefix.is_none_or(|prefix| prefix.len() <= SUBDOMAIN_LIMIT && is_dns(prefix))
-        && (1..=NAME_LIMIT - SUFFIX_LENGTH).contains(&name.len())
+    prefix.is_none_or(|prefix| prefix.len() <= MAX_SUBDOMAIN_LENGTH && is_dns_subdomain(prefix))
+        && (1..=MAX_NAME_LENGTH - SUFFIX_LENGTH).contains(&name.len())
         && name.chars().all(is_inner)
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name.ends_with(|c: char| c.is_ascii_alphanumeric())
 }
 
 /// Whether this is a DNS-1123 subdomain, whatever its length.
-fn is_dns(text: &str) -> bool {
+fn is_dns_subdomain(text: &str) -> bool {
     text.split('.').all(is_dns_label)
 }
 

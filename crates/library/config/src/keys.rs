@@ -28,17 +28,17 @@ pub struct Key {
     /// Whether only candidates read the key. Commands that only poll the voters leave such a key's flag out of their help.
     pub is_for_candidates: bool,
     /// Returns the key's value for `--print-config`, or `None` to omit the key.
-    pub(super) shown: fn(&Config) -> Option<PrintedValue>,
+    pub(super) printed_value: fn(&Config) -> Option<PrintedValue>,
 }
 
 const fn key(
     path: &'static str,
     default: &'static str,
     allowed: &'static str,
-    shown: fn(&Config) -> Option<PrintedValue>,
+    printed_value: fn(&Config) -> Option<PrintedValue>,
     meaning: &'static str,
 ) -> Key {
-    Key { path, flag: None, value: "", meaning, default, allowed, is_for_candidates: false, shown }
+    Key { path, flag: None, value: "", meaning, default, allowed, is_for_candidates: false, printed_value }
 }
 
 impl Key {
@@ -52,7 +52,7 @@ impl Key {
 
     /// The key's allowed values, if they are a fixed list of words.
     #[must_use]
-    pub fn words(&self) -> Option<Vec<&'static str>> {
+    pub fn possible_values(&self) -> Option<Vec<&'static str>> {
         let word = |text: &'static str| {
             let word = text.strip_prefix('`')?.strip_suffix('`')?;
             (!word.contains('`')).then_some(word)
@@ -87,13 +87,13 @@ pub const KEYS: &[Key] = &[
         "The name of the election. All its candidates must use the same name").flag("--election", "NAME"),
     key("electionFile", "none", "a readable file, instead of `election`", |c| c.election_set.as_ref()?.file.as_deref().map(path),
         "A file with the names of several elections, one per line; lines that begin with `#` are comments. It is read again when it changes").flag("--election-file", "FILE"),
-    key("balance", "`share`", "`share`, `none`", |c| c.election_set.as_ref().map(|several| text(if several.is_balanced { "share" } else { "none" })),
+    key("balance", "`share`", "`share`, `none`", |c| c.election_set.as_ref().map(|set| text(if set.is_balanced { "share" } else { "none" })),
         "How [several elections](../hosts/shards.md) are spread. With `share` each candidate leads its share, and with `none` it keeps what it has won. All candidates need the same value"),
-    key("weight", "`1`", "1 to 1000", |c| c.election_set.as_ref().map(|several| text(several.weight.to_string())),
+    key("weight", "`1`", "1 to 1000", |c| c.election_set.as_ref().map(|set| text(set.weight.to_string())),
         "This candidate's share of several elections. A weight of 2 leads twice as many as a weight of 1"),
     key("priority", "`0`", "0 to 1000", |c| (c.priority > 0).then(|| text(c.priority.to_string())),
         "A candidate leads only if [no candidate with a higher priority](../operate/pause-and-switchover.md#preferred-candidates) is able to").flag("--priority", "NUMBER").for_candidates(),
-    key("failback", "`never`", "`never`, or `after` and a duration from `1s` to `168h`: `after 10m`", |c| c.failback.map(|after| text(preference::written(after))),
+    key("failback", "`never`", "`never`, or `after` and a duration from `1s` to `168h`: `after 10m`", |c| c.failback.map(|after| text(preference::format_failback(after))),
         "Whether this candidate takes over from a leader with a lower priority, and how long it must first have been able to lead"),
     key(VOTERS, "none, must be given", "1, 3, 5, 7 or 9", |c| voters(&c.voters, Listed::Present),
         "The servers that vote: `redis://HOST:PORT`, `redis+sentinel://HOSTS/NAME`, `redis+cluster://HOSTS`. One needs no name. For several, repeat the flag with `NAME=URL`; it replaces the whole list").flag("--voter", "[NAME=]URL"),
@@ -173,21 +173,21 @@ pub const KEYS: &[Key] = &[
         "The label `election` of the [metrics](metrics.md#several-elections) that several elections share"),
     key("metrics.ownSeries", "`100`", "0 to 10000", |c| c.election_set.as_ref().map(|_| text(c.metrics.own_series.to_string())),
         "In a set of up to this many elections, each also gets a few metrics of its own"),
-    key("gates.podLabel.enabled", "`false`", "`true`, `false`", |c| on(c.gates.pod_label.is_some()),
+    key("gates.podLabel.enabled", "`false`", "`true`, `false`", |c| true_if_enabled(c.publishers.pod_label.is_some()),
         "Label the leader's pod ([guide](../kubernetes/readiness-and-traffic.md#show-who-leads))"),
-    key("gates.podLabel.key", "`quorate.dev/role`", "the key of a label, with a name of at most 54 characters", |c| c.gates.pod_label.as_ref().map(text),
+    key("gates.podLabel.key", "`quorate.dev/role`", "the key of a label, with a name of at most 54 characters", |c| c.publishers.pod_label.as_ref().map(text),
         "The key of the label on the leader's pod; its value is `leader`. Each election of a pod needs its own key"),
-    key("gates.endpointSlice.enabled", "`false`", "`true`, `false`", |c| on(c.gates.endpoint_slice.is_some()),
+    key("gates.endpointSlice.enabled", "`false`", "`true`, `false`", |c| true_if_enabled(c.publishers.endpoint_slice.is_some()),
         "Route a Service without a selector to the leader, by writing its EndpointSlice"),
-    key("gates.endpointSlice.service", "none, must be given", "the name of a Service", |c| c.gates.endpoint_slice.as_ref().map(text),
+    key("gates.endpointSlice.service", "none, must be given", "the name of a Service", |c| c.publishers.endpoint_slice.as_ref().map(text),
         "The Service that is routed to the leader, in the namespace of the pod"),
-    key("gates.podDeletionCost.enabled", "`false`", "`true`, `false`", |c| on(c.gates.pod_deletion_cost),
+    key("gates.podDeletionCost.enabled", "`false`", "`true`, `false`", |c| true_if_enabled(c.publishers.pod_deletion_cost),
         "Let a rollout delete the leader's pod last"),
-    key("gates.events.enabled", "`false`", "`true`, `false`", |c| on(c.gates.events),
+    key("gates.events.enabled", "`false`", "`true`, `false`", |c| true_if_enabled(c.publishers.events),
         "Report elections as Events about the pod"),
-    key("gates.leaseMirror.enabled", "`false`", "`true`, `false`", |c| on(c.gates.lease_mirror.is_some()),
+    key("gates.leaseMirror.enabled", "`false`", "`true`, `false`", |c| true_if_enabled(c.publishers.lease_mirror.is_some()),
         "Publish the leader in a Kubernetes Lease, which has no effect on the election"),
-    key("gates.leaseMirror.name", "the election, [encoded](#names-of-elections)", "the name of a Lease", |c| c.gates.lease_mirror.as_ref().map(text),
+    key("gates.leaseMirror.name", "the election, [encoded](#names-of-elections)", "the name of a Lease", |c| c.publishers.lease_mirror.as_ref().map(text),
         "The name of the Lease that shows the leader"),
     key("log.format", "`auto`", "`json`, `plain`, `auto`", |c| Some(text(c.log.format.word())),
         "The format of the log on standard error; `auto` is plain on a terminal, else JSON. Colours only on a terminal without `NO_COLOR`").flag("--log-format", "FORMAT").for_candidates(),
@@ -199,8 +199,8 @@ pub const KEYS: &[Key] = &[
 fn elections(config: &Config) -> Option<PrintedValue> {
     match &config.election_set {
         None => Some(text(&config.election)),
-        Some(several) if several.file.is_some() => None,
-        Some(several) => Some(PrintedValue::List(several.names.iter().cloned().collect())),
+        Some(set) if set.file.is_some() => None,
+        Some(set) => Some(PrintedValue::List(set.names.iter().cloned().collect())),
     }
 }
 
@@ -216,8 +216,8 @@ fn time(value: Duration) -> PrintedValue {
     text(duration::format(value))
 }
 
-fn on(is_on: bool) -> Option<PrintedValue> {
-    is_on.then_some(PrintedValue::Switch(true))
+fn true_if_enabled(is_enabled: bool) -> Option<PrintedValue> {
+    is_enabled.then_some(PrintedValue::Switch(true))
 }
 
 /// The keys of one voter. The `auth` and `tls` keys override the top-level keys of the same name.
@@ -268,26 +268,26 @@ pub fn find(path: &str) -> Option<&'static Key> {
 
 /// The most characters of a text that are compared with known keys. Comparing takes time and memory, and no
 /// key is half as long.
-const COMPARED_LIMIT: usize = 100;
+const MAX_COMPARED_CHARS: usize = 100;
 
 /// The lowest similarity, from 0 to 1, at which a known name is suggested for a typo.
-const MIN_LIKENESS: f64 = 0.5;
+const MIN_SIMILARITY: f64 = 0.5;
 
 /// The name in `candidates` that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored,
 /// and the last word of a path may stand for the whole path.
 pub(crate) fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = |text: &str| text.to_lowercase().replace(['_', '-'], "");
     let last = |text: &str| text.rsplit('.').next().unwrap_or_default().to_owned();
-    let wanted = plain(&text.chars().take(COMPARED_LIMIT).collect::<String>());
-    let likeness = |candidate: &str| {
+    let normalized = plain(&text.chars().take(MAX_COMPARED_CHARS).collect::<String>());
+    let similarity = |candidate: &str| {
         let candidate = plain(candidate);
-        let whole = strsim::normalized_damerau_levenshtein(&wanted, &candidate);
+        let whole = strsim::normalized_damerau_levenshtein(&normalized, &candidate);
         // A match of only the last path segment scores a little lower than a match of the whole path.
-        let word = strsim::normalized_damerau_levenshtein(&last(&wanted), &last(&candidate)) * 0.95;
+        let word = strsim::normalized_damerau_levenshtein(&last(&normalized), &last(&candidate)) * 0.95;
         whole.max(word)
     };
-    let near = candidates.into_iter().map(|candidate| (candidate, likeness(candidate)));
-    let near = near.filter(|(_, likeness)| *likeness >= MIN_LIKENESS);
+    let near = candidates.into_iter().map(|candidate| (candidate, similarity(candidate)));
+    let near = near.filter(|(_, similarity)| *similarity >= MIN_SIMILARITY);
     near.max_by(|(_, a), (_, b)| a.partial_cmp(b).unwrap_or(Ordering::Equal)).map(|(candidate, _)| candidate)
 }
 
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn the_nearest_key_is_the_one_that_was_meant() {
-        for (wrong, meant) in [
+        for (wrong, expected) in [
             ("timing.renew_interval", "timing.renewInterval"),
             ("ttl", "timing.ttl"),
             ("voter", "voters"),
@@ -324,10 +324,10 @@ mod tests {
             ("http.lisen", "http.listen"),
             ("log_level", "log.level"),
         ] {
-            assert_eq!(nearest(wrong, KEYS.iter().map(|key| key.path)), Some(meant), "{wrong}");
+            assert_eq!(nearest(wrong, KEYS.iter().map(|key| key.path)), Some(expected), "{wrong}");
         }
-        for stranger in ["daemon", "PATH", "x", "_apt"] {
-            assert_eq!(nearest(stranger, KEYS.iter().map(|key| key.path)), None, "{stranger}");
+        for unrelated in ["daemon", "PATH", "x", "_apt"] {
+            assert_eq!(nearest(unrelated, KEYS.iter().map(|key| key.path)), None, "{unrelated}");
         }
     }
 }

@@ -44,21 +44,21 @@ use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{Listed, PasswordSource, VoterSettings};
 pub use quorate_work_contract::Watchdog;
 use validator::Validator;
-pub use values::LIST;
+pub use values::LIST_SEPARATOR;
 use values::Values;
 
 pub use advertise::Advertise;
 pub use client::{ClientConfig, load_client};
 pub use elections::{
-    ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
+    ElectionNames, ElectionSet, NameRequirement, names as election_names, read as read_elections,
 };
 pub use environment::Environment;
 pub use fields::listen_address;
-pub use gates::{GateSettings, PodInfo};
+pub use gates::{PodInfo, PublisherSettings};
 pub use log::{Log, LogFormat, LogLevel};
 pub use problem::{ConfigError, Origin, Problem};
 pub use quorate_validation::timing::ElectionTiming;
-pub use quorate_validation::{LONE_VOTER, RISK_OF_ONE_VOTER, risk_of_trust};
+pub use quorate_validation::{SINGLE_VOTER_NAME, SINGLE_VOTER_WARNING, risk_of_trust};
 pub use socket::Socket;
 
 /// The configuration file that is read if it exists and no other file is named.
@@ -68,7 +68,7 @@ pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// The name of the election: a line of printable text of at most 200 bytes, in NFC. Empty if there is none: in
-    /// a set without names, and with [`ElectionName::Optional`].
+    /// a set without names, and with [`NameRequirement::Optional`].
     pub election: String,
     /// All elections, if there are several. `election` is then the first name of the set.
     pub election_set: Option<ElectionSet>,
@@ -111,7 +111,7 @@ pub struct Config {
     /// The settings for the metrics of a set of elections.
     pub metrics: MetricsConfig,
     /// The Kubernetes objects in which the leader is published.
-    pub gates: GateSettings,
+    pub publishers: PublisherSettings,
     /// The pod of this process, if the environment names one.
     pub pod: Option<PodInfo>,
     /// The revision of this process's pod, from `POD_REVISION`.
@@ -144,7 +144,7 @@ pub struct MetricsConfig {
 
 /// The settings by which a command finds and recognises the agent on this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnAgent {
+pub struct LocalAgentConfig {
     /// The settings of the agent's HTTP API.
     pub http: Http,
     /// The agent's elections, if the configuration names any.
@@ -184,7 +184,7 @@ pub struct Flags {
 
 /// A configuration, and what to log about its sources.
 #[derive(Clone, Debug)]
-pub struct Loaded {
+pub struct LoadedConfig {
     /// The validated configuration, merged from all sources.
     pub config: Config,
     /// The configuration file that was read, if any.
@@ -192,7 +192,7 @@ pub struct Loaded {
     /// Warnings for the log.
     pub warnings: Vec<String>,
     /// Whether a password is on the command line, which every user of this host may read.
-    pub shows_password: bool,
+    pub has_password_in_argv: bool,
 }
 
 /// Reads and validates the configuration from all sources.
@@ -200,8 +200,8 @@ pub struct Loaded {
 /// # Errors
 ///
 /// Everything that is wrong, without secrets.
-pub fn load(flags: &Flags, environment: &Environment) -> Result<Loaded, ConfigError> {
-    load_with(flags, environment, ElectionName::Required)
+pub fn load(flags: &Flags, environment: &Environment) -> Result<LoadedConfig, ConfigError> {
+    load_with(flags, environment, NameRequirement::Required)
 }
 
 /// Like [`load`], for a command that may not need the name of an election.
@@ -212,8 +212,8 @@ pub fn load(flags: &Flags, environment: &Environment) -> Result<Loaded, ConfigEr
 pub fn load_with(
     flags: &Flags,
     environment: &Environment,
-    name: ElectionName,
-) -> Result<Loaded, ConfigError> {
+    name: NameRequirement,
+) -> Result<LoadedConfig, ConfigError> {
     let mut values = Values::default();
     let mut problems = Problems::default();
     let file = read_file(flags, environment, &mut values, &mut problems)?;
@@ -226,11 +226,11 @@ pub fn load_with(
     problems.into_result(&values)?;
     match config {
         Some(config) => {
-            let shows_password = config.voters.iter().any(|voter| {
+            let has_password_in_argv = config.voters.iter().any(|voter| {
                 let given = if voter.listed == Listed::Former { &flags.former_voters } else { &flags.voters };
                 !given.is_empty() && matches!(voter.credentials.password, Some(PasswordSource::Literal(_)))
             });
-            Ok(Loaded { config, file, warnings, shows_password })
+            Ok(LoadedConfig { config, file, warnings, has_password_in_argv })
         }
         None => {
             Err(Problem::new("the configuration", "could not be validated", "report this as a bug").into())
@@ -243,7 +243,7 @@ pub fn load_with(
 /// # Errors
 ///
 /// What is wrong with these keys, or with the format of a source.
-pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAgent, ConfigError> {
+pub fn load_local_agent(flags: &Flags, environment: &Environment) -> Result<LocalAgentConfig, ConfigError> {
     let mut values = Values::default();
     let mut problems = Problems::default();
     read_file(flags, environment, &mut values, &mut problems)?;
@@ -252,9 +252,9 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     read_flags(flags, &mut values);
     let mut validator = Validator::new(&values, &mut problems);
     let http = fields::http(&mut validator);
-    let elections = elections::elections(&mut validator, ElectionName::Optional, &mut ignored);
-    let names = |(name, several): (String, Option<ElectionSet>)| match several {
-        Some(several) => several.names,
+    let elections = elections::elections(&mut validator, NameRequirement::Optional, &mut ignored);
+    let names = |(name, set): (String, Option<ElectionSet>)| match set {
+        Some(set) => set.names,
         None if name.is_empty() => BTreeSet::new(),
         None => BTreeSet::from([name]),
     };
@@ -262,7 +262,7 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     let identity = fields::display_name(&mut validator, "identity").unwrap_or_default();
     problems.into_result(&values)?;
     let http = http.ok_or_else(|| Problem::new("http", "could not be validated", "report this as a bug"))?;
-    Ok(OwnAgent { http, elections, identity })
+    Ok(LocalAgentConfig { http, elections, identity })
 }
 
 /// Reads the file that `--config` names, else the file that `QUORATE_CONFIG` names, else the default file.
@@ -324,20 +324,20 @@ fn read_flags(flags: &Flags, values: &mut Values) {
 fn validate(
     values: &Values,
     environment: &Environment,
-    name: ElectionName,
+    name: NameRequirement,
     problems: &mut Problems,
     warnings: &mut Vec<String>,
 ) -> Option<Config> {
     let mut validator = Validator::new(values, problems);
-    let (election, several) = elections::elections(&mut validator, name, warnings).unzip();
+    let (election, set) = elections::elections(&mut validator, name, warnings).unzip();
     let priority = preference::priority(&mut validator);
     let failback = preference::failback(&mut validator);
     let key_prefix = fields::key_prefix(&mut validator);
     let identity = fields::identity(&mut validator, environment);
     let cluster = fields::display_name(&mut validator, "cluster");
-    let shared_election = validator.switch("sharedElection", false);
+    let shared_election = validator.boolean("sharedElection", false);
     let advertise = fields::display_name(&mut validator, "advertise");
-    let allow_single = validator.switch(ALLOW_SINGLE_VOTER, voters::is_single(values));
+    let allow_single = validator.boolean(ALLOW_SINGLE_VOTER, voters::is_single(values));
     let timing = timing::validate(&mut validator);
     let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
     let on_epoch_reset = fields::on_epoch_reset(&mut validator);
@@ -347,13 +347,13 @@ fn validate(
     let http = fields::http(&mut validator);
     let metrics = fields::metrics(&mut validator);
     let log = fields::log(&mut validator);
-    let gates = gates::gates(&mut validator, election.as_deref());
+    let publishers = gates::publishers(&mut validator, election.as_deref());
     let voters = voters::validate(values, environment, problems, warnings);
     let (watchdog_name, watchdog) = watchdog.ok()?;
     let trust = trust?;
     Some(Config {
         election: election?,
-        election_set: several?,
+        election_set: set?,
         priority: priority?,
         failback,
         key_prefix: key_prefix?,
@@ -372,7 +372,7 @@ fn validate(
         on_epoch_reset: on_epoch_reset?,
         http: http?,
         metrics: metrics?,
-        gates: gates.ok()?,
+        publishers: publishers.ok()?,
         pod: gates::pod(environment),
         revision: gates::revision(environment),
         log: log?,

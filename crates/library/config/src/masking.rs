@@ -30,7 +30,7 @@ pub fn masked_url(text: &str) -> String {
         None => (false, rest),
     };
     let mut masked = scheme.map_or_else(String::new, |scheme| format!("{scheme}://"));
-    if !had_credentials && !shows_an_address(rest) {
+    if !had_credentials && !starts_with_address(rest) {
         // The text may be credentials whose end was cut off, as by a comma in a list.
         masked.push_str(MASK);
         return masked;
@@ -55,7 +55,7 @@ pub(super) fn is_connection_string(text: &str) -> bool {
 }
 
 /// Whether the text before the first `/`, `?` or `#` is a host, with a port or without.
-fn shows_an_address(rest: &str) -> bool {
+fn starts_with_address(rest: &str) -> bool {
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let is_host = |host: &str| {
         host.starts_with('[')

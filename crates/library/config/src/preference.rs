@@ -40,6 +40,6 @@ pub(super) fn failback(validator: &mut Validator<'_>) -> Option<Duration> {
 }
 
 /// Formats a failback delay as the value of the key `failback`.
-pub(super) fn written(after: Duration) -> String {
+pub(super) fn format_failback(after: Duration) -> String {
     format!("{AFTER}{}", duration::format(after))
 }

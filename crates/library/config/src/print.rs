@@ -27,7 +27,7 @@ pub(super) struct Mapping(Vec<(&'static str, PrintedValue)>);
 
 impl Mapping {
     fn new(all: impl IntoIterator<Item = (&'static str, Option<PrintedValue>)>) -> Self {
-        Self(all.into_iter().filter_map(|(path, shown)| Some((path, shown?))).collect())
+        Self(all.into_iter().filter_map(|(path, printed_value)| Some((path, printed_value?))).collect())
     }
 }
 
@@ -40,12 +40,12 @@ impl Serialize for Mapping {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut mapping = serializer.serialize_map(None)?;
         for keys in self.0.chunk_by(|(a, _), (b, _)| parent(a).is_some() && parent(a) == parent(b)) {
-            let Some((path, shown)) = keys.first() else { continue };
+            let Some((path, printed_value)) = keys.first() else { continue };
             match parent(path) {
-                None => mapping.serialize_entry(path, shown)?,
+                None => mapping.serialize_entry(path, printed_value)?,
                 Some(parent) => {
-                    let inner = |(path, shown): &(&'static str, PrintedValue)| {
-                        path.split_once('.').map(|(_, inner)| (inner, shown.clone()))
+                    let inner = |(path, printed_value): &(&'static str, PrintedValue)| {
+                        path.split_once('.').map(|(_, inner)| (inner, printed_value.clone()))
                     };
                     mapping.serialize_entry(parent, &Self(keys.iter().filter_map(inner).collect()))?;
                 }
@@ -62,7 +62,7 @@ impl Config {
     ///
     /// The YAML writer fails, which no valid configuration causes.
     pub fn to_yaml(&self) -> Result<String, serde_yaml::SerializeError> {
-        serde_yaml::to_string(&Mapping::new(KEYS.iter().map(|key| (key.path, (key.shown)(self)))))
+        serde_yaml::to_string(&Mapping::new(KEYS.iter().map(|key| (key.path, (key.printed_value)(self)))))
     }
 }
 

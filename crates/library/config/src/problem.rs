@@ -10,9 +10,9 @@ use super::masking::masked;
 use super::values::Values;
 
 /// The longest value in a message, in characters.
-const SHOWN_VALUE_LIMIT: usize = 100;
+const MAX_PRINTED_VALUE_CHARS: usize = 100;
 /// The most problems to print. Further problems are only counted, because a file may have a million.
-const SHOWN_PROBLEMS_LIMIT: usize = 20;
+const MAX_PRINTED_PROBLEMS: usize = 20;
 
 /// Where a value came from. The order is that of precedence: a later origin wins.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,12 +39,11 @@ pub enum Origin {
 }
 
 impl Origin {
-    /// Whether this origin overrides the other one.
-    pub(crate) fn is_stronger_than(&self, other: &Self) -> bool {
-        self.layer() > other.layer()
+    pub(crate) fn overrides(&self, other: &Self) -> bool {
+        self.precedence() > other.precedence()
     }
 
-    const fn layer(&self) -> u8 {
+    const fn precedence(&self) -> u8 {
         match self {
             Self::File { .. } => 0,
             Self::Environment { .. } => 1,
@@ -81,13 +80,19 @@ impl Problem {
     pub(crate) fn new(key: impl Into<String>, rule: impl Into<String>, remedy: impl Into<String>) -> Self {
         let rule = rule.into();
         let remedy = remedy.into();
-        Self(Box::new(ProblemDetails { key: shown(&key.into()), value: None, origin: None, rule, remedy }))
+        Self(Box::new(ProblemDetails {
+            key: sanitize_value(&key.into()),
+            value: None,
+            origin: None,
+            rule,
+            remedy,
+        }))
     }
 
     /// Adds the value to the message, with possible passwords masked.
     #[must_use]
     pub(crate) fn with_value(mut self, value: &str) -> Self {
-        self.0.value = Some(shown(value));
+        self.0.value = Some(sanitize_value(value));
         self
     }
 
@@ -107,7 +112,7 @@ impl Problem {
 
     /// Rewrites the other keys that the message mentions as the flag or variable by which the user set them. A key
     /// that is not set is written the same way (flag, variable or key) as the invalid setting.
-    fn in_users_form(mut self, values: &Values) -> Self {
+    fn with_source_key_names(mut self, values: &Values) -> Self {
         let ProblemDetails { origin, rule, remedy, .. } = self.0.as_mut();
         let renamed = |word: &str| {
             // Leave keys such as `election` and `cluster` unchanged, because messages also use them as ordinary words.
@@ -131,17 +136,18 @@ impl Problem {
 }
 
 /// The place of a voter in its list, counted from 1, and the rest of a key such as `voters[0].url`.
-fn part_of_voter(key: &str) -> Option<(usize, &str)> {
+fn parse_voter_key(key: &str) -> Option<(usize, &str)> {
     let (index, part) = key.split_once('[')?.1.split_once("].")?;
     Some((index.parse::<usize>().ok()? + 1, part))
 }
 
 /// Formats a value for a one-line message: masks passwords, escapes control characters, and truncates long
 /// values.
-pub(super) fn shown(value: &str) -> String {
+pub(super) fn sanitize_value(value: &str) -> String {
     let value = masked(value);
-    let mut short: String = value.chars().take(SHOWN_VALUE_LIMIT).flat_map(char::escape_debug).collect();
-    if value.chars().nth(SHOWN_VALUE_LIMIT).is_some() {
+    let mut short: String =
+        value.chars().take(MAX_PRINTED_VALUE_CHARS).flat_map(char::escape_debug).collect();
+    if value.chars().nth(MAX_PRINTED_VALUE_CHARS).is_some() {
         short.push('…');
     }
     short
@@ -150,7 +156,7 @@ pub(super) fn shown(value: &str) -> String {
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ProblemDetails { key, value, origin, rule, remedy } = self.0.as_ref();
-        match (origin, part_of_voter(key)) {
+        match (origin, parse_voter_key(key)) {
             (None | Some(Origin::File { .. }), _) => f.write_str(key)?,
             (Some(name), Some((place, part))) => write!(f, "{name} ({part} of voter {place})")?,
             (Some(name), None) => write!(f, "{name}")?,
@@ -187,13 +193,13 @@ impl From<Problem> for ConfigError {
 
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, problem) in self.problems.iter().take(SHOWN_PROBLEMS_LIMIT).enumerate() {
+        for (index, problem) in self.problems.iter().take(MAX_PRINTED_PROBLEMS).enumerate() {
             if index > 0 {
                 f.write_str("\n")?;
             }
             write!(f, "{problem}")?;
         }
-        match self.problems.len().saturating_sub(SHOWN_PROBLEMS_LIMIT) {
+        match self.problems.len().saturating_sub(MAX_PRINTED_PROBLEMS) {
             0 => Ok(()),
             more => write!(f, "\nand {more} more"),
         }
@@ -202,7 +208,7 @@ impl fmt::Display for ConfigError {
 
 /// An error which says that a value is missing because of a problem that is already recorded in `Problems`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ProblemNoted;
+pub(crate) struct ProblemRecorded;
 
 /// Collects problems, so that one run reports all of them.
 #[derive(Debug, Default)]
@@ -219,7 +225,8 @@ impl Problems {
     }
 
     pub(crate) fn into_result(self, values: &Values) -> Result<(), ConfigError> {
-        let problems: Vec<_> = self.0.into_iter().map(|problem| problem.in_users_form(values)).collect();
+        let problems: Vec<_> =
+            self.0.into_iter().map(|problem| problem.with_source_key_names(values)).collect();
         if problems.is_empty() { Ok(()) } else { Err(ConfigError { problems }) }
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::keys::{SOCKET, SOCKET_MODE};
-use super::problem::ProblemNoted;
+use super::problem::ProblemRecorded;
 use super::validator::Validator;
 
 /// The longest allowed socket path. The kernel accepts at most 107 bytes.
@@ -20,22 +20,22 @@ pub struct Socket {
 }
 
 /// Reads the optional settings of the Unix socket. Does not check whether the socket can be bound.
-pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, ProblemNoted> {
+pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, ProblemRecorded> {
     let mode = validator.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
     if mode.is_none() {
         let remedy = "write 0600 for this user alone, 0660 for its group, too; in YAML in quotes";
         validator.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
     }
-    let Some(entry) = validator.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
+    let Some(entry) = validator.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemRecorded) };
     let text = &entry.value;
     let path = PathBuf::from(&entry.value);
     let is_file = path.file_name().is_some() && !text.ends_with('/') && !text.contains("://");
     if !is_file || text.len() > MAX_PATH_BYTES || text.contains('\0') {
         let rule = format!("must be the path of a file, of at most {MAX_PATH_BYTES} bytes");
         validator.refuse(SOCKET, rule, "give one such as /run/quorate/agent.sock");
-        return Err(ProblemNoted);
+        return Err(ProblemRecorded);
     }
-    Ok(Some(Socket { path, mode: mode.ok_or(ProblemNoted)? }))
+    Ok(Some(Socket { path, mode: mode.ok_or(ProblemRecorded)? }))
 }
 
 fn mode(text: &str) -> Option<u32> {

@@ -53,7 +53,7 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
         fence_margin: fence_margin?,
         drain_timeout: drain_timeout?,
     };
-    let checked = check_ladder(&timing, |key| validator.written(key));
+    let checked = check_renewal_margin(&timing, |key| validator.raw_value(key));
     validator.record(checked).map(|()| timing)
 }
 
@@ -61,8 +61,8 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> 
 /// source, `timing.ttl` wins.
 fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
     let preset = validator.one_of("timing.preset", DEFAULT_TTL, &PRESETS)?;
-    let preset_wins = match (validator.written("timing.preset"), validator.written("timing.ttl")) {
-        (Some(preset), Some(ttl)) => preset.origin.is_stronger_than(&ttl.origin),
+    let preset_wins = match (validator.raw_value("timing.preset"), validator.raw_value("timing.ttl")) {
+        (Some(preset), Some(ttl)) => preset.origin.overrides(&ttl.origin),
         (_, None) => true,
         (None, Some(_)) => false,
     };
@@ -81,11 +81,11 @@ fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
     None
 }
 
-/// Checks that the durations tolerate one missed renewal. `written` returns the raw value of a key, so that
+/// Checks that the durations tolerate one missed renewal. `raw_value` returns the raw value of a key, so that
 /// the message can name its origin.
-fn check_ladder<'a>(
+fn check_renewal_margin<'a>(
     timing: &ElectionTiming,
-    written: impl Fn(&str) -> Option<&'a SourcedValue>,
+    raw_value: impl Fn(&str) -> Option<&'a SourcedValue>,
 ) -> Result<(), Problem> {
     if timing.survives_missed_renewal() {
         return Ok(());
@@ -94,7 +94,7 @@ fn check_ladder<'a>(
     let clock_margin = core.ttl.saturating_sub(leader_validity(core.ttl));
     let shown = |key: &str, value: Duration| {
         let value = duration::format(value);
-        match written(key).map(|entry| &entry.origin) {
+        match raw_value(key).map(|entry| &entry.origin) {
             None => format!("{key} ({value}, derived)"),
             Some(place @ Origin::File { .. }) => format!("{key} ({value}, {place})"),
             Some(name) => format!("{name} ({value})"),

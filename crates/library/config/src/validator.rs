@@ -22,13 +22,13 @@ impl<'a> Validator<'a> {
     }
 
     /// The raw value of a key, with its origin.
-    pub(super) fn written(&self, key: &str) -> Option<&'a SourcedValue> {
+    pub(super) fn raw_value(&self, key: &str) -> Option<&'a SourcedValue> {
         self.values.get(key)
     }
 
     /// The raw value of a key, with its origin. An empty value counts as unset.
     pub(super) fn text(&self, key: &str) -> Option<&'a SourcedValue> {
-        self.written(key).filter(|entry| !entry.value.is_empty())
+        self.raw_value(key).filter(|entry| !entry.value.is_empty())
     }
 
     pub(super) fn record<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
@@ -38,7 +38,7 @@ impl<'a> Validator<'a> {
     /// Records that the value of a key breaks a rule.
     pub(super) fn refuse(&mut self, key: &str, rule: impl Into<String>, remedy: impl Into<String>) {
         let problem = Problem::new(key, rule, remedy);
-        self.problems.push(match self.written(key) {
+        self.problems.push(match self.raw_value(key) {
             Some(entry) => problem.with_value(&entry.value).at(&entry.origin),
             None => problem,
         });
@@ -52,7 +52,7 @@ impl<'a> Validator<'a> {
         range: RangeInclusive<Duration>,
         allowed: &str,
     ) -> Option<Duration> {
-        let Some(entry) = self.written(key) else { return Some(default) };
+        let Some(entry) = self.raw_value(key) else { return Some(default) };
         match duration::parse(&entry.value) {
             Some(duration) if range.contains(&duration) => return Some(duration),
             Some(refused) => {
@@ -94,7 +94,7 @@ impl<'a> Validator<'a> {
 
     /// Reads `key` as one of the names in `choices`, and returns the matching value.
     pub(super) fn one_of<T: Copy>(&mut self, key: &str, default: T, choices: &[(&str, T)]) -> Option<T> {
-        let Some(entry) = self.written(key) else { return Some(default) };
+        let Some(entry) = self.raw_value(key) else { return Some(default) };
         if let Some((_, value)) = choices.iter().find(|(name, _)| *name == entry.value) {
             return Some(*value);
         }
@@ -104,7 +104,7 @@ impl<'a> Validator<'a> {
     }
 
     /// Reads `key` as `true` or `false`.
-    pub(super) fn switch(&mut self, key: &str, default: bool) -> Option<bool> {
+    pub(super) fn boolean(&mut self, key: &str, default: bool) -> Option<bool> {
         self.one_of(key, default, &[("true", true), ("false", false)])
     }
 }

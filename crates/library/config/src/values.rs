@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use quorate_validation::LONE_VOTER;
+use quorate_validation::SINGLE_VOTER_NAME;
 
 use super::problem::Origin;
 
 /// Separates the items of a list that is kept as one text. No name, path or word may have this character.
-pub const LIST: &str = "\u{1e}";
+pub const LIST_SEPARATOR: &str = "\u{1e}";
 
 /// The raw value of a key, and the source that set it.
 #[derive(Clone, Debug)]
@@ -24,7 +24,7 @@ pub(crate) type SourcedValues = BTreeMap<&'static str, SourcedValue>;
 
 /// The raw keys of one voter, before validation.
 #[derive(Clone, Debug)]
-pub(crate) struct WrittenVoter {
+pub(crate) struct RawVoter {
     /// The origin of the whole entry.
     pub(crate) origin: Origin,
     pub(crate) entries: SourcedValues,
@@ -32,11 +32,11 @@ pub(crate) struct WrittenVoter {
 
 /// A raw list of voters, before validation.
 #[derive(Clone, Debug)]
-pub(crate) struct WrittenVoters {
+pub(crate) struct RawVoters {
     pub(crate) origin: Origin,
-    pub(crate) voters: Vec<WrittenVoter>,
+    pub(crate) voters: Vec<RawVoter>,
     /// Where an overridden list of several voters was set, if there was one. Used to refuse a single voter that replaces it.
-    pub(crate) replaces_several: Option<Origin>,
+    pub(crate) overridden_list_origin: Option<Origin>,
 }
 
 /// The raw values from all sources, before validation.
@@ -44,7 +44,7 @@ pub(crate) struct WrittenVoters {
 pub(crate) struct Values {
     pub(crate) entries: SourcedValues,
     /// The lists of voters, by their key: `voters` or `formerVoters`.
-    pub(crate) lists: BTreeMap<&'static str, WrittenVoters>,
+    pub(crate) lists: BTreeMap<&'static str, RawVoters>,
 }
 
 impl Values {
@@ -65,24 +65,24 @@ impl Values {
         pairs: impl IntoIterator<Item = &'a str>,
         origin: &Origin,
     ) {
-        let voters = pairs.into_iter().map(|pair| WrittenVoter::from_pair(pair, origin)).collect();
+        let voters = pairs.into_iter().map(|pair| RawVoter::from_pair(pair, origin)).collect();
         self.set_list(key, voters, origin.clone());
     }
 
     /// Replaces a list of voters, and names a lone voter that has no name.
-    pub(crate) fn set_list(&mut self, key: &'static str, mut voters: Vec<WrittenVoter>, origin: Origin) {
+    pub(crate) fn set_list(&mut self, key: &'static str, mut voters: Vec<RawVoter>, origin: Origin) {
         if let [lone] = voters.as_mut_slice() {
-            let name = SourcedValue { value: LONE_VOTER.to_owned(), origin: lone.origin.clone() };
+            let name = SourcedValue { value: SINGLE_VOTER_NAME.to_owned(), origin: lone.origin.clone() };
             lone.entries.entry("name").or_insert(name);
         }
-        let replaces_several = self.lists.remove(key).and_then(|replaced| {
-            if replaced.voters.len() > 1 { Some(replaced.origin) } else { replaced.replaces_several }
+        let overridden_list_origin = self.lists.remove(key).and_then(|replaced| {
+            if replaced.voters.len() > 1 { Some(replaced.origin) } else { replaced.overridden_list_origin }
         });
-        self.lists.insert(key, WrittenVoters { origin, voters, replaces_several });
+        self.lists.insert(key, RawVoters { origin, voters, overridden_list_origin });
     }
 }
 
-impl WrittenVoter {
+impl RawVoter {
     /// The text of one of the voter's keys.
     pub(crate) fn get(&self, key: &str) -> Option<&str> {
         self.entries.get(key).map(|entry| entry.value.as_str())

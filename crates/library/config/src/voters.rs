@@ -7,12 +7,12 @@ use quorate_validation::{
     merge_credentials, with_former_voters,
 };
 
-use super::credentials::{AuthSection, credentials_or, tls_or};
+use super::credentials::{AuthSection, credentials_with_defaults, tls_with_defaults};
 use super::environment::Environment;
 use super::keys::{ALLOW_SINGLE_VOTER, FORMER_VOTERS, VOTERS};
 use super::masking::masked_url;
 use super::problem::{Origin, Problem, Problems};
-use super::values::{SourcedValue, Values, WrittenVoter, WrittenVoters};
+use super::values::{RawVoter, RawVoters, SourcedValue, Values};
 use super::voter_names;
 
 const EXAMPLE: &str =
@@ -25,10 +25,10 @@ pub(super) fn validate(
     problems: &mut Problems,
     warnings: &mut Vec<String>,
 ) -> Option<Vec<VoterSettings>> {
-    let place = AuthSection { label: "", entries: &values.entries, environment };
-    let auth = place.auth(problems);
-    let tls = place.tls(problems);
-    let Some(written) = values.lists.get(VOTERS) else {
+    let section = AuthSection { label: "", entries: &values.entries, environment };
+    let auth = section.auth(problems);
+    let tls = section.tls(problems);
+    let Some(raw) = values.lists.get(VOTERS) else {
         problems.push(Problem::new(
             VOTERS,
             "must be given",
@@ -36,17 +36,18 @@ pub(super) fn validate(
         ));
         return None;
     };
-    let counted = problems.record(check_count(written).and_then(|()| check_single(written, values)));
-    voter_names::check(written, values.lists.get(FORMER_VOTERS), problems);
-    let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
-    let validated = written.voters.iter().take(MAX_VOTERS).enumerate().filter_map(|(index, voter)| {
+    let counted = problems.record(check_count(raw).and_then(|()| check_single(raw, values)));
+    voter_names::check(raw, values.lists.get(FORMER_VOTERS), problems);
+    let common =
+        VoterDefaults { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
+    let validated = raw.voters.iter().take(MAX_VOTERS).enumerate().filter_map(|(index, voter)| {
         let label = format!("{VOTERS}[{index}].");
-        Some((one(voter, &label, &common, environment, problems)?, &voter.origin))
+        Some((validate_voter(voter, &label, &common, environment, problems)?, &voter.origin))
     });
     let (mut voters, origins): (Vec<_>, Vec<_>) = validated.unzip();
     check_distinct(&voters, &origins, problems);
     if let Some(former) = values.lists.get(FORMER_VOTERS)
-        && voters.len() == written.voters.len()
+        && voters.len() == raw.voters.len()
         && let Some(all) = with_former(&voters, former, &common, environment, problems)
     {
         voters = all;
@@ -60,7 +61,7 @@ pub(super) fn validate(
             Problem::new("auth.username", rule, remedy).with_value(&username.value).at(&username.origin),
         );
     }
-    if place.has("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
+    if section.has("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
         warnings.push(
             "tls is configured, but no voter's URL begins with rediss://, so nothing is encrypted".to_owned(),
         );
@@ -72,12 +73,12 @@ pub(super) fn validate(
 /// Validates the former voters, and merges them with `voters`. Records every problem.
 fn with_former(
     voters: &[VoterSettings],
-    written: &WrittenVoters,
-    common: &Common,
+    raw: &RawVoters,
+    common: &VoterDefaults,
     environment: &Environment,
     problems: &mut Problems,
 ) -> Option<Vec<VoterSettings>> {
-    let validated = written.voters.iter().enumerate().map(|(index, former)| {
+    let validated = raw.voters.iter().enumerate().map(|(index, former)| {
         let label = format!("{FORMER_VOTERS}[{index}].");
         let name = former.entries.get("name").map(|entry| &entry.value);
         match voters.iter().find(|voter| Some(&voter.name) == name) {
@@ -85,18 +86,18 @@ fn with_former(
             Some(same) => {
                 Some(VoterSettings { endpoint: problems.record(url(former, &label))?.0, ..same.clone() })
             }
-            None => one(former, &label, common, environment, problems),
+            None => validate_voter(former, &label, common, environment, problems),
         }
     });
     let validated: Vec<Option<VoterSettings>> = validated.collect();
     let all = with_former_voters(voters.to_vec(), validated.into_iter().collect::<Option<_>>()?);
-    problems.record(all.map_err(|InvalidText { rule, remedy }| {
-        Problem::new(FORMER_VOTERS, rule, remedy).at(&written.origin)
-    }))
+    problems.record(
+        all.map_err(|InvalidText { rule, remedy }| Problem::new(FORMER_VOTERS, rule, remedy).at(&raw.origin)),
+    )
 }
 
-fn check_count(written: &WrittenVoters) -> Result<(), Problem> {
-    let count = written.voters.len();
+fn check_count(raw: &RawVoters) -> Result<(), Problem> {
+    let count = raw.voters.len();
     let Err(error) = check_voter_count(count) else { return Ok(()) };
     let (rule, remedy) = match error {
         VoterCountError::Empty => (
@@ -115,14 +116,14 @@ fn check_count(written: &WrittenVoters) -> Result<(), Problem> {
             "add or remove one".to_owned(),
         ),
     };
-    Err(Problem::new(VOTERS, rule, remedy).at(&written.origin))
+    Err(Problem::new(VOTERS, rule, remedy).at(&raw.origin))
 }
 
 /// Checks whether a single voter is allowed. A single voter in place of a longer list is usually a mistake,
 /// such as a `--voter` that was meant to change one address.
-fn check_single(written: &WrittenVoters, values: &Values) -> Result<(), Problem> {
-    let (rule, remedy) = match (values.get(ALLOW_SINGLE_VOTER), &written.replaces_several) {
-        _ if written.voters.len() != 1 => return Ok(()),
+fn check_single(raw: &RawVoters, values: &Values) -> Result<(), Problem> {
+    let (rule, remedy) = match (values.get(ALLOW_SINGLE_VOTER), &raw.overridden_list_origin) {
+        _ if raw.voters.len() != 1 => return Ok(()),
         (Some(allowed), _) if allowed.value == "false" => (
             "has one server, and allowSingleVoter is false".to_owned(),
             "add two servers, or set allowSingleVoter to true",
@@ -135,46 +136,46 @@ fn check_single(written: &WrittenVoters, values: &Values) -> Result<(), Problem>
         ),
         _ => return Ok(()),
     };
-    Err(Problem::new(VOTERS, rule, remedy).at(&written.origin))
+    Err(Problem::new(VOTERS, rule, remedy).at(&raw.origin))
 }
 
 /// Whether the key `voters` lists exactly one voter.
 pub(super) fn is_single(values: &Values) -> bool {
-    values.lists.get(VOTERS).is_some_and(|written| written.voters.len() == 1)
+    values.lists.get(VOTERS).is_some_and(|raw| raw.voters.len() == 1)
 }
 
-struct Common {
+struct VoterDefaults {
     auth: Credentials,
     tls: TlsSettings,
 }
 
-fn one(
-    written: &WrittenVoter,
+fn validate_voter(
+    raw: &RawVoter,
     label: &str,
-    common: &Common,
+    common: &VoterDefaults,
     environment: &Environment,
     problems: &mut Problems,
 ) -> Option<VoterSettings> {
-    let place = AuthSection { label, entries: &written.entries, environment };
+    let section = AuthSection { label, entries: &raw.entries, environment };
     // A missing name is not reported here: `voter_names` reports all missing names of a list together.
-    let name = written.entries.get("name").and_then(|entry| problems.record(name(entry, label)));
-    let parsed = problems.record(url(written, label));
-    let auth = place.auth(problems);
-    let tls = place.tls(problems);
+    let name = raw.entries.get("name").and_then(|entry| problems.record(name(entry, label)));
+    let parsed = problems.record(url(raw, label));
+    let auth = section.auth(problems);
+    let tls = section.tls(problems);
     let name = name?;
     let (mut endpoint, from_url) = parsed?;
     let own_auth = auth?;
     let own_tls = tls?;
-    let joined = joined(from_url, own_auth, &common.auth, label, &written.origin);
-    let credentials = problems.record(joined)?;
-    if place.has("tls.") && endpoint.address.tls().is_none() {
+    let merged_credentials = merged_credentials(from_url, own_auth, &common.auth, label, &raw.origin);
+    let credentials = problems.record(merged_credentials)?;
+    if section.has("tls.") && endpoint.address.tls().is_none() {
         let rule = "is given for a voter whose URL is not rediss://";
         let remedy = "write rediss:// in its URL, or remove its tls";
-        problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
+        problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&raw.origin));
         return None;
     }
-    problems.record(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
-        |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
+    problems.record(endpoint.add_tls(&tls_with_defaults(own_tls, &common.tls)).map_err(
+        |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&raw.origin),
     ))?;
     Some(VoterSettings { name, endpoint, credentials, trust: TrustServers::None, listed: Listed::Present })
 }
@@ -188,10 +189,10 @@ fn name(entry: &SourcedValue, label: &str) -> Result<String, Problem> {
     Ok(name.clone())
 }
 
-fn url(written: &WrittenVoter, label: &str) -> Result<(Endpoint, Credentials), Problem> {
+fn url(raw: &RawVoter, label: &str) -> Result<(Endpoint, Credentials), Problem> {
     let key = format!("{label}url");
-    let Some(entry) = written.entries.get("url") else {
-        return Err(Problem::new(key, "is missing", "write redis://host:port").at(&written.origin));
+    let Some(entry) = raw.entries.get("url") else {
+        return Err(Problem::new(key, "is missing", "write redis://host:port").at(&raw.origin));
     };
     Endpoint::parse(&entry.value).map_err(|InvalidText { rule, remedy }| {
         Problem::new(key, rule, remedy).with_value(&masked_url(&entry.value)).at(&entry.origin)
@@ -199,7 +200,7 @@ fn url(written: &WrittenVoter, label: &str) -> Result<(Endpoint, Credentials), P
 }
 
 /// A voter's credentials from its URL, its own keys and the common keys.
-fn joined(
+fn merged_credentials(
     from_url: Credentials,
     own: Credentials,
     common: &Credentials,
@@ -207,16 +208,17 @@ fn joined(
     origin: &Origin,
 ) -> Result<Credentials, Problem> {
     let problem = |rule: &str, remedy: &str| Problem::new(format!("{label}url"), rule, remedy).at(origin);
-    let auth = merge_credentials(credentials_or(own, common), from_url).map_err(|error| match error {
-        CredentialsError::TwoUsernames => {
-            problem("has a username, and auth has one too", "remove one of the two")
-        }
-        CredentialsError::TwoPasswords => problem(
-            "has a password, and auth has one too",
-            "remove one of the two, preferably the one in the URL",
-        ),
-        CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
-    })?;
+    let auth =
+        merge_credentials(credentials_with_defaults(own, common), from_url).map_err(|error| match error {
+            CredentialsError::TwoUsernames => {
+                problem("has a username, and auth has one too", "remove one of the two")
+            }
+            CredentialsError::TwoPasswords => problem(
+                "has a password, and auth has one too",
+                "remove one of the two, preferably the one in the URL",
+            ),
+            CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
+        })?;
     // If the username comes from the top-level `auth`, the missing password is reported once for all voters.
     if lacks_password(&auth) && common.username.is_none() {
         let rule = "must have a password, because the voter has a username";

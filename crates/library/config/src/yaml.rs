@@ -13,20 +13,20 @@ use serde_yaml::granit_parser::{Event, Parser, ScalarStyle, ScanError, Span, Str
 
 use super::keys::{self, ELECTION, KEYS, VOTER_KEYS, VOTER_LISTS};
 use super::problem::{ConfigError, Origin, Problem, Problems};
-use super::values::{LIST, SourcedValue, SourcedValues, Values, WrittenVoter};
+use super::values::{LIST_SEPARATOR, RawVoter, SourcedValue, SourcedValues, Values};
 
 /// The deepest nesting allowed. The deepest key, `voters[0].auth.username`, has four levels, so much more is
 /// a mistake or an attack.
-const DEPTH_LIMIT: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// The most entries in one mapping. The largest valid mapping has two dozen keys. The limit also bounds the
 /// search for duplicates.
-const ENTRIES_LIMIT: usize = 64;
+const MAX_MAPPING_ENTRIES: usize = 64;
 /// The most items in one list, which equals the largest number of elections.
-const ITEMS_LIMIT: usize = 10_000;
+const MAX_LIST_ITEMS: usize = 10_000;
 
 enum Node {
-    Nothing,
+    Null,
     Scalar(String),
     List(Vec<(Node, Origin)>),
     Mapping(Vec<Field>),
@@ -53,7 +53,7 @@ pub(crate) fn read(
 ) -> Result<(), ConfigError> {
     let mut document = Document { events: Parser::new_from_str(text), text, path };
     match document.root()? {
-        (Node::Nothing, _) => Ok(()),
+        (Node::Null, _) => Ok(()),
         (Node::Mapping(fields), _) => {
             read_keys(fields, "", values, problems);
             Ok(())
@@ -80,7 +80,7 @@ impl<'a> Document<'a> {
             match event {
                 Event::StreamEnd => {
                     let start = Origin::File { path: self.path.to_path_buf(), line: 1, column: 1 };
-                    return Ok(root.unwrap_or((Node::Nothing, start)));
+                    return Ok(root.unwrap_or((Node::Null, start)));
                 }
                 Event::DocumentStart(..) if root.is_some() => {
                     let problem =
@@ -99,13 +99,13 @@ impl<'a> Document<'a> {
             match self.events.next_event() {
                 Some(Ok((Event::Comment(..), _))) => {}
                 Some(Ok(found)) => return Ok(found),
-                Some(Err(error)) => return Err(self.broken(&error)),
+                Some(Err(error)) => return Err(self.syntax_problem(&error)),
                 None => return Ok((Event::StreamEnd, Span::default())),
             }
         }
     }
 
-    fn broken(&self, error: &ScanError) -> Problem {
+    fn syntax_problem(&self, error: &ScanError) -> Problem {
         let marker = error.marker();
         let origin =
             Origin::File { path: self.path.to_path_buf(), line: marker.line(), column: marker.col() + 1 };
@@ -128,8 +128,8 @@ impl<'a> Document<'a> {
     }
 
     fn node(&mut self, event: Event<'a>, origin: &Origin, depth: usize) -> Result<Node, Problem> {
-        if depth > DEPTH_LIMIT {
-            let rule = format!("must not nest deeper than {DEPTH_LIMIT} levels");
+        if depth > MAX_DEPTH {
+            let rule = format!("must not nest deeper than {MAX_DEPTH} levels");
             return Err(Problem::new(
                 "the file",
                 rule,
@@ -139,7 +139,7 @@ impl<'a> Document<'a> {
         }
         match event {
             Event::Scalar(text, style, 0, None) => Ok(match (style, text.as_ref()) {
-                (ScalarStyle::Plain, "" | "~" | "null") => Node::Nothing,
+                (ScalarStyle::Plain, "" | "~" | "null") => Node::Null,
                 _ => Node::Scalar(text.into_owned()),
             }),
             Event::SequenceStart(_, 0, None) => self.list(depth),
@@ -159,7 +159,7 @@ impl<'a> Document<'a> {
             if event == Event::SequenceEnd {
                 return Ok(Node::List(items));
             }
-            check_room(items.len(), ITEMS_LIMIT, &origin)?;
+            check_entry_count(items.len(), MAX_LIST_ITEMS, &origin)?;
             items.push((self.node(event, &origin, depth + 1)?, origin));
         }
     }
@@ -172,7 +172,7 @@ impl<'a> Document<'a> {
             if event == Event::MappingEnd {
                 return Ok(Node::Mapping(fields));
             }
-            check_room(fields.len(), ENTRIES_LIMIT, &name_origin)?;
+            check_entry_count(fields.len(), MAX_MAPPING_ENTRIES, &name_origin)?;
             let Node::Scalar(name) = self.node(event, &name_origin, depth + 1)? else {
                 return Err(Problem::new("the file", "has a key that is not a word", "write `key: value`")
                     .at(&name_origin));
@@ -181,7 +181,7 @@ impl<'a> Document<'a> {
             let node_origin = self.origin(&span);
             let node = self.node(event, &node_origin, depth + 1)?;
             // Within `{…}`, a comma ends a URL without quotes, and the rest of its password becomes a key.
-            if matches!(node, Node::Nothing)
+            if matches!(node, Node::Null)
                 && fields.last().is_some_and(|field| field.name == "url")
                 && !VOTER_KEYS.iter().any(|key| *key == name || is_below(key, &name))
             {
@@ -205,30 +205,35 @@ fn read_keys(fields: Vec<Field>, parent: &str, values: &mut Values, problems: &m
             read_voters(key, field, values, problems);
         } else if let Some(key) = keys::find(&path) {
             match field.node {
-                Node::Nothing => {}
+                Node::Null => {}
                 Node::Scalar(text) => values.set(key.path, text, field.node_origin),
-                Node::List(items) if path == ELECTION => match texts(items) {
-                    Some(names) => values.set(key.path, names.join(LIST), field.node_origin),
+                Node::List(items) if path == ELECTION => match scalar_items(items) {
+                    Some(names) => values.set(key.path, names.join(LIST_SEPARATOR), field.node_origin),
                     None => problems.push(not_a_value(path, &field.node_origin)),
                 },
                 Node::List(_) | Node::Mapping(_) => problems.push(not_a_value(path, &field.node_origin)),
             }
         } else if KEYS.iter().any(|key| is_below(key.path, &path)) {
             match field.node {
-                Node::Nothing => {}
+                Node::Null => {}
                 Node::Mapping(fields) => read_keys(fields, &path, values, problems),
                 Node::Scalar(_) | Node::List(_) => {
                     problems.push(not_a_mapping(&path, &field.node_origin, KEYS.iter().map(|key| key.path)));
                 }
             }
         } else {
-            problems.push(unknown(&path, &path, &field.name_origin, KEYS.iter().map(|key| key.path)));
+            problems.push(unknown_key_problem(
+                &path,
+                &path,
+                &field.name_origin,
+                KEYS.iter().map(|key| key.path),
+            ));
         }
     }
 }
 
 /// The items of a list, if all of them are texts.
-fn texts(items: Vec<(Node, Origin)>) -> Option<Vec<String>> {
+fn scalar_items(items: Vec<(Node, Origin)>) -> Option<Vec<String>> {
     items.into_iter().map(|(node, _)| if let Node::Scalar(text) = node { Some(text) } else { None }).collect()
 }
 
@@ -239,7 +244,7 @@ fn is_one_url(text: &str) -> bool {
 
 fn read_voters(key: &'static str, field: Field, values: &mut Values, problems: &mut Problems) {
     let items = match field.node {
-        Node::Nothing => return,
+        Node::Null => return,
         Node::List(items) => items,
         Node::Scalar(text) if is_one_url(&text) => vec![(Node::Scalar(text), field.node_origin)],
         Node::Scalar(_) | Node::Mapping(_) => {
@@ -255,15 +260,15 @@ fn read_voters(key: &'static str, field: Field, values: &mut Values, problems: &
         match node {
             Node::Mapping(fields) => read_voter(fields, &label, "", &mut entries, problems),
             Node::Scalar(value) if is_one_url(&value) => {
-                entries = WrittenVoter::from_pair(&value, &origin).entries;
+                entries = RawVoter::from_pair(&value, &origin).entries;
             }
-            Node::Nothing | Node::Scalar(_) | Node::List(_) => {
+            Node::Null | Node::Scalar(_) | Node::List(_) => {
                 let remedy = "write `- {name: a, url: \"redis://host:6379\"}`";
                 problems.push(Problem::new(label, "must be a mapping with name and url", remedy).at(&origin));
                 continue;
             }
         }
-        voters.push(WrittenVoter { origin, entries });
+        voters.push(RawVoter { origin, entries });
     }
     values.set_list(key, voters, field.name_origin);
 }
@@ -281,7 +286,7 @@ fn read_voter(
         let known = || VOTER_KEYS.iter().copied();
         if let Some(key) = known().find(|key| *key == path) {
             match field.node {
-                Node::Nothing => {}
+                Node::Null => {}
                 Node::Scalar(value) => {
                     entries.insert(key, SourcedValue { value, origin: field.node_origin });
                 }
@@ -289,19 +294,19 @@ fn read_voter(
             }
         } else if known().any(|key| is_below(key, &path)) {
             match field.node {
-                Node::Nothing => {}
+                Node::Null => {}
                 Node::Mapping(fields) => read_voter(fields, label, &path, entries, problems),
                 Node::Scalar(_) | Node::List(_) => {
                     problems.push(not_a_mapping(&path, &field.node_origin, known()));
                 }
             }
         } else {
-            problems.push(unknown(&full, &path, &field.name_origin, known()));
+            problems.push(unknown_key_problem(&full, &path, &field.name_origin, known()));
         }
     }
 }
 
-fn check_room(entries: usize, limit: usize, origin: &Origin) -> Result<(), Problem> {
+fn check_entry_count(entries: usize, limit: usize, origin: &Origin) -> Result<(), Problem> {
     if entries < limit {
         return Ok(());
     }
@@ -333,7 +338,12 @@ fn not_a_mapping<'a>(path: &str, origin: &Origin, known: impl Iterator<Item = &'
     Problem::new(path, "must be a mapping", format!("its valid keys are {}", below.join(", "))).at(origin)
 }
 
-fn unknown<'a>(full: &str, path: &str, origin: &Origin, known: impl Iterator<Item = &'a str>) -> Problem {
+fn unknown_key_problem<'a>(
+    full: &str,
+    path: &str,
+    origin: &Origin,
+    known: impl Iterator<Item = &'a str>,
+) -> Problem {
     // Also suggest the names of mappings, so that `gatez` finds `gates`.
     let candidates: BTreeSet<&str> =
         known.flat_map(|key| key.match_indices('.').map(|(end, _)| &key[..end]).chain([key])).collect();

@@ -27,7 +27,7 @@ use self::timer_queue::{TimerKey, TimerQueue};
 const MIN_WAIT: Duration = Duration::from_micros(50);
 
 /// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
-pub struct Alarm {
+pub struct DeadlineTimer {
     timer_queue: Arc<TimerQueue>,
     armed: Option<Armed>,
 }
@@ -39,14 +39,14 @@ struct Armed {
     waker: Waker,
 }
 
-impl Alarm {
+impl DeadlineTimer {
     /// Creates an alarm that is not armed. Create it within the tokio runtime that will wait for it.
     ///
     /// # Errors
     ///
     /// The kernel has no descriptor or no memory left.
     pub fn new() -> io::Result<Self> {
-        Ok(Self { timer_queue: TimerQueue::present(Timer::new)?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::for_current_runtime(Timer::new)?, armed: None })
     }
 
     /// For tests: an alarm on the timer of macOS. If it is a runtime's first alarm, later alarms share that timer.
@@ -55,7 +55,7 @@ impl Alarm {
     ///
     /// As [`new`](Self::new).
     pub fn portable() -> io::Result<Self> {
-        Ok(Self { timer_queue: TimerQueue::present(|| Ok(Timer::polling()))?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::for_current_runtime(|| Ok(Timer::polling()))?, armed: None })
     }
 
     /// Waits until the boot clock or the raw clock reaches `instant`, ignoring a clock that had already reached
@@ -96,7 +96,7 @@ impl Alarm {
     }
 }
 
-impl Drop for Alarm {
+impl Drop for DeadlineTimer {
     fn drop(&mut self) {
         self.disarm();
     }
@@ -105,12 +105,12 @@ impl Drop for Alarm {
 /// The time at which an alarm for `instant` fires, if it is set at `now`.
 #[must_use]
 pub fn wake_time(instant: Moment, now: Moment) -> Moment {
-    now.plus(pause(instant, now))
+    now.plus(sleep_duration(instant, now))
 }
 
 /// How long to sleep: until the first of the two clocks reaches `instant`. If one has reached it and the task still
 /// waits, until the other does (their rates differ by up to 0.05 %).
-fn pause(instant: Moment, now: Moment) -> Duration {
+fn sleep_duration(instant: Moment, now: Moment) -> Duration {
     let first = instant.observer_elapsed(now);
     let second = instant.leader_elapsed(now);
     if first.is_zero() { second.max(MIN_WAIT) } else { first.max(MIN_WAIT) }
@@ -125,7 +125,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_alarm_rings_at_its_instant_and_not_before() {
-        let mut alarm = Alarm::new().unwrap();
+        let mut alarm = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
         let instant = start.plus(Duration::from_micros(300));
         alarm.wait(instant, start).await.unwrap();
@@ -134,7 +134,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_instant_in_the_past_still_takes_the_shortest_wait() {
-        let mut alarm = Alarm::new().unwrap();
+        let mut alarm = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
         alarm.wait(Moment::default(), start).await.unwrap();
         assert!(clock::now().at.leader_elapsed(start) >= MIN_WAIT);
@@ -142,22 +142,22 @@ mod tests {
 
     #[tokio::test]
     async fn alarms_share_a_timer_and_each_rings_at_its_own_instant() {
-        ring_three().await;
+        assert_three_timers_fire().await;
     }
 
     #[tokio::test]
     async fn alarms_ring_on_the_portable_timer_also_if_it_was_set_for_later() {
-        let mut first = Alarm::portable().unwrap();
+        let mut first = DeadlineTimer::portable().unwrap();
         let start = clock::now().at;
         let later = first.wait(start.plus(Duration::from_hours(1)), start);
         assert!(tokio::time::timeout(Duration::from_millis(1), later).await.is_err());
-        tokio::time::timeout(Duration::from_secs(30), ring_three()).await.unwrap();
+        tokio::time::timeout(Duration::from_secs(30), assert_three_timers_fire()).await.unwrap();
     }
 
-    async fn ring_three() {
+    async fn assert_three_timers_fire() {
         let start = clock::now().at;
         let wait = |ms: u64| async move {
-            let mut alarm = Alarm::new().unwrap();
+            let mut alarm = DeadlineTimer::new().unwrap();
             // An alarm that was armed for another instant before does not ring then.
             let earlier = alarm.wait(start.plus(Duration::from_millis(3)), start);
             let _ = tokio::time::timeout(Duration::ZERO, earlier).await;
@@ -176,10 +176,13 @@ mod tests {
             runtime.block_on(async {
                 let start = clock::now().at;
                 let instant = start.plus(Duration::from_millis(1));
-                tokio::time::timeout(Duration::from_secs(30), Alarm::new().unwrap().wait(instant, start))
-                    .await
-                    .unwrap()
-                    .unwrap();
+                tokio::time::timeout(
+                    Duration::from_secs(30),
+                    DeadlineTimer::new().unwrap().wait(instant, start),
+                )
+                .await
+                .unwrap()
+                .unwrap();
             });
         }
     }
@@ -188,6 +191,6 @@ mod tests {
     fn if_one_clock_lags_the_wait_is_for_the_other() {
         let now = Moment::from_nanos(1_000_000_000, 900_000_000);
         let instant = Moment::from_nanos(999_000_000, 905_000_000);
-        assert_eq!(pause(instant, now), Duration::from_millis(5));
+        assert_eq!(sleep_duration(instant, now), Duration::from_millis(5));
     }
 }

@@ -19,11 +19,11 @@ use self::macos as system;
 
 /// How far the wall clock may shift against the boot clock before the clock id is read again. After a larger
 /// shift, the process may have been restored from a checkpoint.
-const DIVERGENCE_MS: u64 = 250;
+const MAX_CLOCK_DIVERGENCE_MS: u64 = 250;
 
 static CLOCK_ID: AtomicU64 = AtomicU64::new(0);
 /// The wall clock minus the boot clock, at the time when `CLOCK_ID` was last updated.
-static BOOTED_MS: AtomicU64 = AtomicU64::new(u64::MAX);
+static BOOT_WALL_TIME_MS: AtomicU64 = AtomicU64::new(u64::MAX);
 
 /// Reads the clocks of the lease protocol: the boot clock, which counts the time of a suspend, and the raw clock.
 ///
@@ -39,12 +39,12 @@ pub fn now() -> Now {
     let boot_ns = now.at.boot_ns();
     // The offset prevents an underflow if the wall clock is near 1970.
     let booted_ms = (u64::MAX / 2 + now.wall_us / 1000) - boot_ns / 1_000_000;
-    if BOOTED_MS.load(Ordering::Acquire).abs_diff(booted_ms) <= DIVERGENCE_MS {
+    if BOOT_WALL_TIME_MS.load(Ordering::Acquire).abs_diff(booted_ms) <= MAX_CLOCK_DIVERGENCE_MS {
         return Now { clock: ClockId(CLOCK_ID.load(Ordering::Relaxed)), ..now };
     }
-    let id = id_of_host().unwrap_or_else(|_| id_of_process(boot_ns));
+    let id = host_clock_id().unwrap_or_else(|_| random_clock_id(boot_ns));
     CLOCK_ID.store(id, Ordering::Relaxed);
-    BOOTED_MS.store(booted_ms, Ordering::Release);
+    BOOT_WALL_TIME_MS.store(booted_ms, Ordering::Release);
     // Read the clocks again, because reading the id may have taken milliseconds.
     Now { clock: ClockId(id), ..read() }
 }
@@ -60,13 +60,13 @@ fn nanos(clock: time::ClockId) -> u64 {
 }
 
 /// The clock id: a hash of the boot id and, on Linux, the offsets of the time namespace.
-fn id_of_host() -> io::Result<u64> {
+fn host_clock_id() -> io::Result<u64> {
     let digest = ring::digest::digest(&ring::digest::SHA256, &system::describe_clocks()?);
     Ok(digest.as_ref().iter().take(8).fold(0, |id, &byte| id << 8 | u64::from(byte)))
 }
 
 /// A random clock id that no other process shares. The fallback to `boot_ns` never reaches a voter, because
 /// no election starts without random bits.
-fn id_of_process(boot_ns: u64) -> u64 {
+fn random_clock_id(boot_ns: u64) -> u64 {
     crate::random::u64().unwrap_or(boot_ns)
 }

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 /// Five periods usually take half a second.
 const MIN_PERIODS: u64 = 5;
 
-const THROTTLING: &str =
+const THROTTLING_WARNING: &str =
     "CPU throttling is delaying this process, so the voters may be healthy: raise or remove its CPU limit";
 
 static LAST_SAMPLE: Mutex<Sample> =
@@ -84,7 +84,7 @@ impl Quota {
 /// A message for the log with cause and remedy, if the CPU quota is throttling this process.
 #[must_use]
 pub fn throttling() -> Option<&'static str> {
-    Quota::of_this_process()?.sample_throttling()?.then_some(THROTTLING)
+    Quota::of_this_process()?.sample_throttling()?.then_some(THROTTLING_WARNING)
 }
 
 #[cfg(test)]

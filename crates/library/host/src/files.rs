@@ -113,7 +113,7 @@ pub fn read_once(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// If the pipe cannot be written to, or has no room for all of the text.
-pub fn put_back(path: &Path, text: &[u8]) -> io::Result<()> {
+pub fn refill_pipe(path: &Path, text: &[u8]) -> io::Result<()> {
     use std::os::unix::fs::OpenOptionsExt;
     let flags = nix::fcntl::OFlag::O_NONBLOCK.bits();
     OpenOptions::new().write(true).custom_flags(flags).open(path)?.write_all(text)
@@ -173,7 +173,7 @@ pub async fn store(path: PathBuf, bytes: Vec<u8>) -> io::Result<()> {
 ///
 /// If the file cannot be read, is not text, or is empty.
 pub fn read_password(path: &Path) -> Result<String, FileError> {
-    let text = text(read_again(path)?).ok_or(FileError::NotText)?;
+    let text = text(read_reusable_file(path)?).ok_or(FileError::NotText)?;
     let password = without_line_end(&text);
     if password.is_empty() { Err(FileError::Empty) } else { Ok(password.to_owned()) }
 }
@@ -228,14 +228,14 @@ pub fn text(bytes: Vec<u8>) -> Option<String> {
 }
 
 /// Reads a file that is needed again for every connection, and therefore must not be a pipe.
-fn read_again(path: &Path) -> Result<Vec<u8>, FileError> {
+fn read_reusable_file(path: &Path) -> Result<Vec<u8>, FileError> {
     if is_pipe(path) { Err(FileError::Pipe) } else { read(path).map_err(FileError::Unreadable) }
 }
 
 /// Reads a PEM file, and converts it to UTF-8 if possible. PEM allows arbitrary bytes between sections, so a
 /// file that is not valid text is returned unchanged.
 fn read_pem(path: &Path) -> Result<Vec<u8>, FileError> {
-    let bytes = read_again(path)?;
+    let bytes = read_reusable_file(path)?;
     Ok(text(bytes.clone()).map_or(bytes, String::into_bytes))
 }
 

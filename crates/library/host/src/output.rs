@@ -14,7 +14,7 @@ pub const JOURNAL_WARNING: &str = "<4>";
 /// enough, because a process with a redirected standard error also inherits the variable: see
 /// systemd.exec(5).
 #[must_use]
-pub fn is_stderr_the_journal() -> bool {
+pub fn is_stderr_journald() -> bool {
     std::env::var("JOURNAL_STREAM").is_ok_and(|stream| {
         let stderr = io::stderr().as_fd().try_clone_to_owned().and_then(|own| File::from(own).metadata());
         stderr.is_ok_and(|stderr| stream == format!("{}:{}", stderr.dev(), stderr.ino()))
@@ -32,9 +32,9 @@ pub fn print(text: &str) -> io::Result<()> {
 
 /// Whether standard output has a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum StdoutReader {
     /// Standard output still has a reader, as far as this process can tell.
-    There,
+    Connected,
     /// The pipe is closed.
     Gone,
 }
@@ -44,11 +44,11 @@ pub enum Reader {
 /// # Errors
 ///
 /// As [`print()`].
-pub fn print_to_reader(text: &str) -> io::Result<Reader> {
+pub fn print_to_reader(text: &str) -> io::Result<StdoutReader> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Ok(()) => Ok(Reader::There),
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Reader::Gone),
+        Ok(()) => Ok(StdoutReader::Connected),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(StdoutReader::Gone),
         Err(error) => {
             Err(io::Error::new(error.kind(), format!("standard output cannot be written: {error}")))
         }
@@ -57,18 +57,18 @@ pub fn print_to_reader(text: &str) -> io::Result<Reader> {
 
 /// Checks whether standard output still has a reader, without writing anything.
 #[must_use]
-pub fn reader() -> Reader {
+pub fn reader() -> StdoutReader {
     let out = io::stdout();
-    let mut asked = [PollFd::new(out.as_fd(), PollFlags::empty())];
-    match (poll(&mut asked, PollTimeout::ZERO), asked[0].revents()) {
-        (Ok(1..), Some(reported)) if reported.contains(PollFlags::POLLERR) => Reader::Gone,
-        _ => Reader::There,
+    let mut poll_fds = [PollFd::new(out.as_fd(), PollFlags::empty())];
+    match (poll(&mut poll_fds, PollTimeout::ZERO), poll_fds[0].revents()) {
+        (Ok(1..), Some(reported)) if reported.contains(PollFlags::POLLERR) => StdoutReader::Gone,
+        _ => StdoutReader::Connected,
     }
 }
 
 /// Writes an error to standard error, and prefixes each line with the program's name.
 pub fn print_error(text: &str) {
-    let priority = if is_stderr_the_journal() { JOURNAL_WARNING } else { "" };
+    let priority = if is_stderr_journald() { JOURNAL_WARNING } else { "" };
     let lines = text.lines().flat_map(|line| [priority, "quorate: ", line, "\n"]).collect::<String>();
     // A single write keeps other processes' output from interleaving. A failure cannot be reported anywhere.
     let _ = io::stderr().write_all(lines.as_bytes());

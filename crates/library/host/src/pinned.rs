@@ -15,7 +15,7 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
 /// A TLS verifier that also accepts a server whose own certificate is listed in the CA file.
 #[derive(Debug)]
-pub struct Pinned {
+pub struct PinnedCertVerifier {
     /// The standard verifier. Its roots must include the certificates in `trusted`.
     pub webpki: Arc<WebPkiServerVerifier>,
     /// The certificates from the CA file.
@@ -24,18 +24,18 @@ pub struct Pinned {
 
 /// Whether `error` wraps the webpki error called `name`. Needed for errors that have no variant in rustls.
 #[must_use]
-pub fn is_webpki(error: &Error, name: &str) -> bool {
+pub fn is_webpki_error(error: &Error, name: &str) -> bool {
     matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == name)
 }
 
 /// Whether a certificate was rejected because of its issuer, or because it is a CA certificate. In both cases
 /// webpki has already checked the validity dates.
-fn is_about_issuer(error: &Error) -> bool {
+fn is_issuer_error(error: &Error) -> bool {
     use CertificateError::{
         BadSignature, UnknownIssuer, UnsupportedSignatureAlgorithmContext,
         UnsupportedSignatureAlgorithmForPublicKeyContext,
     };
-    is_webpki(error, "CaUsedAsEndEntity")
+    is_webpki_error(error, "CaUsedAsEndEntity")
         || matches!(
             error,
             Error::InvalidCertificate(
@@ -47,7 +47,7 @@ fn is_about_issuer(error: &Error) -> bool {
         )
 }
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for PinnedCertVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -62,7 +62,7 @@ impl ServerCertVerifier for Pinned {
             return verified;
         }
         let named = match verified {
-            Err(error) if is_about_issuer(&error) => {
+            Err(error) if is_issuer_error(&error) => {
                 verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)
             }
             verified => verified.map(drop),

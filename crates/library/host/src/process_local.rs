@@ -9,12 +9,12 @@ impl<T: Default + Send + Sync + 'static> ProcessLocal<T> {
         Self(default)
     }
 
-    /// Calls `act` with the value of this process.
-    pub fn with<R>(&'static self, act: impl FnOnce(&T) -> R) -> R {
+    /// Calls `action` with the value of this process.
+    pub fn with<R>(&'static self, action: impl FnOnce(&T) -> R) -> R {
         #[cfg(feature = "simulation")]
         if let Some(process) = crate::simulated::current() {
-            return act(&process.locals().get::<T>(std::ptr::from_ref(self).addr()));
+            return action(&process.locals().get::<T>(std::ptr::from_ref(self).addr()));
         }
-        act(&self.0)
+        action(&self.0)
     }
 }

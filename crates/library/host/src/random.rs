@@ -33,14 +33,14 @@ pub fn u64() -> Result<u64, Error> {
 
 /// Returns 64 random bits. Falls back to a weaker source if the operating system provides none.
 #[must_use]
-pub fn u64_or_weaker() -> u64 {
+pub fn u64_with_fallback() -> u64 {
     // Hash the process id, because a forked child inherits the seeds of its parent's hashers.
     u64().unwrap_or_else(|_| RandomState::new().hash_one(std::process::id()))
 }
 
 impl Default for KeyedHasher {
     fn default() -> Self {
-        Self(u64_or_weaker())
+        Self(u64_with_fallback())
     }
 }
 

@@ -62,16 +62,16 @@ pub(crate) struct InProcess<F> {
 }
 
 /// A guard that makes the previous simulated process current again when dropped, even after a panic.
-struct Restore(Option<Arc<dyn Process>>);
+struct RestoreProcessGuard(Option<Arc<dyn Process>>);
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<dyn Process>>> = const { RefCell::new(None) };
 }
 
-/// Runs `act` with `process` as this thread's current simulated process.
-pub fn enter<T>(process: Arc<dyn Process>, act: impl FnOnce() -> T) -> T {
-    let _restore = Restore(CURRENT.replace(Some(process)));
-    act()
+/// Runs `action` with `process` as this thread's current simulated process.
+pub fn enter<T>(process: Arc<dyn Process>, action: impl FnOnce() -> T) -> T {
+    let _restore = RestoreProcessGuard(CURRENT.replace(Some(process)));
+    action()
 }
 
 pub(crate) fn current() -> Option<Arc<dyn Process>> {
@@ -113,7 +113,7 @@ impl<F> Drop for InProcess<F> {
     }
 }
 
-impl Drop for Restore {
+impl Drop for RestoreProcessGuard {
     fn drop(&mut self) {
         CURRENT.set(self.0.take());
     }

@@ -11,7 +11,7 @@ pub fn is_coloured(is_terminal: bool) -> bool {
 
 /// Whether output is styled with colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Paint {
+pub enum ColourMode {
     /// Plain text without escape sequences.
     Plain,
     /// Text styled with ANSI escape sequences.
@@ -20,7 +20,7 @@ pub enum Paint {
 
 /// The role of a piece of text, which determines its colour or weight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mark {
+pub enum TextStyle {
     /// Ordinary text, without styling.
     None,
     /// A heading, shown in bold.
@@ -35,7 +35,7 @@ pub enum Mark {
     Bad,
 }
 
-impl Paint {
+impl ColourMode {
     /// Chooses colours if standard output is a terminal for which [`is_coloured`] allows them.
     #[must_use]
     pub fn for_stdout() -> Self {
@@ -44,14 +44,14 @@ impl Paint {
 
     /// Returns `text` in the style of `mark`, or unchanged if colours are off.
     #[must_use]
-    pub fn on(self, text: &str, mark: Mark) -> String {
+    pub fn on(self, text: &str, mark: TextStyle) -> String {
         let code = match (self, mark) {
-            (Self::Plain, _) | (_, Mark::None) => return text.to_owned(),
-            (_, Mark::Bold) => "1",
-            (_, Mark::Faint) => "2",
-            (_, Mark::Good) => "32",
-            (_, Mark::Warn) => "33",
-            (_, Mark::Bad) => "31",
+            (Self::Plain, _) | (_, TextStyle::None) => return text.to_owned(),
+            (_, TextStyle::Bold) => "1",
+            (_, TextStyle::Faint) => "2",
+            (_, TextStyle::Good) => "32",
+            (_, TextStyle::Warn) => "33",
+            (_, TextStyle::Bad) => "31",
         };
         format!("\x1b[{code}m{text}\x1b[0m")
     }
@@ -60,15 +60,15 @@ impl Paint {
     pub fn table<const N: usize>(
         self,
         headings: [&str; N],
-        rows: impl IntoIterator<Item = (Mark, [String; N])>,
+        rows: impl IntoIterator<Item = (TextStyle, [String; N])>,
     ) -> String {
-        let mut all = vec![(Mark::Bold, headings.map(str::to_owned))];
+        let mut all = vec![(TextStyle::Bold, headings.map(str::to_owned))];
         all.extend(rows);
         let width = |column: usize| {
             all.iter().map(|(_, cells)| cells[column].chars().count()).max().unwrap_or_default()
         };
         let widths: [usize; N] = std::array::from_fn(width);
-        let line = |(mark, cells): &(Mark, [String; N])| {
+        let line = |(mark, cells): &(TextStyle, [String; N])| {
             let padded: Vec<String> =
                 cells.iter().zip(widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
             self.on(padded.join("  ").trim_end(), *mark) + "\n"

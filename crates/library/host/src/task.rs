@@ -9,11 +9,11 @@ pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future<Output: Send> + Send + 'static,
 {
-    tokio::spawn(own(future))
+    tokio::spawn(bind_to_process(future))
 }
 
 /// Binds a future to the current simulated process, if any. Wrap every task that is not started by [`spawn`].
-pub fn own<F: Future>(future: F) -> impl Future<Output = F::Output> {
+pub fn bind_to_process<F: Future>(future: F) -> impl Future<Output = F::Output> {
     #[cfg(feature = "simulation")]
     return crate::simulated::InProcess::new(future);
     #[cfg(not(feature = "simulation"))]

@@ -10,8 +10,8 @@
 mod balancer;
 mod rule;
 
-pub use self::balancer::{Balancer, Seen};
-pub use self::rule::{MemberId, Members, Order, orders};
+pub use self::balancer::{Balancer, ObservedLeader};
+pub use self::rule::{BalanceAction, MemberId, Members, orders};
 
 #[cfg(test)]
 mod tests;

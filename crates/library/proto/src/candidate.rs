@@ -153,8 +153,8 @@ impl Candidate {
 
     /// How much longer earlier calls of [`Candidate::promise`] delay the release of the lease, if at all.
     #[must_use]
-    pub fn promise_left(&self, now: Moment) -> Option<Duration> {
-        self.engine.releaser().promise_left(self.role(), self.voters.planted(), now)
+    pub fn promised_time_remaining(&self, now: Moment) -> Option<Duration> {
+        self.engine.releaser().promised_time_remaining(self.role(), self.voters.planted(), now)
     }
 
     /// Whether the work has stopped, but the lease is kept until the time promised to a client has passed. Only
@@ -199,15 +199,15 @@ impl Candidate {
     /// usable if it has a term floor. A voter whose first poll has not ended counts as usable. Only `handle` changes
     /// this.
     #[must_use]
-    pub fn is_outvoted(&self) -> bool {
-        inert::is_outvoted(&self.voters)
+    pub fn lacks_usable_quorum(&self) -> bool {
+        inert::lacks_usable_quorum(&self.voters)
     }
 
     /// Whether a lock that gave up still waits for a voter to store how long this host has waited. Only `handle`
     /// changes this.
     #[must_use]
-    pub fn is_leaving_marks(&self) -> bool {
-        self.voters.iter().any(marks::awaits_last_mark)
+    pub fn is_persisting_wait_time(&self) -> bool {
+        self.voters.iter().any(marks::is_final_wait_report_pending)
     }
 
     /// Estimates how long this standby must wait before an attempt, and why. Returns `None` if the candidate
@@ -274,7 +274,9 @@ impl Candidate {
     /// the instance of the voter's data that the other poll must have seen. Only `handle` changes this.
     #[must_use]
     pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
-        self.leader()?.holds_firmly(voter).then(|| shared_polls::settled_memory(&self.voters, voter))?
+        self.leader()?
+            .holds_without_failed_renewal(voter)
+            .then(|| shared_polls::stable_data_instance(&self.voters, voter))?
     }
 
     /// The next instant at which a settled leader has work other than polling. A leader is settled if it can
@@ -283,17 +285,17 @@ impl Candidate {
     #[must_use]
     pub fn settled_until(&self) -> Option<Moment> {
         let is_settled = |voter| self.shares_poll(voter).is_some() && !self.voters[voter].clock.ran_ahead();
-        self.list().asked().iter().all(is_settled).then(|| self.wake.next_but_round())?
+        self.list().active_voters().iter().all(is_settled).then(|| self.wake.next_except_poll_round())?
     }
 
     /// Replaces the polls that are due at `now` with other elections' readings of the voters' clocks from `known`, if
     /// all polls [can be shared](Self::shares_poll). Sharing saves one call of `handle` per voter. The caller must
     /// pass an event to `handle` afterwards.
-    pub fn share_round(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
+    pub fn reuse_shared_polls(&mut self, now: Moment, known: impl Fn(VoterIndex) -> Option<KnownVoter>) {
         if !self.engine.is_round_due(&self.voters, now) {
             return;
         }
-        for voter in self.list().asked().iter() {
+        for voter in self.list().active_voters().iter() {
             let same_memory =
                 known(voter).filter(|known| self.shares_poll(voter) == Some(known.memory.instance));
             let Some(KnownVoter { reading, .. }) = same_memory else { return };

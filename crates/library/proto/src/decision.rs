@@ -76,7 +76,7 @@ pub enum WaitReason {
         term: Term,
     },
     /// No leader is seen, but fewer than a quorum of voters can grant the lease.
-    TooFewEligible(VoterCensus),
+    TooFewEligible(VoterEligibility),
     /// Other waiters are ahead in the queue for a lock.
     Queued,
     /// The candidate defers indefinitely, as when the election is paused.
@@ -90,7 +90,7 @@ pub enum WaitReason {
 
 /// The voters, grouped by the reason why they cannot grant. Each voter is in one set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct VoterCensus {
+pub struct VoterEligibility {
     /// Voters that could grant now.
     pub eligible: VoterSet,
     /// Voters whose first poll, or the first after a refusal or a failed attempt, has not ended.
@@ -185,7 +185,7 @@ impl fmt::Display for WaitReason {
     }
 }
 
-impl fmt::Display for VoterCensus {
+impl fmt::Display for VoterEligibility {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { eligible, awaited, unreachable, duplicate, joining, foreign, held } = *self;
         let obstacles = [

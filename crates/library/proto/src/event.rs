@@ -87,7 +87,7 @@ pub enum Event {
     Wake,
     /// A voter responded, or the request failed or timed out.
     Response {
-        /// The id of the request, from [`Action::Ask`].
+        /// The id of the request, from [`Action::SendRequest`].
         id: RequestId,
         /// The time just after the whole response was read.
         received: Moment,
@@ -111,7 +111,7 @@ pub enum Event {
         /// How much of the cooldown may be left.
         to: Duration,
     },
-    /// Campaign again after a [`Cooldown::ForGood`]; changes nothing otherwise.
+    /// Campaign again after a [`Cooldown::Indefinite`]; changes nothing otherwise.
     Campaign,
     /// From now on leave a free election to others for the time `by` before asking for the lease. Does not
     /// end a leadership. The initial delay is zero.
@@ -146,7 +146,7 @@ pub enum Cooldown {
     For(Duration),
     /// Do not campaign until [`Event::Campaign`]: the process is exiting, or its program does not want to
     /// lead.
-    ForGood,
+    Indefinite,
 }
 
 /// Why a leadership ended.
@@ -169,7 +169,7 @@ pub enum EndReason {
 
 /// The name of an [`EndReason`] in JSON, logs and labels.
 #[must_use]
-pub fn end_word(reason: EndReason) -> &'static str {
+pub fn end_reason_str(reason: EndReason) -> &'static str {
     match reason {
         EndReason::Resigned => "resigned",
         EndReason::Lapsed => "lapsed",
@@ -220,7 +220,7 @@ pub enum Mismatch {
 pub enum Action {
     /// Send a request to a voter, immediately and only once. The request counts as sent at the `now` of the
     /// `handle` that produced it.
-    Ask {
+    SendRequest {
         /// The id to return in [`Event::Response`].
         id: RequestId,
         /// The voter to send the request to.

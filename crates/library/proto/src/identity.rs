@@ -60,14 +60,14 @@ impl FromStr for Ballot {
 /// (`master_replid`, which changes at every start and every promotion). Written as 40 hexadecimal digits
 /// each, with a space between.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub struct ServerLife {
+pub struct ServerRunId {
     /// `run_id` of `INFO server`.
     pub process: [u8; 20],
     /// `master_replid` of `INFO replication`.
     pub history: [u8; 20],
 }
 
-impl fmt::Display for ServerLife {
+impl fmt::Display for ServerRunId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write_hex(f, &self.process)?;
         f.write_str(" ")?;
@@ -75,13 +75,13 @@ impl fmt::Display for ServerLife {
     }
 }
 
-impl fmt::Debug for ServerLife {
+impl fmt::Debug for ServerRunId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-impl FromStr for ServerLife {
+impl FromStr for ServerRunId {
     type Err = Malformed;
 
     fn from_str(text: &str) -> Result<Self, Malformed> {
@@ -102,7 +102,7 @@ pub struct Instance {
     /// The server's time when the voter's data was initialised, in microseconds since 1970.
     pub time_us: u64,
     /// The run of the server in which the voter's data was initialised.
-    pub run: ServerLife,
+    pub run: ServerRunId,
 }
 
 impl fmt::Display for Instance {
@@ -164,7 +164,7 @@ fn hex_20(digits: &str) -> Option<[u8; 20]> {
 mod tests {
     use super::*;
 
-    const RUN: ServerLife = ServerLife { process: [0xab; 20], history: [0x01; 20] };
+    const RUN: ServerRunId = ServerRunId { process: [0xab; 20], history: [0x01; 20] };
 
     #[test]
     fn what_is_written_reads_back() {
@@ -181,7 +181,7 @@ mod tests {
             assert!(text.parse::<Ballot>().is_err(), "{text}");
         }
         for text in ["", " ", "ab cd", &"é".repeat(20), &format!("{} {}", "a".repeat(40), "é".repeat(20))] {
-            assert!(text.parse::<ServerLife>().is_err(), "{text}");
+            assert!(text.parse::<ServerRunId>().is_err(), "{text}");
             assert!(text.parse::<Instance>().is_err(), "{text}");
         }
     }

@@ -14,12 +14,12 @@
 
 use std::time::Duration;
 
-use super::event::{EndReason, end_word};
+use super::event::{EndReason, end_reason_str};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
 /// A client shortens each promised duration by one part in this many (1 %), because clocks run at different rates.
-const RATE_MARGIN_PART: u32 = 100;
+const CLOCK_DRIFT_MARGIN_DIVISOR: u32 = 100;
 
 /// The deadlines of a leadership, as of its last renewal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,7 +70,7 @@ pub struct Lease {
 struct Stopping {
     reason: StopReason,
     /// The end of the drain timeout. New promises do not extend the work beyond this instant.
-    drained_by: Moment,
+    drain_deadline: Moment,
     is_notified: bool,
 }
 
@@ -116,7 +116,7 @@ impl StopReason {
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
-            Self::Ended(reason) => end_word(reason),
+            Self::Ended(reason) => end_reason_str(reason),
             Self::Silent => "silent",
             Self::Shutdown => "shutdown",
         }
@@ -171,7 +171,7 @@ impl Lease {
     pub fn stop(&mut self, now: Moment, reason: StopReason) {
         self.stopping.get_or_insert(Stopping {
             reason,
-            drained_by: now.plus(self.drain_timeout),
+            drain_deadline: now.plus(self.drain_timeout),
             is_notified: false,
         });
     }
@@ -239,8 +239,8 @@ impl Lease {
                 until: claim.until.plus(longer),
             };
         }
-        if let Some(Stopping { drained_by, .. }) = self.stopping {
-            claim = Deadlines { soft: self.promised.soft, ..claim.ending_by(drained_by) };
+        if let Some(Stopping { drain_deadline, .. }) = self.stopping {
+            claim = Deadlines { soft: self.promised.soft, ..claim.ending_by(drain_deadline) };
         }
         self.promised.latest(claim)
     }
@@ -302,7 +302,8 @@ impl ClientLease {
 
     fn promised(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Self {
         let from = if planted.has(Bug::LeaseFromResponse) { now } else { sent };
-        let at = |duration: Duration| from.plus(duration.saturating_sub(duration / RATE_MARGIN_PART));
+        let at =
+            |duration: Duration| from.plus(duration.saturating_sub(duration / CLOCK_DRIFT_MARGIN_DIVISOR));
         Self { stop_at: at(promise.stop_in), ends_at: at(promise.ends_in), planted }
     }
 }

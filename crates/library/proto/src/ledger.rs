@@ -37,7 +37,7 @@ impl Ledger {
     }
 
     /// Keeps the entries, and counts quorums by a later version of the list of voters from now on.
-    pub(super) fn follow(&mut self, list: VoterList) {
+    pub(super) fn switch_voter_list(&mut self, list: VoterList) {
         self.list = list;
     }
 
@@ -60,7 +60,7 @@ impl Ledger {
     }
 
     /// Records that the voter has granted the lease, in an attempt or a re-admission, no later than `taken`.
-    pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, taken: Moment) {
+    pub(super) fn record_granted(&mut self, voter: VoterIndex, sent: Moment, taken: Moment) {
         if self.is_outdated(voter, sent) {
             return;
         }
@@ -69,7 +69,7 @@ impl Ledger {
     }
 
     /// Records that the voter acknowledged a confirm.
-    pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
+    pub(super) fn record_confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
         if self.is_outdated(voter, sent) {
             return;
         }

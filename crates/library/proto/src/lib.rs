@@ -29,20 +29,20 @@ mod witnesses;
 mod words;
 
 pub use candidate::{CHECKS_INVARIANTS, Candidate, KnownVoter, SharedPolls, WaitEstimate};
-pub use decision::{AttemptFailure, Decision, VoterCensus, WaitReason};
+pub use decision::{AttemptFailure, Decision, VoterEligibility, WaitReason};
 pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
-    ResetPolicy, VoterIndex, VoterView, end_word,
+    ResetPolicy, VoterIndex, VoterView, end_reason_str,
 };
 pub use format::{FORMAT, FORMAT_1, trust_of_format};
-pub use list_version::{ListStage, ListVersion, ShownList};
-pub use mark::{ClockId, HostReading, NameClaim, PollOptions};
+pub use list_version::{ListStage, ListVersion, VersionComparison};
+pub use mark::{ClockId, HostClockReading, PollOptions, VoterRenameRequest};
 pub use planted::{Bug, Mutation};
 pub use policy::LeasePolicy;
 pub use record::{
-    Ballot, ClockReading, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed, Memory, Observation,
-    Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing, TERM_LIMIT, Term,
-    VoterRequest, VoterResponse, group_of,
+    Ballot, ClockReading, GROUPS, GrantTerm, Instance, LeaseKey, Malformed, Memory, Observation, Operation,
+    RecordLocation, RecordVersion, Refusal, ServerRunId, ServerUse, Standing, TERM_LIMIT, Term,
+    VersionHighWaterMark, VoterRequest, VoterResponse, hash_bucket_of,
 };
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};

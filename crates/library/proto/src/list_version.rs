@@ -30,7 +30,7 @@ pub struct ListVersion {
 
 /// How the list version that a voter stores in `:voters` compares with the caller's version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ShownList {
+pub enum VersionComparison {
     /// The voter has the caller's version.
     Same,
     /// The voter has an earlier version of the caller's lists of voters, and takes the caller's version (protocol.md
@@ -82,12 +82,14 @@ impl ListVersion {
 
     /// Compares a voter's `:voters` value, `shown`, with this version of the caller's `lists`.
     #[must_use]
-    pub fn compare(self, shown: &str, lists: &str) -> ShownList {
+    pub fn compare(self, shown: &str, lists: &str) -> VersionComparison {
         match Self::parse(shown, lists) {
-            Some(theirs) if theirs == self => ShownList::Same,
-            Some(theirs) if theirs.number < self.number && !self.would_undo(theirs) => ShownList::Earlier,
-            Some(theirs) if theirs.number > self.number => ShownList::Later(theirs),
-            Some(_) | None => ShownList::Other,
+            Some(theirs) if theirs == self => VersionComparison::Same,
+            Some(theirs) if theirs.number < self.number && !self.would_undo(theirs) => {
+                VersionComparison::Earlier
+            }
+            Some(theirs) if theirs.number > self.number => VersionComparison::Later(theirs),
+            Some(_) | None => VersionComparison::Other,
         }
     }
 
@@ -119,13 +121,16 @@ mod tests {
         let versions = [first, first.next(), first.next().next()];
         assert_eq!(versions.map(|version| version.text(LISTS)), ["1 a,b,c", "2 a,b,c>d,e,f", "3 d,e,f"]);
         assert!(versions.iter().all(|&one| ListVersion::parse(&one.text(LISTS), LISTS) == Some(one)));
-        assert_eq!(ListVersion::first(false).compare("3 d,e,f", "d,e,f"), ShownList::Later(versions[2]));
+        assert_eq!(
+            ListVersion::first(false).compare("3 d,e,f", "d,e,f"),
+            VersionComparison::Later(versions[2])
+        );
     }
 
     #[test]
     fn only_its_own_lists_and_plain_numbers_are_followed_or_moved() {
         let ours = ListVersion { number: 3, stage: ListStage::Former };
-        assert_eq!(ours.compare("1 d,e,f", LISTS), ShownList::Earlier);
+        assert_eq!(ours.compare("1 d,e,f", LISTS), VersionComparison::Earlier);
         for other in [
             "3 d,e,f",
             "2 d,e,f>a,b,c",
@@ -139,7 +144,7 @@ mod tests {
             "0 a,b,c",
             "1000000000 d,e,f",
         ] {
-            assert_eq!(ours.compare(other, LISTS), ShownList::Other, "{other}");
+            assert_eq!(ours.compare(other, LISTS), VersionComparison::Other, "{other}");
         }
     }
 }

@@ -15,7 +15,7 @@ pub struct ClockId(pub u64);
 
 /// A host's clocks before a request was sent, in whole milliseconds, rounded down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct HostReading {
+pub struct HostClockReading {
     /// Identifies the host's clocks on which the values were read.
     pub clock: ClockId,
     /// The value of `CLOCK_BOOTTIME`, in milliseconds.
@@ -24,14 +24,14 @@ pub struct HostReading {
     pub raw_ms: u64,
 }
 
-impl From<Now> for HostReading {
+impl From<Now> for HostClockReading {
     fn from(now: Now) -> Self {
         Self { clock: now.clock, boot_ms: now.at.boot_ns() / 1_000_000, raw_ms: now.at.raw_ns() / 1_000_000 }
     }
 }
 
 /// Formats the reading with a fixed width, so that a voter can compare two readings of one host as texts.
-impl fmt::Display for HostReading {
+impl fmt::Display for HostClockReading {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:016x},{:014},{:014}", self.clock.0, self.boot_ms, self.raw_ms)
     }
@@ -42,21 +42,21 @@ impl fmt::Display for HostReading {
 pub struct PollOptions {
     /// Asks the voter to use this host's stored waiting times: to raise the age of its data by them, and to report
     /// how long a held lease has gone without renewal.
-    pub asks_marks: bool,
+    pub reads_wait_time: bool,
     /// Asks whether the server has granted no lease since it started. If no voter has, a lock counts their uptime
     /// towards its wait for new voters.
-    pub asks_if_unused: bool,
+    pub checks_server_unused: bool,
     /// Asks the voter to store for this host's later processes that the record version in the request's `high_water`
     /// has stayed unchanged for this long.
     pub unchanged: Option<Duration>,
     /// Asks a voter that stores another voter's name to take the name in the caller's configuration.
-    pub claim: Option<NameClaim>,
+    pub claim: Option<VoterRenameRequest>,
 }
 
 /// A request that a voter discard its data and take the voter name in the caller's configuration, once no client uses
 /// the stored name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NameClaim {
+pub struct VoterRenameRequest {
     /// The caller's TTL.
     pub ttl: Duration,
 }

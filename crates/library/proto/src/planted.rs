@@ -281,7 +281,7 @@ impl Mutation {
     /// all tests this way.
     #[cfg(any(test, feature = "planted-bugs"))]
     #[must_use]
-    pub fn or_named(self, name: Option<&str>) -> Self {
+    pub fn or_bug_named(self, name: Option<&str>) -> Self {
         let named = Bug::ALL.iter().map(|(bug, _)| *bug).find(|bug| name == Some(&format!("{bug:?}")));
         Self { bug: self.bug.or(named) }
     }

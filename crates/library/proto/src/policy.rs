@@ -14,7 +14,7 @@ pub enum LeasePolicy {
 impl LeasePolicy {
     /// Whether the candidate asks for grants without a poll, if its process knows the voters already.
     #[must_use]
-    pub const fn expects_free_name(self) -> bool {
+    pub const fn acquires_optimistically(self) -> bool {
         matches!(self, Self::Lock)
     }
 
@@ -35,13 +35,13 @@ impl LeasePolicy {
     /// Whether the candidate hands its waiting time on to later processes of its host. It reads the stored time from
     /// the voters, stores its own when it gives up, and ends only after those last requests.
     #[must_use]
-    pub const fn hands_on_waiting(self) -> bool {
+    pub const fn persists_wait_time(self) -> bool {
         matches!(self, Self::Lock)
     }
 
     /// Whether waiters queue, and request the lease in turn.
     #[must_use]
-    pub const fn takes_turns(self) -> bool {
+    pub const fn queues_waiters(self) -> bool {
         matches!(self, Self::Lock)
     }
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-pub use super::identity::{Ballot, Instance, Malformed, ServerLife};
+pub use super::identity::{Ballot, Instance, Malformed, ServerRunId};
 use super::list_version::ListVersion;
-use super::mark::{HostReading, PollOptions};
+use super::mark::{HostClockReading, PollOptions};
 pub use super::memory::Memory;
 use super::time::Moment;
 use super::timing::MAX_TTL;
@@ -20,7 +20,7 @@ pub const GROUPS: u16 = 4096;
 
 /// The hash bucket of an election's name. Every program that uses a voter must compute the same bucket.
 #[must_use]
-pub fn group_of(election: &str) -> u16 {
+pub fn hash_bucket_of(election: &str) -> u16 {
     // The 32-bit FNV-1a hash, XOR-folded to 12 bits.
     let hash = election
         .bytes()
@@ -110,7 +110,7 @@ pub struct Observation {
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
     /// The identity of the server process and its replication history.
-    pub run: ServerLife,
+    pub run: ServerRunId,
     /// How long a held lease has gone without renewal, as proven by a clock reading that the caller's host stored at
     /// the voter. Set only if the poll read or stored such readings.
     pub unchanged: Option<Duration>,
@@ -127,7 +127,7 @@ pub struct Observation {
 impl Observation {
     /// The observation of an election that has no record, and in whose hash bucket no election has ever had a holder.
     #[must_use]
-    pub fn without_record(memory: Memory, run: ServerLife) -> Self {
+    pub fn without_record(memory: Memory, run: ServerRunId) -> Self {
         let location = RecordLocation::Nowhere;
         Self {
             standing: memory.standing(location),
@@ -329,14 +329,14 @@ pub struct ClockReading {
 /// The highest version of the election's record that the caller has seen at a voter, sent with every request. A voter
 /// that shows a lower version was rolled back, and counts as having lost its data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HighWater {
+pub struct VersionHighWaterMark {
     /// The instance of the voter's data in which the version was seen.
     pub instance: Instance,
     /// The highest record version seen in `instance`.
     pub version: u64,
 }
 
-impl HighWater {
+impl VersionHighWaterMark {
     /// Whether a record with this version has been rolled back.
     #[must_use]
     pub fn is_above(self, instance: Instance, version: u64) -> bool {
@@ -351,10 +351,10 @@ pub struct VoterRequest {
     pub operation: Operation,
     /// The highest version of the election's record that the caller has seen at this voter. A voter with a lower
     /// version was rolled back, and counts as having lost its data.
-    pub high_water: Option<HighWater>,
+    pub high_water: Option<VersionHighWaterMark>,
     /// The caller's clocks, read after it saw `high_water`. Without this reading, the voter neither reads nor stores
     /// the host's waiting time.
-    pub sent: Option<HostReading>,
+    pub sent: Option<HostClockReading>,
     /// The version of the caller's lists of voters; `None`: the latest that its process knows.
     pub list: Option<ListVersion>,
 }

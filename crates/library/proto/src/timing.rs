@@ -22,10 +22,10 @@ const GRANULARITY: Duration = Duration::from_millis(2);
 /// The target time between a process's polls of one voter, over all elections in which it stands by. That makes 2000
 /// polls a second, a tenth of what a voter can answer. The time is shorter if an election would otherwise be polled
 /// less often than leaders renew.
-const STANDBY_POLLS_APART: Duration = Duration::from_micros(500);
+const STANDBY_POLL_SPACING: Duration = Duration::from_micros(500);
 /// The longest time between a standby's polls, in polling intervals. At the defaults it equals a fifth of the
 /// TTL.
-const MAX_STANDBY_INTERVAL: u128 = 4;
+const MAX_STANDBY_INTERVAL_FACTOR: u128 = 4;
 
 /// How long after sending a renewal a leader with this TTL may rely on the renewal. In protocol.md: D = L·(1
 /// − 2ρ) − 2 ms.
@@ -111,9 +111,9 @@ impl Timing {
 
     /// Adapts the standby polling interval to a process that takes part in the given number of elections.
     #[must_use]
-    pub fn of_many(self, elections: usize) -> Self {
+    pub fn for_election_count(self, elections: usize) -> Self {
         let interval = self.observe_interval.as_nanos().max(1);
-        let apart = STANDBY_POLLS_APART.saturating_mul(u32::try_from(elections).unwrap_or(u32::MAX));
+        let apart = STANDBY_POLL_SPACING.saturating_mul(u32::try_from(elections).unwrap_or(u32::MAX));
         let times = u32::try_from(apart.as_nanos().div_ceil(interval)).unwrap_or(u32::MAX).max(1);
         let standby_interval = self.observe_interval.saturating_mul(times).min(self.max_standby_interval());
         Self { standby_interval, ..self }
@@ -122,7 +122,7 @@ impl Timing {
     /// The longest time between a standby's polls: a multiple of `observe_interval` at which it still sees every renewal.
     pub(super) fn max_standby_interval(&self) -> Duration {
         let times = self.renew_interval.as_nanos() / self.observe_interval.as_nanos().max(1);
-        self.observe_interval * u32::try_from(times.clamp(1, MAX_STANDBY_INTERVAL)).unwrap_or(1)
+        self.observe_interval * u32::try_from(times.clamp(1, MAX_STANDBY_INTERVAL_FACTOR)).unwrap_or(1)
     }
 
     /// When a new leader first renews, and when any leader renews after a renewal that was brought forward.
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn standbys_of_many_elections_poll_less_often_but_not_less_than_leaders_renew() {
         let ttl = Duration::from_secs(10);
-        let interval = |elections| Timing::from_ttl(ttl).of_many(elections).standby_interval;
+        let interval = |elections| Timing::from_ttl(ttl).for_election_count(elections).standby_interval;
         assert_eq!([1, 1000, 1001].map(interval), [ttl / 20, ttl / 20, ttl / 10]);
         assert_eq!([4000, usize::MAX].map(interval), [ttl / 5, ttl / 5]);
     }
@@ -170,7 +170,7 @@ mod tests {
         let now = Moment::default();
         let first = |timing: Timing, ballot| timing.first_renewal(now, Ballot(ballot)).leader_elapsed(now);
         assert_eq!([0, 1, 2].map(|ballot| first(timing, ballot)), [timing.renew_interval; 3]);
-        let of_many = [0, 1, 2, 3].map(|ballot| first(timing.of_many(10_000), ballot).as_millis());
+        let of_many = [0, 1, 2, 3].map(|ballot| first(timing.for_election_count(10_000), ballot).as_millis());
         assert_eq!(of_many, [2000, 1500, 1000, 500]);
     }
 

@@ -69,14 +69,14 @@ pub enum ChangeObstacle {
     Silent,
     /// The voter's data belongs to other voters, to another change, to another voter's name or to another
     /// format.
-    Odd,
+    ConfigMismatch,
     /// The voter is the same server process as the given other voter.
     SameServer(VoterIndex),
     /// The voter is new or has lost its data, and no candidate has given it a bound on earlier terms yet.
     NoFloor,
     /// The voter started or lost its data too recently: it needs this much longer before it can grant the longest TTL
     /// in use.
-    Young(Duration),
+    DataTooRecent(Duration),
 }
 
 /// The state of one run of `quorate change-voters`.
@@ -87,9 +87,9 @@ pub struct VoterChange {
     step: ChangeStep,
     obstacles: Vec<Option<ChangeObstacle>>,
     /// The voters that have completed the current step.
-    passed: VoterSet,
+    completed_voters: VoterSet,
     /// What each voter showed when it passed a step.
-    shown: Vec<Option<Observation>>,
+    observed: Vec<Option<Observation>>,
 }
 
 impl VoterChange {
@@ -102,8 +102,8 @@ impl VoterChange {
             list: settings.voters,
             step: ChangeStep::Looking,
             obstacles: vec![Some(ChangeObstacle::Silent); voters],
-            passed: VoterSet::EMPTY,
-            shown: vec![None; voters],
+            completed_voters: VoterSet::EMPTY,
+            observed: vec![None; voters],
         }
     }
 
@@ -122,25 +122,31 @@ impl VoterChange {
 
     /// The voters that block the current step, each with its reason, as of the last round.
     pub fn obstacles(&self) -> impl Iterator<Item = (VoterIndex, ChangeObstacle)> {
-        self.needed().iter().filter_map(|voter| Some((voter, self.obstacles[voter]?)))
+        self.required_voters().iter().filter_map(|voter| Some((voter, self.obstacles[voter]?)))
     }
 
     /// An upper bound on the TTL of any lease that the former voters granted, as of the last round of requests.
     #[must_use]
     pub fn longest_ttl(&self) -> Duration {
         let ChangeSettings { ttl, max_ttl, planted, .. } = self.settings;
-        let counted = |told: Duration| match max_ttl {
-            Some(max_ttl) if told >= MAX_TTL || planted.has(Bug::MaxTtlCapsStoredTtl) => told.min(max_ttl),
-            _ => told,
+        let counted = |stored_ttl: Duration| match max_ttl {
+            Some(max_ttl) if stored_ttl >= MAX_TTL || planted.has(Bug::MaxTtlCapsStoredTtl) => {
+                stored_ttl.min(max_ttl)
+            }
+            _ => stored_ttl,
         };
-        self.shown.iter().flatten().map(|shown| counted(shown.memory.longest_ttl)).fold(ttl, Duration::max)
+        self.observed
+            .iter()
+            .flatten()
+            .map(|observed| counted(observed.memory.longest_ttl))
+            .fold(ttl, Duration::max)
     }
 
     /// The voters that store the maximum TTL, which an epoch reset assumes when other voters are unreadable.
     #[must_use]
-    pub fn assuming_voters(&self) -> VoterSet {
-        let assumes = |shown: Observation| shown.memory.longest_ttl >= MAX_TTL;
-        self.list.all().iter().filter(|&voter| self.shown[voter].is_some_and(assumes)).collect()
+    pub fn voters_assuming_max_ttl(&self) -> VoterSet {
+        let assumes = |observed: Observation| observed.memory.longest_ttl >= MAX_TTL;
+        self.list.all().iter().filter(|&voter| self.observed[voter].is_some_and(assumes)).collect()
     }
 
     /// Begins the change, or resumes an interrupted change. The call is safe at any time, but leaders step down
@@ -149,9 +155,9 @@ impl VoterChange {
         if self.step == ChangeStep::Looking {
             let version = self.list.version();
             match version.stage {
-                ListStage::Former => self.go_on(version.next(), ChangeStep::Claiming),
-                ListStage::Both => self.go_on(version, ChangeStep::Marking),
-                ListStage::Present => self.go_on(version, ChangeStep::Finishing),
+                ListStage::Former => self.enter_step(version.next(), ChangeStep::Claiming),
+                ListStage::Both => self.enter_step(version, ChangeStep::Marking),
+                ListStage::Present => self.enter_step(version, ChangeStep::Finishing),
             }
         }
     }
@@ -166,15 +172,15 @@ impl VoterChange {
         if let ChangeStep::Waiting { since, wait } = self.step
             && (now.observer_elapsed(since) >= wait || self.settings.planted.has(Bug::NoWaitForFormerLeases))
         {
-            self.go_on(self.list.version().next(), ChangeStep::Finishing);
+            self.enter_step(self.list.version().next(), ChangeStep::Finishing);
         }
         let asked = match self.step {
             ChangeStep::Waiting { .. } | ChangeStep::Done => VoterSet::EMPTY,
-            ChangeStep::Looking => self.needed(),
+            ChangeStep::Looking => self.required_voters(),
             ChangeStep::Claiming | ChangeStep::Marking | ChangeStep::Raising => {
-                self.needed().without(self.passed)
+                self.required_voters().without(self.completed_voters)
             }
-            ChangeStep::Finishing => self.living().without(self.passed),
+            ChangeStep::Finishing => self.live_voters().without(self.completed_voters),
         };
         let request = |voter: VoterIndex| {
             let operation = match self.step {
@@ -199,7 +205,7 @@ impl VoterChange {
         });
         if let Some(version) = later.max_by_key(|version| version.number) {
             let has_begun = self.step != ChangeStep::Looking;
-            self.go_on(version, ChangeStep::Looking);
+            self.enter_step(version, ChangeStep::Looking);
             // A higher version at which the former list decides means that another run has reverted the
             // change.
             if has_begun && version.stage != ListStage::Former {
@@ -208,15 +214,15 @@ impl VoterChange {
             return;
         }
         for (voter, response) in responses {
-            if let VoterResponse::Observed(shown) = response {
-                self.shown[*voter] = Some(*shown);
+            if let VoterResponse::Observed(observed) = response {
+                self.observed[*voter] = Some(*observed);
             }
         }
         for (voter, response) in responses {
             let obstacle = self.obstacle_of(*voter, response);
             self.obstacles[*voter] = obstacle;
             if obstacle.is_none() {
-                self.passed.insert(*voter);
+                self.completed_voters.insert(*voter);
             }
         }
         self.advance(now);
@@ -229,45 +235,49 @@ impl VoterChange {
             // In the last step, do not wait for the voter to get a term floor. Candidates without `formerVoters` give
             // it none while it still stores an earlier list of voters.
             VoterResponse::Observed(_) | VoterResponse::Amnesia if is_over => None,
-            VoterResponse::Observed(shown) => {
+            VoterResponse::Observed(observed) => {
                 let is_duplicate = |&other: &VoterIndex| {
                     other != voter
-                        && self.shown[other].is_some_and(|theirs| theirs.run.process == shown.run.process)
+                        && self.observed[other]
+                            .is_some_and(|theirs| theirs.run.process == observed.run.process)
                 };
-                let missing = shown.memory.missing_age(self.longest_ttl());
-                let minds_age =
+                let missing = observed.memory.missing_age(self.longest_ttl());
+                let needs_min_age =
                     self.list.version().stage == ListStage::Former && self.list.present().contains(voter);
-                if let Some(duplicate) = self.living().iter().find(is_duplicate) {
+                if let Some(duplicate) = self.live_voters().iter().find(is_duplicate) {
                     Some(ChangeObstacle::SameServer(duplicate))
-                } else if !shown.memory.has_floor && !planted.has(Bug::MarkedWithoutFloor) {
+                } else if !observed.memory.has_floor && !planted.has(Bug::MarkedWithoutFloor) {
                     Some(ChangeObstacle::NoFloor)
                 } else {
-                    (minds_age && !missing.is_zero()).then_some(ChangeObstacle::Young(missing))
+                    (needs_min_age && !missing.is_zero()).then_some(ChangeObstacle::DataTooRecent(missing))
                 }
             }
             VoterResponse::Joined => None,
             VoterResponse::Amnesia | VoterResponse::Refused(_) => Some(ChangeObstacle::NoFloor),
-            VoterResponse::Mismatch { .. } => Some(ChangeObstacle::Odd),
+            VoterResponse::Mismatch { .. } => Some(ChangeObstacle::ConfigMismatch),
             _ => Some(ChangeObstacle::Silent),
         }
     }
 
     fn advance(&mut self, now: Moment) {
         let version = self.list.version();
-        let meets = |wanted: ChangeObstacle| self.obstacles().any(|(_, obstacle)| obstacle == wanted);
-        let is_complete = self.needed().without(self.passed).is_empty()
-            || self.settings.planted.has(Bug::MajorityMarked) && self.list.is_quorum(self.passed);
+        let has_obstacle =
+            |expected: ChangeObstacle| self.obstacles().any(|(_, obstacle)| obstacle == expected);
+        let is_complete = self.required_voters().without(self.completed_voters).is_empty()
+            || self.settings.planted.has(Bug::MajorityMarked) && self.list.is_quorum(self.completed_voters);
         match self.step {
-            ChangeStep::Claiming if meets(ChangeObstacle::Odd) => {
+            ChangeStep::Claiming if has_obstacle(ChangeObstacle::ConfigMismatch) => {
                 let before = ListVersion { number: version.number - 1, stage: ListStage::Former };
                 (self.list, self.step) = (self.list.at(before), ChangeStep::Looking);
             }
             // A voter lost its data, and the terms that it has stored since have not been read. So go back to the
             // step that reads all voters' terms.
-            ChangeStep::Raising if meets(ChangeObstacle::NoFloor) => self.go_on(version, ChangeStep::Marking),
-            ChangeStep::Claiming if is_complete => self.go_on(version, ChangeStep::Marking),
+            ChangeStep::Raising if has_obstacle(ChangeObstacle::NoFloor) => {
+                self.enter_step(version, ChangeStep::Marking);
+            }
+            ChangeStep::Claiming if is_complete => self.enter_step(version, ChangeStep::Marking),
             ChangeStep::Marking if is_complete => {
-                (self.step, self.passed) = (ChangeStep::Raising, VoterSet::EMPTY);
+                (self.step, self.completed_voters) = (ChangeStep::Raising, VoterSet::EMPTY);
             }
             ChangeStep::Raising if is_complete => {
                 self.step = ChangeStep::Waiting { since: now, wait: observer_wait(self.longest_ttl()) };
@@ -277,28 +287,28 @@ impl VoterChange {
         }
     }
 
-    fn go_on(&mut self, version: ListVersion, step: ChangeStep) {
-        (self.list, self.step, self.passed) = (self.list.at(version), step, VoterSet::EMPTY);
+    fn enter_step(&mut self, version: ListVersion, step: ChangeStep) {
+        (self.list, self.step, self.completed_voters) = (self.list.at(version), step, VoterSet::EMPTY);
         self.obstacles.fill(Some(ChangeObstacle::Silent));
-        self.shown.fill(None);
+        self.observed.fill(None);
     }
 
-    fn living(&self) -> VoterSet {
+    fn live_voters(&self) -> VoterSet {
         self.list.all().without(self.settings.gone)
     }
 
     /// The voters that must complete the current step. Retired voters are excluded, because they may have
     /// been shut down.
-    fn needed(&self) -> VoterSet {
+    fn required_voters(&self) -> VoterSet {
         match self.step {
             ChangeStep::Claiming => [self.settings.first].into_iter().collect(),
             ChangeStep::Waiting { .. } | ChangeStep::Done => VoterSet::EMPTY,
-            _ => self.living().among(self.list.asked()),
+            _ => self.live_voters().intersection(self.list.active_voters()),
         }
     }
 
     fn instance(&self, voter: VoterIndex) -> Option<Instance> {
-        self.shown[voter].map(|shown| shown.memory.instance)
+        self.observed[voter].map(|observed| observed.memory.instance)
     }
 
     /// The term floor to give all voters: an upper bound on every term of the former list.
@@ -306,6 +316,6 @@ impl VoterChange {
         if self.settings.planted.has(Bug::FloorsNotRaised) {
             return 0;
         }
-        self.shown.iter().flatten().map(|shown| shown.memory.highest).max().unwrap_or_default()
+        self.observed.iter().flatten().map(|observed| observed.memory.highest).max().unwrap_or_default()
     }
 }

@@ -95,7 +95,7 @@ impl VoterList {
     /// The voters that get requests. New voters are included from the start of a change, and retired voters
     /// are excluded after it.
     #[must_use]
-    pub fn asked(self) -> VoterSet {
+    pub fn active_voters(self) -> VoterSet {
         if self.version.stage == ListStage::Present { self.present } else { self.all() }
     }
 
@@ -114,7 +114,7 @@ impl VoterList {
 
     /// Whether there is no quorum without these voters: they are a majority of a list of voters that currently counts.
     #[must_use]
-    pub fn blocks(self, voters: VoterSet) -> bool {
+    pub fn can_block_quorum(self, voters: VoterSet) -> bool {
         self.lists().into_iter().any(|list| self.is_majority(voters, list))
     }
 
@@ -125,14 +125,15 @@ impl VoterList {
         let [one, other] = self.lists();
         let first = self.majority(one);
         let second = self.majority(other);
-        first + second - one.among(other).len().min(first).min(second)
+        first + second - one.intersection(other).len().min(first).min(second)
     }
 
     /// How many arbitrary members of `voters` may fail while the rest still form a quorum. Returns `None` if
     /// `voters` is not a quorum.
     #[must_use]
-    pub fn spare(self, voters: VoterSet) -> Option<usize> {
-        let [one, other] = self.lists().map(|list| voters.among(list).len().checked_sub(self.majority(list)));
+    pub fn tolerated_failures(self, voters: VoterSet) -> Option<usize> {
+        let [one, other] =
+            self.lists().map(|list| voters.intersection(list).len().checked_sub(self.majority(list)));
         one.min(other)
     }
 
@@ -193,7 +194,7 @@ impl VoterList {
     }
 
     fn is_majority(self, voters: VoterSet, list: VoterSet) -> bool {
-        voters.among(list).len() >= self.majority(list)
+        voters.intersection(list).len() >= self.majority(list)
     }
 }
 
@@ -216,15 +217,18 @@ mod tests {
             let last = both.at(both.version().next());
             let quorums = |list: VoterList| (0..64).map(set).filter(move |&voters| list.is_quorum(voters));
             for (one, other) in [(first, both), (both, both), (both, last)] {
-                assert!(quorums(one).all(|ours| quorums(other).all(|theirs| !ours.among(theirs).is_empty())));
+                assert!(
+                    quorums(one)
+                        .all(|ours| quorums(other).all(|theirs| !ours.intersection(theirs).is_empty()))
+                );
             }
             for list in [first, both, last] {
                 assert_eq!(quorums(list).map(VoterSet::len).min(), Some(list.quorum_size()));
                 for voters in (0..64).map(set) {
-                    assert_eq!(list.blocks(voters), !list.is_quorum(list.all().without(voters)));
+                    assert_eq!(list.can_block_quorum(voters), !list.is_quorum(list.all().without(voters)));
                     let failed = (0..64).map(set).filter(|&failed| !list.is_quorum(voters.without(failed)));
                     assert_eq!(
-                        list.spare(voters),
+                        list.tolerated_failures(voters),
                         failed.map(VoterSet::len).min().and_then(|n| n.checked_sub(1))
                     );
                     assert!(list.is_quorum(voters.with(list.needed(voters, 0..6))));

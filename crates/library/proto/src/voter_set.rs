@@ -59,7 +59,7 @@ impl VoterSet {
 
     /// The intersection: the voters that are in both sets.
     #[must_use]
-    pub fn among(self, other: Self) -> Self {
+    pub fn intersection(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 

@@ -16,7 +16,7 @@ use super::time::Moment;
 /// How long the highest failover number (epoch) is remembered after the last witness has reported it. A Sentinel that
 /// has lost its state learns the epoch from the others within seconds; if they have all lost it, waiting longer does
 /// not help.
-const EPOCH_REMEMBERED: Duration = Duration::from_mins(1);
+const EPOCH_RETENTION: Duration = Duration::from_mins(1);
 
 /// A server that a witness reports as the primary, with the number of the failover that promoted it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,26 +80,26 @@ impl Witnesses {
     pub fn verdict<'a, Id: Eq>(
         &mut self,
         now: Moment,
-        answers: &'a [WitnessReport<Id>],
+        reports: &'a [WitnessReport<Id>],
     ) -> Option<&'a Primary<Id>> {
-        let newest = &answers.iter().max_by_key(|response| response.primary.epoch)?.primary;
-        let have_begun_anew = support(answers, newest) == self.count
-            || now.observer_elapsed(self.named) >= EPOCH_REMEMBERED
+        let newest = &reports.iter().max_by_key(|response| response.primary.epoch)?.primary;
+        let is_epoch_reset = count_agreeing(reports, newest) == self.count
+            || now.observer_elapsed(self.named) >= EPOCH_RETENTION
             || self.planted.has(Bug::ForgetsWitnessEpoch);
-        if have_begun_anew || newest.epoch >= self.highest_epoch {
+        if is_epoch_reset || newest.epoch >= self.highest_epoch {
             (self.highest_epoch, self.named) = (newest.epoch, now);
         }
-        let named = answers.iter().map(|response| &response.primary);
+        let named = reports.iter().map(|response| &response.primary);
         named
             .filter(|primary| primary.epoch == self.highest_epoch)
-            .find(|primary| support(answers, primary) >= self.needed())
+            .find(|primary| count_agreeing(reports, primary) >= self.needed())
     }
 }
 
 /// How many different witnesses name this primary.
-fn support<Id: Eq>(answers: &[WitnessReport<Id>], primary: &Primary<Id>) -> usize {
+fn count_agreeing<Id: Eq>(reports: &[WitnessReport<Id>], primary: &Primary<Id>) -> usize {
     let is_first = |&(index, response): &(usize, &WitnessReport<Id>)| {
-        answers[..index].iter().all(|earlier| earlier.witness != response.witness)
+        reports[..index].iter().all(|earlier| earlier.witness != response.witness)
     };
-    answers.iter().enumerate().filter(is_first).filter(|(_, response)| response.primary == *primary).count()
+    reports.iter().enumerate().filter(is_first).filter(|(_, response)| response.primary == *primary).count()
 }

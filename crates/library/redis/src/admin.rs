@@ -14,7 +14,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::redis::{REMOVE, SURVEY, Script, VoterConnection};
 use super::{Scope, Voter, format_1};
 
-pub use self::names::KeyedNames;
+pub use self::names::ScannedElections;
 use self::names::election_of;
 pub(crate) use self::survey::Owner;
 use self::survey::surveyed;
@@ -28,7 +28,7 @@ const HISTORY_BUCKETS: u8 = 64;
 
 /// How many of the server's other databases are searched for the key prefix. Any database beyond this number is
 /// assumed to use the prefix. A server has 16 databases by default.
-const DATABASES_READ: usize = 16;
+const MAX_DATABASES_SEARCHED: usize = 16;
 
 /// An operator's access to the data of one key prefix at one voter. [`Voter::admin`] creates it.
 #[derive(Clone, Copy)]
@@ -45,7 +45,7 @@ pub struct Listeners {
     pub own: u64,
     /// The server's other databases that may use the same key prefix, and so may account for further
     /// subscribers.
-    pub maybe_of: Vec<u32>,
+    pub other_databases: Vec<u32>,
 }
 
 /// The outcome of removing a key prefix's data from a voter.
@@ -65,10 +65,10 @@ impl Admin<'_> {
     ///
     /// Fails if a request fails. For a replica, the error is [`VoterErrorKind::Replica`].
     pub async fn survey(self, old: Option<&BTreeSet<String>>) -> Result<Survey, VoterError> {
-        let fields = self.records_in_memory().await?;
+        let fields = self.read_record_fields().await?;
         let is_complete = old.is_some() && fields.is_some();
         let fields = fields.unwrap_or_default();
-        let noted = format_1::noted_in_memory(&fields);
+        let noted = format_1::candidate_elections_in_hash(&fields);
         let elections: BTreeSet<&str> = noted
             .chain(old.into_iter().flatten().map(String::as_str))
             .chain([self.scope.election()])
@@ -141,7 +141,7 @@ impl Admin<'_> {
 
     /// Scans the server's keys for the names of elections. Stops early after `limit`, or if a page fails, as
     /// it does without permission for `SCAN`.
-    pub async fn keyed_names(self, limit: Duration) -> KeyedNames {
+    pub async fn scan_election_names(self, limit: Duration) -> ScannedElections {
         let mut elections = BTreeSet::new();
         let scanning = async {
             let mut cursor = "0".to_owned();
@@ -149,7 +149,7 @@ impl Admin<'_> {
                 // `[nr]` matches `notes` and `record`, and skips the lease keys, which may be far more
                 // numerous.
                 let page = self.voter.with_connection(self.timeout, async |connection| {
-                    connection.keys_below(self.scope.prefix(), "{*}:[nr]*", &cursor).await
+                    connection.scan_keys_with_prefix(self.scope.prefix(), "{*}:[nr]*", &cursor).await
                 });
                 let Ok((next, keys)) = page.await else { return false };
                 elections.extend(keys.iter().filter_map(|key| election_of(key)));
@@ -160,7 +160,7 @@ impl Admin<'_> {
             }
         };
         let is_complete = tokio::time::timeout(limit, scanning).await.unwrap_or(false);
-        KeyedNames { elections, is_complete }
+        ScannedElections { elections, is_complete }
     }
 
     /// Counts the connections that are subscribed to the releases of these elections. Each candidate
@@ -183,12 +183,12 @@ impl Admin<'_> {
             .await?;
         let others = if all == 0 { Vec::new() } else { self.other_databases().await };
         if others.is_empty() {
-            return Ok(Listeners { own: all, maybe_of: others });
+            return Ok(Listeners { own: all, other_databases: others });
         }
         let Ok(clients) =
             self.voter.with_connection(self.timeout, async |connection| connection.subscribers().await).await
         else {
-            return Ok(Listeners { own: 0, maybe_of: others });
+            return Ok(Listeners { own: 0, other_databases: others });
         };
         // Count subscribers by database, because `CLIENT LIST` does not show which channels a client has subscribed to.
         let count = |databases: &[u32]| {
@@ -198,7 +198,7 @@ impl Admin<'_> {
         };
         Ok(match count(&[self.voter.settings().endpoint.database]) {
             0 => Listeners::default(),
-            _ => Listeners { own: all.saturating_sub(count(&others)), maybe_of: others },
+            _ => Listeners { own: all.saturating_sub(count(&others)), other_databases: others },
         })
     }
 
@@ -216,7 +216,7 @@ impl Admin<'_> {
         {
             let mut settings = self.voter.settings().clone();
             settings.endpoint.database = database;
-            let is_clean = read < DATABASES_READ
+            let is_clean = read < MAX_DATABASES_SEARCHED
                 && Voter::new(settings)
                     .for_prefix(&self.voter.key_prefix)
                     .admin(self.scope, self.timeout)
@@ -242,7 +242,7 @@ impl Admin<'_> {
         let closed = self.run_admin(&REMOVE, &[], &[&[flag][..], &close].concat()).await?;
         let [_, run] = closed.as_slice() else { return removal(&closed) };
         let is_changed = !fingerprint.counts_writes
-            && self.records_in_memory().await?.unwrap_or_default() != fingerprint.fields
+            && self.read_record_fields().await?.unwrap_or_default() != fingerprint.fields
             || self.remove_elections(fingerprint).await? == Removal::Changed;
         let step = if is_changed { "open" } else { "finish" };
         let arguments = ["0", step, &fingerprint.memory, run];
@@ -284,7 +284,7 @@ impl Admin<'_> {
 
     /// Reads the election records from the hash with the voter's state, by field name; `None` if the user may
     /// not run `HSCAN`.
-    async fn records_in_memory(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
+    async fn read_record_fields(self) -> Result<Option<BTreeMap<String, String>>, VoterError> {
         let memory = self.scope.memory_key();
         let fields =
             match self.pages(async |connection, cursor| connection.fields(memory, cursor).await).await {

@@ -41,14 +41,14 @@ use super::redis::VoterConnection;
 use super::{ScopedRequest, lock, timeout};
 
 /// A command counts as slow if it takes longer than a round trip plus its timeout divided by this number.
-const SLOW_OF_TIMEOUT: u32 = 4;
+const SLOW_RESPONSE_TIMEOUT_DIVISOR: u32 = 4;
 /// The round-trip time below which a server counts as near. The value is about the time in which the server
 /// executes a batch of some tens of requests.
-const NEAR: Duration = Duration::from_millis(1);
+const LOW_LATENCY_ROUND_TRIP: Duration = Duration::from_millis(1);
 
 /// The maximum length of [`Queue::released`], which could otherwise grow forever under constant load. The value
 /// is larger than the number of releases that are requested while even the slowest command is in flight.
-const MAX_RELEASED: usize = 1 << 16;
+const MAX_RELEASED_BALLOTS: usize = 1 << 16;
 
 /// The script's response, and when it was read.
 type ScriptReply = Result<(String, Moment), VoterError>;
@@ -93,38 +93,44 @@ impl Future for PendingReply {
 }
 
 impl VoterConnection {
-    pub(super) fn send_request(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> PendingReply {
+    pub(super) fn send_request(self: &Arc<Self>, scoped: ScopedRequest, timeout: Duration) -> PendingReply {
         let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
-        let (reply, gathers) = {
+        let (reply, starts_batch) = {
             let mut state = queue.lock();
-            if let Operation::Release { ballot } = asked.request.operation
+            if let Operation::Release { ballot } = scoped.request.operation
                 && state.shared > 0
             {
-                if state.released.len() == MAX_RELEASED {
-                    state.released.drain(..MAX_RELEASED / 2);
+                if state.released.len() == MAX_RELEASED_BALLOTS {
+                    state.released.drain(..MAX_RELEASED_BALLOTS / 2);
                 }
                 state.released.push(ballot);
             }
-            let may_go = state.has_room();
+            let may_send = state.has_room();
             let is_only_one = state.in_flight == 0;
-            if may_go {
+            if may_send {
                 state.begin_sending();
             }
-            if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
+            if may_send && is_only_one && !matches!(scoped.request.operation, Operation::Observe { .. }) {
                 drop(state);
-                let unsent = Unsent(queue.clone());
+                let unsent = SendOrderGuard(queue.clone());
                 return PendingReply::Alone(Box::pin(
-                    InFlightPermit::new(&queue, &[]).take_one(asked, unsent),
+                    InFlightPermit::new(&queue, &[]).send_single(scoped, unsent),
                 ));
             }
             let (reply_to, reply) = oneshot::channel();
-            state.push(QueuedRequest { asked, timeout, reply_to, is_unbatched: false, late_ballot: None });
-            (reply, may_go)
+            state.push(QueuedRequest {
+                scoped,
+                timeout,
+                reply_to,
+                is_unbatched: false,
+                deferred_ballot: None,
+            });
+            (reply, may_send)
         };
-        if gathers {
+        if starts_batch {
             // Spawn after unlocking: a runtime that is shutting down drops the task at once, and the drop
             // takes the same lock.
-            task::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
+            task::spawn(InFlightPermit::new(&queue, &[]).collect_and_send(SendOrderGuard(queue.clone())));
         }
         PendingReply::Waiting(reply)
     }
@@ -134,17 +140,21 @@ impl VoterConnection {
     ///
     /// During a backlog the request may not have been sent yet. Then only a command that times out shows that
     /// the server is silent.
-    pub(super) fn wait_in_queue(&self, began: Moment, timeout: Duration) -> impl Fn() -> Option<Duration> {
+    pub(super) fn timeout_extension(
+        &self,
+        began: Moment,
+        timeout: Duration,
+    ) -> impl Fn() -> Option<Duration> {
         let queue = self.batches.0.get(Lane::of(timeout));
-        let delay_before = lock(queue).own_delay(began);
+        let delay_before = lock(queue).local_send_delay(began);
         move || {
             let queue = lock(queue);
             let now = clock::now().at;
-            let delay = queue.own_delay(now).saturating_sub(delay_before);
+            let delay = queue.local_send_delay(now).saturating_sub(delay_before);
             let owed = (timeout + delay).saturating_sub(now.leader_elapsed(began)).min(delay);
             let is_since = |moment: Option<Moment>| moment.is_some_and(|moment| began.is_before(moment));
             let is_undecided = is_since(queue.last_backlog) && !is_since(queue.timed_out);
-            let rest = queue.rest_since_answer(timeout).or(is_undecided.then_some(timeout / 2));
+            let rest = queue.timeout_left_since_response(timeout).or(is_undecided.then_some(timeout / 2));
             rest.or((!owed.is_zero()).then_some(owed))
         }
     }
@@ -152,7 +162,7 @@ impl VoterConnection {
 
 /// Polls `request` once, which hands its command to the connection. Then allows the next command to be sent,
 /// and awaits the response.
-async fn submit<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
+async fn submit<T>(request: impl Future<Output = T>, unsent: SendOrderGuard) -> T {
     let mut request = pin!(request);
     let first = poll_fn(|context| Poll::Ready(request.as_mut().poll(context))).await;
     drop(unsent);
@@ -173,7 +183,9 @@ fn flush(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     if !batch.is_empty() {
         state.begin_sending();
         drop(state);
-        runtime.spawn(task::own(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone()))));
+        runtime.spawn(task::bind_to_process(
+            InFlightPermit::new(queue, &batch).take(batch, SendOrderGuard(queue.clone())),
+        ));
     }
 }
 
@@ -187,9 +199,9 @@ struct InFlightPermit {
 }
 
 /// A guard that holds back later commands until this command has been handed to the connection.
-struct Unsent(QueueHandle);
+struct SendOrderGuard(QueueHandle);
 
-impl Drop for Unsent {
+impl Drop for SendOrderGuard {
     fn drop(&mut self) {
         let mut state = self.0.lock();
         state.end_sending();
@@ -202,15 +214,15 @@ impl InFlightPermit {
         Self { queue: queue.clone(), is_shared: is_shared(batch), refused: Vec::new() }
     }
 
-    async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> ScriptReply {
-        let responses = submit(self.queue.connection.request(slice::from_ref(&asked)), unsent).await?;
+    async fn send_single(self, scoped: ScopedRequest, unsent: SendOrderGuard) -> ScriptReply {
+        let responses = submit(self.queue.connection.request(slice::from_ref(&scoped)), unsent).await?;
         let received = clock::now().at;
         self.queue.lock().responded = Some(received);
         Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
     /// Yields so that every ready task can queue its request, and then sends the batch.
-    async fn gather(mut self, unsent: Unsent) {
+    async fn collect_and_send(mut self, unsent: SendOrderGuard) {
         tokio::task::yield_now().await;
         let batch = self.queue.lock().next();
         self.is_shared = is_shared(&batch);
@@ -219,34 +231,34 @@ impl InFlightPermit {
         }
     }
 
-    async fn take(mut self, batch: Vec<QueuedRequest>, unsent: Unsent) {
+    async fn take(mut self, batch: Vec<QueuedRequest>, unsent: SendOrderGuard) {
         // Use the batch's longest timeout. No caller waits longer, and a wait for a silent server must not
         // keep the connection alive.
         let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
-        let go_alone = batch.first().is_some_and(|waiting| waiting.is_unbatched);
-        let (asked, askers): (Vec<_>, Vec<_>) =
-            batch.into_iter().map(|waiting| (waiting.asked, (waiting.timeout, waiting.reply_to))).unzip();
+        let is_sent_unbatched = batch.first().is_some_and(|waiting| waiting.is_unbatched);
+        let (scoped, callers): (Vec<_>, Vec<_>) =
+            batch.into_iter().map(|waiting| (waiting.scoped, (waiting.timeout, waiting.reply_to))).unzip();
         let responses = {
             let request = async {
-                if !go_alone {
-                    return self.responses(&asked, limit).await;
+                if !is_sent_unbatched {
+                    return self.responses(&scoped, limit).await;
                 }
-                let each = asked.iter().map(|asked| self.responses(slice::from_ref(asked), limit));
+                let each = scoped.iter().map(|scoped| self.responses(slice::from_ref(scoped), limit));
                 // Bypass tokio's cooperative budget, so that the first poll hands all requests to the
                 // connection.
                 unconstrained(join_all(each)).await.into_iter().flatten().collect()
             };
             submit(request, unsent).await
         };
-        let lacks_right =
+        let is_permission_error =
             |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
         // Resend the requests one by one if a permission is missing. The server refuses the whole batch, even if
         // the permission concerns the keys of only one election.
-        let is_refused = self.is_shared && responses.iter().any(lacks_right);
-        for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
+        let is_refused = self.is_shared && responses.iter().any(is_permission_error);
+        for ((scoped, (timeout, reply_to)), reply) in scoped.into_iter().zip(callers).zip(responses) {
             if is_refused {
                 self.refused.push((
-                    QueuedRequest { asked, timeout, reply_to, is_unbatched: true, late_ballot: None },
+                    QueuedRequest { scoped, timeout, reply_to, is_unbatched: true, deferred_ballot: None },
                     reply,
                 ));
             } else {
@@ -256,13 +268,13 @@ impl InFlightPermit {
         }
     }
 
-    async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
+    async fn responses(&self, scoped: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
         let connection = &self.queue.connection;
         let sent = clock::now().at;
         // Extend the timeout while the server is answering earlier commands, because it responds in order.
-        let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
+        let timeout_extension = || self.queue.lock().timeout_left_since_response(limit);
         let responses =
-            timeout::within(sent, sent, limit, pin!(connection.request(asked)), wait_in_queue).await;
+            timeout::within(sent, sent, limit, pin!(connection.request(scoped)), timeout_extension).await;
         let received = clock::now().at;
         if responses.is_err() {
             self.queue.lock().timed_out = Some(received);
@@ -272,12 +284,14 @@ impl InFlightPermit {
                 let round_trip = connection.liveness.round_trip();
                 let mut state = self.queue.lock();
                 state.responded = Some(received);
-                state.is_slow = received.leader_elapsed(sent) > round_trip + limit / SLOW_OF_TIMEOUT;
-                state.is_busy_and_near = asked.len() > 1 && round_trip < NEAR && !state.is_slow;
+                state.is_slow =
+                    received.leader_elapsed(sent) > round_trip + limit / SLOW_RESPONSE_TIMEOUT_DIVISOR;
+                state.prefers_larger_batches =
+                    scoped.len() > 1 && round_trip < LOW_LATENCY_ROUND_TRIP && !state.is_slow;
                 drop(state);
                 responses.into_iter().map(|response| Ok((response, received))).collect()
             }
-            Err(error) => vec![Err(error); asked.len()],
+            Err(error) => vec![Err(error); scoped.len()],
         }
     }
 }
@@ -286,9 +300,9 @@ impl Drop for InFlightPermit {
     fn drop(&mut self) {
         let refused = std::mem::take(&mut self.refused);
         let mut state = self.queue.lock();
-        let (taken_back, again): (Vec<_>, Vec<_>) =
+        let (cancelled, again): (Vec<_>, Vec<_>) =
             refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released));
-        state.send_again(again.into_iter().map(|(waiting, _)| waiting));
+        state.requeue(again.into_iter().map(|(waiting, _)| waiting));
         if self.is_shared {
             state.shared -= 1;
             if state.shared == 0 {
@@ -297,7 +311,7 @@ impl Drop for InFlightPermit {
         }
         state.in_flight -= 1;
         flush(&self.queue, state);
-        for (waiting, reply) in taken_back {
+        for (waiting, reply) in cancelled {
             let _ = waiting.reply_to.send(reply);
         }
     }

@@ -9,42 +9,42 @@ use std::time::Duration;
 use quorate_proto::{Moment, Primary, TrustServers};
 
 use super::error::{Cause, VoterError, VoterErrorKind};
-use super::group::{Members, own_id};
+use super::group::{PrimaryLocator, own_id};
 use super::login::{Authenticator, PushHandler};
 use super::redis::VoterConnection;
 use super::settings::Address;
-use super::transport::Route;
+use super::transport::Dialer;
 use super::{VoterSettings, lock};
 
-pub(super) enum Kind {
+pub(super) enum ServerKind {
     Standalone,
     /// A primary whose address comes from these Sentinels or cluster nodes.
-    Named(Arc<Members>),
+    DiscoveredPrimary(Arc<PrimaryLocator>),
     /// A Sentinel, which is only asked for the primary's address.
     Sentinel,
     /// A cluster node, which is only asked for the primary's address.
     Node,
 }
 
-impl Kind {
+impl ServerKind {
     /// The `mode` that a server of this kind reports in `HELLO`.
     fn mode(&self) -> &'static str {
         match self {
             Self::Sentinel => "sentinel",
             Self::Node => "cluster",
-            Self::Named(members) if members.key_prefix.is_some() => "cluster",
-            Self::Named(_) | Self::Standalone => "standalone",
+            Self::DiscoveredPrimary(members) if members.key_prefix.is_some() => "cluster",
+            Self::DiscoveredPrimary(_) | Self::Standalone => "standalone",
         }
     }
 
-    pub(super) fn members(&self) -> Option<&Arc<Members>> {
-        if let Self::Named(members) = self { Some(members) } else { None }
+    pub(super) fn members(&self) -> Option<&Arc<PrimaryLocator>> {
+        if let Self::DiscoveredPrimary(members) = self { Some(members) } else { None }
     }
 }
 
 /// What the Sentinels or cluster nodes reported about a connection's server when the connection was opened.
 #[derive(Clone, Default)]
-pub(super) struct Naming {
+pub(super) struct PrimaryInfo {
     /// The primary that the Sentinels or cluster nodes have reported; `None` for a standalone server.
     pub(super) primary: Option<Primary<String>>,
     /// The primary's configuration epoch, which grows with each failover, as a majority of the Sentinels or
@@ -56,7 +56,7 @@ pub(super) struct Naming {
     pub(super) key_prefix: Option<Arc<str>>,
 }
 
-impl Naming {
+impl PrimaryInfo {
     /// Translates a key to its name on this server. In a cluster the key prefix is the hash tag, so that all
     /// its keys share a slot.
     pub(super) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
@@ -85,7 +85,7 @@ impl Naming {
 }
 
 /// The error for a standalone server at an address where a cluster node was expected.
-pub(super) fn no_node() -> VoterError {
+pub(super) fn not_a_cluster_node_error() -> VoterError {
     VoterError::new(VoterErrorKind::Cluster)
         .with_cause(Cause::Standalone)
         .with_problem("it is not a node of a cluster")
@@ -95,16 +95,16 @@ pub(super) fn no_node() -> VoterError {
 /// Opens connections to a voter: finds its server, logs in, and checks that the server is of the expected kind.
 pub(super) struct Connector {
     pub(super) settings: VoterSettings,
-    pub(super) kind: Kind,
+    pub(super) kind: ServerKind,
     /// Whether the voter is known to be a cluster. The connectors of all key prefixes share this flag.
     pub(super) is_cluster: Arc<AtomicBool>,
-    pub(super) route: Route,
+    pub(super) route: Dialer,
     pub(super) authenticator: Authenticator,
 }
 
 impl Connector {
-    pub(super) fn new(settings: VoterSettings, kind: Kind, is_cluster: Arc<AtomicBool>) -> Self {
-        Self { settings, kind, is_cluster, route: Route::default(), authenticator: Authenticator::default() }
+    pub(super) fn new(settings: VoterSettings, kind: ServerKind, is_cluster: Arc<AtomicBool>) -> Self {
+        Self { settings, kind, is_cluster, route: Dialer::default(), authenticator: Authenticator::default() }
     }
 
     /// When the server, or one of its Sentinels or cluster nodes, last responded to a step of connecting.
@@ -123,7 +123,7 @@ impl Connector {
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let Some(members) = self.kind.members() else {
             return self
-                .open(&self.settings.endpoint.address, Naming::default(), command_timeout, on_push)
+                .open(&self.settings.endpoint.address, PrimaryInfo::default(), command_timeout, on_push)
                 .await;
         };
         let named = members.find(timeout).await.inspect_err(|error| {
@@ -137,28 +137,31 @@ impl Connector {
         let primary = named.witness_report.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
-        let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
+        let naming =
+            PrimaryInfo { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
         // A node may list an outdated address for itself, so first try the address at which it responded.
         // `open` checks the node's ID.
-        if let Some(address) = named.asked_at.as_ref().filter(|address| **address != named.address)
+        if let Some(address) = named.queried_address.as_ref().filter(|address| **address != named.address)
             && let Ok(connection) = self.open(address, naming.clone(), command_timeout, on_push).await
         {
             return Ok(connection);
         }
-        let opened =
-            match (self.open(&named.address, naming.clone(), command_timeout, on_push).await, &named.by_ip) {
-                (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                    self.open(address, naming, command_timeout, on_push).await
-                }
-                (opened, _) => opened,
-            };
+        let opened = match (
+            self.open(&named.address, naming.clone(), command_timeout, on_push).await,
+            &named.ip_address,
+        ) {
+            (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
+                self.open(address, naming, command_timeout, on_push).await
+            }
+            (opened, _) => opened,
+        };
         opened.map_err(|error| error.and(&format!("at the primary, {}", named.address.server())))
     }
 
     async fn open(
         &self,
         address: &Address,
-        naming: Naming,
+        naming: PrimaryInfo,
         command_timeout: Duration,
         on_push: &PushHandler,
     ) -> Result<Arc<VoterConnection>, VoterError> {
@@ -168,10 +171,10 @@ impl Connector {
         let mode = connection.hello().await?;
         self.route.record_step();
         if mode != self.kind.mode() {
-            if matches!(self.kind, Kind::Standalone) && mode == "cluster" {
+            if matches!(self.kind, ServerKind::Standalone) && mode == "cluster" {
                 self.is_cluster.store(true, Ordering::Relaxed);
             }
-            return Err(self.other_mode(&mode));
+            return Err(self.wrong_mode_error(&mode));
         }
         if let Some(primary) = &naming.primary
             && mode == "cluster"
@@ -184,17 +187,17 @@ impl Connector {
             )
             .with_remedy(remedy));
         }
-        if matches!(self.kind, Kind::Standalone | Kind::Named(_)) {
+        if matches!(self.kind, ServerKind::Standalone | ServerKind::DiscoveredPrimary(_)) {
             connection.select(&self.settings.endpoint).await?;
             self.route.record_step();
-            connection.get_ready(naming).await?;
+            connection.prepare_for_voting(naming).await?;
         }
         let connection = Arc::new(connection);
         self.authenticator.keep_logged_in(&self.settings, &connection, password, command_timeout);
         Ok(connection)
     }
 
-    fn other_mode(&self, mode: &str) -> VoterError {
+    fn wrong_mode_error(&self, mode: &str) -> VoterError {
         let (what, remedy) = match mode {
             "sentinel" => (
                 "it is a Sentinel",
@@ -203,11 +206,11 @@ impl Connector {
             "cluster" => {
                 ("it is a node of a cluster", "name three nodes: redis+cluster://n1:6379,n2:6379,n3:6379")
             }
-            _ if matches!(self.kind, Kind::Sentinel) => (
+            _ if matches!(self.kind, ServerKind::Sentinel) => (
                 "it is not a Sentinel",
                 "name the Sentinels, whose usual port is 26379, or write redis:// for this server alone",
             ),
-            "standalone" => return no_node(),
+            "standalone" => return not_a_cluster_node_error(),
             _ => ("the response to HELLO has an unknown server mode", "connect to Redis or Valkey itself"),
         };
         VoterError::new(VoterErrorKind::Cluster).with_problem(what).with_remedy(remedy)
@@ -215,7 +218,7 @@ impl Connector {
 
     /// Checks that the witnesses (Sentinels or cluster nodes), if there are any, still name the connection's
     /// server as the primary.
-    pub(super) async fn witnessed(
+    pub(super) async fn confirm_primary(
         &self,
         connection: &VoterConnection,
         timeout: Duration,

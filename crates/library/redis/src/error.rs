@@ -26,10 +26,10 @@ pub struct VoterError {
     /// A specific remedy that replaces the kind's default remedy.
     remedy: Option<String>,
     /// The permission that the user lacks, in ACL syntax such as `+select`.
-    lacks: Option<String>,
+    missing_acl_rule: Option<String>,
     cause: Option<Cause>,
     /// Whether the server refuses `INFO` to scripts, for whichever cause.
-    is_info_hidden: bool,
+    is_info_denied: bool,
 }
 
 /// Specific causes that the code has to tell apart, and that [`VoterErrorKind`] does not distinguish.
@@ -38,7 +38,7 @@ pub(crate) enum Cause {
     /// The server does not know a command.
     DisabledCommand,
     /// The server's data has the expected list of voters, but was written for another voter in that list.
-    OtherName,
+    WrongVoterName,
     /// A node of a cluster was expected, and a standalone server responds.
     Standalone,
 }
@@ -178,7 +178,7 @@ impl VoterErrorKind {
 impl VoterError {
     /// Whether the error may affect only one election or lock, while other requests to the voter succeed.
     #[must_use]
-    pub fn may_concern_one_name(&self) -> bool {
+    pub fn may_affect_only_one_election(&self) -> bool {
         use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
         matches!(self.kind, NoPerm | Mismatch | Malformed | Other)
     }
@@ -213,9 +213,9 @@ impl VoterError {
             detail: detail.into(),
             problem: None,
             remedy: None,
-            lacks: None,
+            missing_acl_rule: None,
             cause: None,
-            is_info_hidden: false,
+            is_info_denied: false,
         }
     }
 

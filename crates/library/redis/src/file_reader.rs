@@ -11,7 +11,7 @@ use quorate_host::files::FileError;
 
 /// The timeout for reading a file. Shorter than the default timeout of voters, so that the last known
 /// password can still be used in time.
-const LIMIT: Duration = Duration::from_millis(100);
+const READ_TIMEOUT: Duration = Duration::from_millis(100);
 /// The most reads of one file at a time; several voters may share a file.
 const MAX_CONCURRENT_READS: usize = 16;
 
@@ -22,17 +22,17 @@ static IN_FLIGHT: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new(
 /// Reads a file on a thread of its own. An error is a message that begins with the path.
 pub(super) async fn read<T: Send + 'static>(
     file: &Path,
-    how: fn(&Path) -> Result<T, FileError>,
+    reader: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, String> {
     let hangs = || format!("{} cannot be read in time: check whether its file system hangs", file.display());
     let Some(in_flight) = begin(file) else { return Err(hangs()) };
     let path = file.to_owned();
     let reading = tokio::task::spawn_blocking(move || {
-        let read = how(&path);
+        let read = reader(&path);
         drop(in_flight);
         read
     });
-    match tokio::time::timeout(LIMIT, reading).await {
+    match tokio::time::timeout(READ_TIMEOUT, reading).await {
         Err(_) => Err(hangs()),
         Ok(Err(error)) => Err(error.to_string()),
         Ok(Ok(read)) => read.map_err(|error| format!("{} {error}", file.display())),

@@ -42,7 +42,7 @@ impl OldRecords {
 
 /// Lists the elections that may have a record in the old storage format 1, given the fields of the hash with the
 /// voter's state. While a format 1 record is in use, the hash has a record without a holder for that election.
-pub(super) fn noted_in_memory(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
+pub(super) fn candidate_elections_in_hash(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
     let without_holder = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
     without_holder.filter_map(|(field, _)| field.strip_prefix('='))
 }

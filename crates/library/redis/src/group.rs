@@ -24,8 +24,8 @@ use self::discovered::Discovered;
 pub use self::member::MemberInfo;
 pub(super) use self::member::own_id;
 use self::query::WitnessQuery;
-use super::connector::Kind;
-use super::connector::no_node;
+use super::connector::ServerKind;
+use super::connector::not_a_cluster_node_error;
 use super::error::{Cause, VoterError, VoterErrorKind};
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Voter, lock};
@@ -38,7 +38,7 @@ const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
 const MAX_OTHER_NODES: usize = 6;
 /// How long to wait for further cluster nodes after the first response. The fastest node may be cut off from
 /// its cluster, and outdated.
-const GRACE: Duration = Duration::from_millis(50);
+const NODE_RESPONSE_GRACE_PERIOD: Duration = Duration::from_millis(50);
 
 /// The responses of all Sentinels or cluster nodes of a voter, for display to operators.
 #[derive(Clone, Debug)]
@@ -47,7 +47,7 @@ pub struct GroupSurvey {
     /// URL's node.
     pub group: Group,
     /// The response of each configured Sentinel or node, followed by the responses of discovered Sentinels.
-    pub answers: Vec<(Address, Result<MemberInfo, VoterError>)>,
+    pub responses: Vec<(Address, Result<MemberInfo, VoterError>)>,
     /// The response that determines the primary, or the reason why no primary was found.
     pub verdict: Result<MemberInfo, VoterError>,
     /// The number of Sentinels or nodes, of which a majority must agree on the primary.
@@ -57,20 +57,20 @@ pub struct GroupSurvey {
     pub hidden: Option<VoterError>,
 }
 
-type Verdict = Result<Arc<MemberInfo>, VoterError>;
+type PrimaryResult = Result<Arc<MemberInfo>, VoterError>;
 
 /// The Sentinels or nodes of one voter, with their connections.
-pub(super) struct Members {
+pub(super) struct PrimaryLocator {
     pub(super) group: Group,
     /// The key prefix whose slot is looked up in the cluster; `None` for Sentinels.
     pub(super) key_prefix: Option<Arc<str>>,
     slot: u16,
     credentials: Credentials,
     configured: Vec<Voter>,
-    rule: Mutex<Rule>,
+    rule: Mutex<WitnessSource>,
     /// The result channel of the next query, which is not sent yet, and the longest timeout among its waiting
     /// callers.
-    next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
+    next: Mutex<Option<(watch::Receiver<Option<PrimaryResult>>, Duration)>>,
     /// Serializes queries: locked from the sending of a query until its result is known.
     turn: tokio::sync::Mutex<()>,
     /// The last accepted response of a cluster whose URL names fewer than three nodes. Kept for the addresses of
@@ -79,20 +79,20 @@ pub(super) struct Members {
 }
 
 /// Which servers confirm the primary: only the Sentinels or nodes in the URL, or discovered Sentinels as well.
-enum Rule {
+enum WitnessSource {
     Configured(Witnesses),
     Discovered(Box<Discovered>),
 }
 
 /// The response or error of one Sentinel or cluster node.
-struct Answer {
+struct MemberResponse {
     address: Address,
     /// The ID of a discovered Sentinel; `None` for a Sentinel or node that the URL names.
     peer: Option<String>,
     result: Result<MemberInfo, VoterError>,
 }
 
-impl Rule {
+impl WitnessSource {
     fn witnesses(&self) -> &Witnesses {
         match self {
             Self::Configured(witnesses) => witnesses,
@@ -101,15 +101,15 @@ impl Rule {
     }
 }
 
-impl Members {
+impl PrimaryLocator {
     /// Creates a handle for each Sentinel or cluster node, without connecting. `key_prefix` is `None` for Sentinels.
     pub(super) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
         let credentials =
             if key_prefix.is_some() { credentials.clone() } else { credentials.for_sentinels() };
         let rule = if group.discovers_sentinels() {
-            Rule::Discovered(Box::new(Discovered::new(&group)))
+            WitnessSource::Discovered(Box::new(Discovered::new(&group)))
         } else {
-            Rule::Configured(Witnesses::new(group.members.len(), Mutation::default()))
+            WitnessSource::Configured(Witnesses::new(group.members.len(), Mutation::default()))
         };
         let mut new = Self {
             rule: Mutex::new(rule),
@@ -127,7 +127,7 @@ impl Members {
     }
 
     fn member(&self, address: Address) -> Voter {
-        let kind = if self.key_prefix.is_some() { Kind::Node } else { Kind::Sentinel };
+        let kind = if self.key_prefix.is_some() { ServerKind::Node } else { ServerKind::Sentinel };
         let name = address.server();
         let credentials = self.credentials.clone();
         // `trustServers` is irrelevant here: it concerns the Lua scripts, and this connection only asks for the primary.
@@ -145,9 +145,11 @@ impl Members {
     }
 
     /// Returns when the host names of all configured Sentinels or nodes are resolved.
-    pub(super) async fn look_up(&self) {
-        join_all(self.configured.iter().map(|member| member.root.connector.route.look_up(member.address())))
-            .await;
+    pub(super) async fn pre_resolve(&self) {
+        join_all(
+            self.configured.iter().map(|member| member.root.connector.route.pre_resolve(member.address())),
+        )
+        .await;
     }
 
     /// When each configured Sentinel or node last responded to a step of connecting.
@@ -156,19 +158,23 @@ impl Members {
     }
 
     /// Asks the Sentinels or nodes for the current primary.
-    pub(super) async fn find(self: &Arc<Self>, timeout: Duration) -> Verdict {
+    pub(super) async fn find(self: &Arc<Self>, timeout: Duration) -> PrimaryResult {
         if self.group.has_witnesses() { self.query(timeout).await } else { self.query_any(timeout).await }
     }
 
     /// Why the Sentinels that the URL does not name cannot be queried. While this is `Some`, a single Sentinel
     /// determines the primary.
     pub(super) fn hidden(&self) -> Option<VoterError> {
-        if let Rule::Discovered(discovered) = &*lock(&self.rule) { discovered.hidden.clone() } else { None }
+        if let WitnessSource::Discovered(discovered) = &*lock(&self.rule) {
+            discovered.hidden.clone()
+        } else {
+            None
+        }
     }
 
     /// Asks the Sentinels or cluster nodes for the primary. Concurrent callers share a query, which is always
     /// sent after their calls began.
-    async fn query(self: &Arc<Self>, timeout: Duration) -> Verdict {
+    async fn query(self: &Arc<Self>, timeout: Duration) -> PrimaryResult {
         let mut verdict = {
             let mut next = lock(&self.next);
             // Discard a query whose sender is gone: its task was dropped with its tokio runtime, and will never
@@ -188,7 +194,7 @@ impl Members {
 
     /// Queries all Sentinels or nodes, and publishes the result as soon as a majority agrees. Later responses
     /// may still raise the highest known configuration epoch (failover counter).
-    async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
+    async fn query_all(self: Arc<Self>, verdict: watch::Sender<Option<PrimaryResult>>) {
         tokio::task::yield_now().await;
         let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
@@ -204,14 +210,14 @@ impl Members {
             }
         }
         if verdict.borrow().is_none() {
-            verdict.send_replace(Some(Err(self.failure(&query.answers))));
-            self.reconnect_to_short_list(timeout);
+            verdict.send_replace(Some(Err(self.failure(&query.responses))));
+            self.reconnect_to_seed_sentinels(timeout);
         }
     }
 
     /// Reconnects to the configured Sentinels if the URL names fewer than three. A load-balanced address may
     /// have led to a partitioned Sentinel, and may reach another Sentinel next time.
-    fn reconnect_to_short_list(&self, timeout: Duration) {
+    fn reconnect_to_seed_sentinels(&self, timeout: Duration) {
         if !self.group.discovers_sentinels() {
             return;
         }
@@ -224,34 +230,34 @@ impl Members {
 
     /// Finds the primary of a cluster whose URL names fewer than three nodes. The response with the highest
     /// configuration epoch wins. If that response is outdated, the named node replies `MOVED`.
-    async fn query_any(&self, timeout: Duration) -> Verdict {
+    async fn query_any(&self, timeout: Duration) -> PrimaryResult {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));
         let limit = timeout * 4 / 5;
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         let members = self.configured.iter().cloned().chain(others);
-        let mut asking: FuturesUnordered<_> =
+        let mut queries: FuturesUnordered<_> =
             members.map(|member| self.send_request(member, None, limit)).collect();
-        while self.newest_of_cluster(&answers, last.as_deref()).is_none()
-            && let Some(response) = asking.next().await
+        while self.newest_of_cluster(&responses, last.as_deref()).is_none()
+            && let Some(response) = queries.next().await
         {
-            answers.push(response);
+            responses.push(response);
         }
-        let rest = asking.for_each(|response| {
-            answers.push(response);
+        let rest = queries.for_each(|response| {
+            responses.push(response);
             std::future::ready(())
         });
-        let _ = tokio::time::timeout(GRACE.min(timeout / 5), rest).await;
-        let is_standalone = |Answer { address, result, .. }: &Answer| {
+        let _ = tokio::time::timeout(NODE_RESPONSE_GRACE_PERIOD.min(timeout / 5), rest).await;
+        let is_standalone = |MemberResponse { address, result, .. }: &MemberResponse| {
             self.is_configured(address)
                 && result.as_ref().is_err_and(|error| error.has_cause(Cause::Standalone))
         };
-        if answers.iter().filter(|response| is_standalone(response)).count() >= self.configured.len() {
-            return Err(no_node());
+        if responses.iter().filter(|response| is_standalone(response)).count() >= self.configured.len() {
+            return Err(not_a_cluster_node_error());
         }
         let named =
-            self.newest_of_cluster(&answers, last.as_deref()).ok_or_else(|| self.failure(&answers))?;
+            self.newest_of_cluster(&responses, last.as_deref()).ok_or_else(|| self.failure(&responses))?;
         Ok(Arc::clone(lock(&self.last).insert(Arc::new(named.clone()))))
     }
 
@@ -260,13 +266,13 @@ impl Members {
     /// configured node responds, the previous result serves for that comparison.
     fn newest_of_cluster<'a>(
         &self,
-        answers: &'a [Answer],
+        responses: &'a [MemberResponse],
         last: Option<&MemberInfo>,
     ) -> Option<&'a MemberInfo> {
         let ours =
-            newest(answers.iter().filter(|response| self.is_configured(&response.address))).or(last)?;
+            newest(responses.iter().filter(|response| self.is_configured(&response.address))).or(last)?;
         let is_ours = |id: &String| *id == ours.witness_report.witness || ours.ids.contains(id);
-        newest(answers.iter().filter(|Answer { address, result, .. }| {
+        newest(responses.iter().filter(|MemberResponse { address, result, .. }| {
             self.is_configured(address)
                 || result.as_ref().is_ok_and(|response| response.ids.iter().any(is_ours))
         }))
@@ -278,40 +284,45 @@ impl Members {
 
     /// Asks one Sentinel or node for the primary. The future is boxed because it is recursive: connecting to a
     /// voter sends this query, and the query opens a connection itself.
-    fn send_request(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
+    fn send_request(
+        &self,
+        member: Voter,
+        peer: Option<String>,
+        timeout: Duration,
+    ) -> BoxFuture<'_, MemberResponse> {
         Box::pin(async move {
             let mut result = member::send_request(&member, &self.group, self.slot, timeout).await;
             // Reject a response with an unexpected Sentinel ID. A dead Sentinel's address may now belong to
             // another deployment, whose configuration epochs are unrelated.
             if result
                 .as_ref()
-                .is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.witness_report.witness))
+                .is_ok_and(|reported| peer.as_ref().is_some_and(|id| *id != reported.witness_report.witness))
             {
                 result = Err(VoterError::new(VoterErrorKind::Witnesses)
                     .with_problem("another Sentinel responds there than the one that was listed")
                     .with_remedy("let each Sentinel announce an address that leads to it alone"));
             }
-            Answer { address: member.address().clone(), peer, result }
+            MemberResponse { address: member.address().clone(), peer, result }
         })
     }
 
     /// Builds the error for responses that do not agree on a primary.
-    fn failure(&self, answers: &[Answer]) -> VoterError {
-        let mut answers: Vec<(String, _)> =
-            answers.iter().map(|response| (response.address.server(), &response.result)).collect();
-        answers.sort_by(|(one, _), (other, _)| one.cmp(other));
-        answers.dedup_by(|(one, _), (other, _)| one == other);
+    fn failure(&self, responses: &[MemberResponse]) -> VoterError {
+        let mut responses: Vec<(String, _)> =
+            responses.iter().map(|response| (response.address.server(), &response.result)).collect();
+        responses.sort_by(|(one, _), (other, _)| one.cmp(other));
+        responses.dedup_by(|(one, _), (other, _)| one == other);
         let errors: Vec<&VoterError> =
-            answers.iter().filter_map(|(_, response)| response.as_ref().err()).collect();
+            responses.iter().filter_map(|(_, response)| response.as_ref().err()).collect();
         if let Some(first) = errors.first()
-            && errors.len() == answers.len()
+            && errors.len() == responses.len()
             && errors.iter().all(|error| error.kind == first.kind)
         {
             let members = if self.key_prefix.is_some() { "nodes" } else { "Sentinels" };
             return (*first).clone().and(&format!("at all {members}"));
         }
         let highest = lock(&self.rule).witnesses().highest_epoch();
-        let said = answers.iter().map(|(member, response)| match response {
+        let reported = responses.iter().map(|(member, response)| match response {
             Ok(MemberInfo { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
                 format!(
                     "{member} names {} of epoch {}, but epoch {highest} was seen",
@@ -322,11 +333,12 @@ impl Members {
             Ok(response) => format!("{member} names {}", response.address.server()),
             Err(error) => format!("{member}: {}", error.advice().0),
         });
-        let failure = VoterError::with(VoterErrorKind::Witnesses, said.collect::<Vec<_>>().join("; "));
-        if errors.len() * 2 < answers.len() {
+        let failure = VoterError::with(VoterErrorKind::Witnesses, reported.collect::<Vec<_>>().join("; "));
+        if errors.len() * 2 < responses.len() {
             return failure;
         }
-        let problem = format!("{} of its {} Sentinels or nodes give no answer", errors.len(), answers.len());
+        let problem =
+            format!("{} of its {} Sentinels or nodes give no answer", errors.len(), responses.len());
         let remedy = match &self.group.primary_name {
             Some(name) if self.group.discovers_sentinels() => format!(
                 "start them, or check the network between; if they are gone for good, run `SENTINEL RESET {name}` at each \
@@ -339,32 +351,32 @@ impl Members {
 
     /// Asks every Sentinel or node for the primary, and waits for all responses, even after a majority has agreed.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
-        let (answers, named) = if self.group.has_witnesses() {
+        let (responses, named) = if self.group.has_witnesses() {
             let mut query = WitnessQuery::send(self, timeout);
             while query.advance().await {}
             let named = query.named().cloned();
             (query.into_distinct_responses(), named)
         } else {
-            let asking =
+            let queries =
                 self.configured.iter().map(|member| self.send_request(member.clone(), None, timeout));
-            let answers = join_all(asking).await;
-            let named = newest(&answers).cloned();
-            (answers, named)
+            let responses = join_all(queries).await;
+            let named = newest(&responses).cloned();
+            (responses, named)
         };
         let witnesses = lock(&self.rule).witnesses().count();
         GroupSurvey {
             group: self.group.clone(),
-            verdict: named.ok_or_else(|| self.failure(&answers)),
-            answers: answers.into_iter().map(|response| (response.address, response.result)).collect(),
+            verdict: named.ok_or_else(|| self.failure(&responses)),
+            responses: responses.into_iter().map(|response| (response.address, response.result)).collect(),
             witnesses,
             hidden: self.hidden(),
         }
     }
 }
 
-fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a MemberInfo> {
-    answers
+fn newest<'a>(responses: impl IntoIterator<Item = &'a MemberResponse>) -> Option<&'a MemberInfo> {
+    responses
         .into_iter()
         .filter_map(|response| response.result.as_ref().ok())
-        .max_by_key(|response| (response.witness_report.primary.epoch, !response.names_itself()))
+        .max_by_key(|response| (response.witness_report.primary.epoch, !response.is_from_primary()))
 }

@@ -5,9 +5,9 @@ use super::scope::Scope;
 
 /// The message that tells the candidates of all elections of the key prefix to reread the notes (auxiliary texts
 /// at the voters).
-const FOR_ALL: &str = "notes";
+const BROADCAST_MESSAGE: &str = "notes";
 /// The start of a change notification that concerns only one election or set. The name of that election or set follows.
-const BEFORE_TOPIC: &str = "notes ";
+const TOPIC_MESSAGE_PREFIX: &str = "notes ";
 
 /// Which candidates are notified that notes (auxiliary texts at the voters) have changed. Each recipient costs
 /// the voter CPU time, whether or not the change concerns it.
@@ -22,7 +22,7 @@ pub enum Audience {
 
 /// A Pub/Sub message and its channel. The message asks candidates to reread the notes (auxiliary texts at the voters).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Hint {
+pub struct ChangeNotification {
     pub(super) channel: String,
     pub(super) message: String,
 }
@@ -31,17 +31,18 @@ impl Scope {
     /// Builds a change notification for the listeners of [`Self::for_prefix`]. The topic is an election or a
     /// set; `None` concerns all elections.
     #[must_use]
-    pub fn hint(&self, topic: Option<&str>, audience: Audience) -> Hint {
+    pub fn change_notification(&self, topic: Option<&str>, audience: Audience) -> ChangeNotification {
         let election = if audience == Audience::Election { topic.unwrap_or_default() } else { "" };
-        let message = topic.map_or_else(|| FOR_ALL.to_owned(), |topic| format!("{BEFORE_TOPIC}{topic}"));
-        Hint { channel: self.key(election, "hint"), message }
+        let message = topic
+            .map_or_else(|| BROADCAST_MESSAGE.to_owned(), |topic| format!("{TOPIC_MESSAGE_PREFIX}{topic}"));
+        ChangeNotification { channel: self.key(election, "hint"), message }
     }
 }
 
 /// Parses a change notification that names an election or set (its topic). Returns the channel of the key
 /// prefix, whose listeners must get the notification, and the topic.
 pub(super) fn parse<'a>(channel: &str, message: &'a str) -> Option<(String, &'a str)> {
-    let topic = message.strip_prefix(BEFORE_TOPIC)?;
+    let topic = message.strip_prefix(TOPIC_MESSAGE_PREFIX)?;
     let (prefix, _) = channel.split_once('{')?;
     Some((format!("{prefix}{{}}:hint"), topic))
 }
@@ -56,10 +57,14 @@ mod tests {
         let listened = scope.for_prefix().notification_channel().to_owned();
         for topic in ["orders", "notes", "a {b} c", "{}", "é"] {
             for audience in [Audience::Prefix, Audience::Election] {
-                let Hint { channel, message } = scope.hint(Some(topic), audience);
+                let ChangeNotification { channel, message } =
+                    scope.change_notification(Some(topic), audience);
                 assert_eq!(parse(&channel, &message), Some((listened.clone(), topic)));
             }
         }
-        assert_eq!(scope.hint(None, Audience::Election), Hint { channel: listened, message: "notes".into() });
+        assert_eq!(
+            scope.change_notification(None, Audience::Election),
+            ChangeNotification { channel: listened, message: "notes".into() }
+        );
     }
 }

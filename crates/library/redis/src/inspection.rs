@@ -15,7 +15,7 @@ use futures_util::future;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, TrustServers};
 
-use super::connector::Kind;
+use super::connector::ServerKind;
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{PROBE, VoterConnection};
 use super::{Address, CertificateValidity, Endpoint, Group, Scope, Voter, products};
@@ -24,7 +24,7 @@ pub use self::backends::Backend;
 
 /// How long an inspection runs before the diagnosis of its address starts in parallel. A silent server then
 /// costs one timeout, not two.
-const HEAD_START: Duration = Duration::from_secs(1);
+const DIAGNOSIS_DELAY: Duration = Duration::from_secs(1);
 
 /// What [`Voter::inspect`] has found out about a server and the user's permissions.
 #[derive(Clone, Debug)]
@@ -57,21 +57,21 @@ pub struct Inspection {
 
 /// The permissions for cleaning up the records of unused elections. They are optional, because Quorate
 /// 0.1.0-pre1 did not need them.
-const CLEANUP_RIGHTS: [&str; 2] = ["+hdel", "+hscan"];
+const CLEANUP_PERMISSIONS: [&str; 2] = ["+hdel", "+hscan"];
 /// The permission to publish release notifications. The scripts also work without it.
-const NOTIFY_RIGHT: &str = "+publish";
+const PUBLISH_PERMISSION: &str = "+publish";
 
 impl Inspection {
     /// The missing rights without which the voter does not vote.
     #[must_use]
-    pub fn lacking_to_vote(&self) -> Vec<&str> {
-        self.lacking.iter().map(String::as_str).filter(|right| *right != NOTIFY_RIGHT).collect()
+    pub fn missing_voting_permissions(&self) -> Vec<&str> {
+        self.lacking.iter().map(String::as_str).filter(|right| *right != PUBLISH_PERMISSION).collect()
     }
 
     /// Whether the user may notify others of a release.
     #[must_use]
     pub fn may_notify(&self) -> bool {
-        !self.lacking.iter().any(|right| right == NOTIFY_RIGHT)
+        !self.lacking.iter().any(|right| right == PUBLISH_PERMISSION)
     }
 }
 
@@ -85,15 +85,15 @@ pub(super) struct Inspector<'a> {
 impl Inspector<'_> {
     pub(super) async fn inspect(&self) -> Result<Inspection, VoterError> {
         let mut inspecting = pin!(self.inspect_connection());
-        let probing = diagnosis::peer(self.voter.address(), self.timeout.saturating_sub(HEAD_START));
-        let (inspection, peer) = match tokio::time::timeout(HEAD_START, &mut inspecting).await {
-            Ok(Err(error)) if diagnosis::is_vague(&error) => (Err(error), Some(probing.await)),
+        let probing = diagnosis::peer(self.voter.address(), self.timeout.saturating_sub(DIAGNOSIS_DELAY));
+        let (inspection, peer) = match tokio::time::timeout(DIAGNOSIS_DELAY, &mut inspecting).await {
+            Ok(Err(error)) if diagnosis::needs_diagnosis(&error) => (Err(error), Some(probing.await)),
             Ok(inspection) => (inspection, None),
             Err(_) => future::join(inspecting, async { Some(probing.await) }).await,
         };
         match (inspection, peer) {
-            (Err(error), Some(peer)) if diagnosis::is_vague(&error) => {
-                Err(diagnosis::explained(error, self.voter.address(), peer))
+            (Err(error), Some(peer)) if diagnosis::needs_diagnosis(&error) => {
+                Err(diagnosis::with_diagnosis(error, self.voter.address(), peer))
             }
             (Err(error), _) if error.kind == VoterErrorKind::Cluster => {
                 Err(self.with_url_of_sentinels(error).await)
@@ -108,17 +108,17 @@ impl Inspector<'_> {
             .with_connection(self.timeout, async |connection| {
                 let connect = clock::now().at.leader_elapsed(begun);
                 let mut lacking = Vec::new();
-                let asked = clock::now();
+                let sent = clock::now();
                 let facts = facts(connection, &mut lacking).await?;
-                let clock_offset_us = offset_us(&facts, asked, clock::now().at);
-                let mut failing = rights(connection, self.scope, &mut lacking).await?;
-                let may_clean_up = !lacking.iter().any(|right| CLEANUP_RIGHTS.contains(&right.as_str()));
-                lacking.retain(|right| !CLEANUP_RIGHTS.contains(&right.as_str()));
+                let clock_offset_us = offset_us(&facts, sent, clock::now().at);
+                let mut failing = probe_permissions(connection, self.scope, &mut lacking).await?;
+                let may_clean_up = !lacking.iter().any(|right| CLEANUP_PERMISSIONS.contains(&right.as_str()));
+                lacking.retain(|right| !CLEANUP_PERMISSIONS.contains(&right.as_str()));
                 let channels = [self.scope.notification_channel().to_owned()];
                 let listeners = connection.listeners(&channels).await.ok();
                 let backlog_ttl = connection.backlog_ttl().await;
-                let deaf = connection.subscribe(&channels).await.err();
-                if deaf.is_none() {
+                let subscribe_error = connection.subscribe(&channels).await.err();
+                if subscribe_error.is_none() {
                     match connection.unsubscribe(&channels).await {
                         Err(error) if error.is_disabled_command() => {
                             failing.push(("UNSUBSCRIBE".to_owned(), error));
@@ -134,7 +134,7 @@ impl Inspector<'_> {
                     may_clean_up,
                     failing,
                     backlog_ttl,
-                    subscription_error: deaf,
+                    subscription_error: subscribe_error,
                     listeners,
                     server_certificate: self.voter.shared().connector.route.certificate(),
                     client_certificate: CertificateValidity::of_client(self.voter.address().tls()).await,
@@ -152,11 +152,12 @@ impl Inspector<'_> {
         let Some(itself) = Group::from_cluster_address(self.voter.address()) else {
             return error;
         };
-        let sentinel = Voter::with_kind(self.voter.settings().clone(), Kind::Sentinel);
-        let asking = sentinel.with_connection(self.timeout, async |connection| connection.watched().await);
-        let Ok(Some(watched)) = asking.await else { return error };
-        let mut group = Group { primary_name: Some(watched.name), ..itself };
-        group.members.extend(watched.other_sentinels);
+        let sentinel = Voter::with_kind(self.voter.settings().clone(), ServerKind::Sentinel);
+        let queries =
+            sentinel.with_connection(self.timeout, async |connection| connection.monitored_primary().await);
+        let Ok(Some(monitored_primary)) = queries.await else { return error };
+        let mut group = Group { primary_name: Some(monitored_primary.name), ..itself };
+        group.members.extend(monitored_primary.other_sentinels);
         let url =
             Endpoint { address: Address::Group(Box::new(group)), ..self.voter.settings().endpoint.clone() }
                 .to_string();
@@ -164,7 +165,7 @@ impl Inspector<'_> {
         if Endpoint::parse(&url).is_err() {
             return error;
         }
-        let choice = if watched.has_more {
+        let choice = if monitored_primary.has_more {
             " (`SENTINEL MASTERS` lists the other primaries that it watches)"
         } else {
             ""
@@ -186,7 +187,7 @@ async fn facts(
             lacking.push("+info".to_owned());
             String::new()
         }
-        // `rights` reports a disabled `INFO` later.
+        // `probe_permissions` reports a disabled `INFO` later.
         Err(error) if error.is_disabled_command() => String::new(),
         Err(error) => return Err(error),
     };
@@ -199,14 +200,14 @@ fn fields(info: &str) -> BTreeMap<String, String> {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-fn offset_us(facts: &BTreeMap<String, String>, asked: Now, responded: Moment) -> Option<i64> {
+fn offset_us(facts: &BTreeMap<String, String>, sent: Now, responded: Moment) -> Option<i64> {
     let theirs_us: i64 = facts.get("server_time_usec")?.parse().ok()?;
-    let half_us = i64::try_from(responded.leader_elapsed(asked.at).as_micros() / 2).ok()?;
-    theirs_us.checked_sub(i64::try_from(asked.wall_us).ok()?.checked_add(half_us)?)
+    let half_us = i64::try_from(responded.leader_elapsed(sent.at).as_micros() / 2).ok()?;
+    theirs_us.checked_sub(i64::try_from(sent.wall_us).ok()?.checked_add(half_us)?)
 }
 
 /// Adds missing rights to `lacking`, and returns commands that fail for other reasons.
-async fn rights(
+async fn probe_permissions(
     connection: &VoterConnection,
     scope: &Scope,
     lacking: &mut Vec<String>,
@@ -227,8 +228,8 @@ async fn rights(
         match Denial::of(error) {
             Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
             // Ignore a denial for the probe's scratch key or channel: elections do not use them.
-            Some(Denial::Place) if place == "beside" => {}
-            Some(Denial::Place) => lacking.push(all_keys.clone()),
+            Some(Denial::KeyOrChannel) if place == "beside" => {}
+            Some(Denial::KeyOrChannel) => lacking.push(all_keys.clone()),
             None => {
                 let (code, message) = error.split_once(' ').unwrap_or((error, ""));
                 let error = products::classify_script_error(code, message);
@@ -248,8 +249,7 @@ async fn rights(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Denial {
     Command,
-    /// Access to a key or a channel is denied.
-    Place,
+    KeyOrChannel,
 }
 
 impl Denial {
@@ -264,7 +264,7 @@ impl Denial {
             || has("can't publish to the channel")
             || has("No permissions to access a channel")
         {
-            Some(Self::Place)
+            Some(Self::KeyOrChannel)
         } else {
             None
         }

@@ -49,11 +49,11 @@ use self::request::ScopedRequest;
 use self::shared_connection::ConnectedVoter;
 
 pub use self::admin::{
-    Admin, Fingerprint, KeyedNames, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord,
+    Admin, Fingerprint, Listeners, Removal, ScannedElections, Survey, SurveyedKey, SurveyedRecord,
 };
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberInfo};
-pub use self::hint::{Audience, Hint};
+pub use self::hint::{Audience, ChangeNotification};
 pub use self::inspection::{Backend, Inspection};
 pub use self::lanes::Lane;
 pub use self::naming::{
@@ -61,12 +61,12 @@ pub use self::naming::{
     object_name, slot_name, without_slot,
 };
 pub use self::notes::{
-    ELECTION_GROUPS, MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note,
-    NotesAbout, NotesKey, Retention, Selection,
+    ELECTION_GROUPS, MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesKey,
+    NotesScope, Retention, Selection,
 };
-pub use self::queue::{QueuePlace, QueueVisit, Ticket};
+pub use self::queue::{QueueOperation, QueuePosition, Ticket};
 pub use self::redis::operations_script;
-pub use self::reply::{Details, Reply};
+pub use self::reply::{Reply, ReplyDetails};
 pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};
 pub use self::settings::{

@@ -9,8 +9,8 @@ use quorate_host::task;
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{Login, VoterConnection};
 use super::secret::Secret;
-use super::settings::{Address, PasswordSource, Passwords, secret_in};
-use super::transport::{self, Route};
+use super::settings::{Address, PasswordSource, Passwords, read_secret};
+use super::transport::{self, Dialer};
 use super::{VoterSettings, lock};
 
 /// How often a password file is reread.
@@ -41,7 +41,7 @@ impl Authenticator {
     pub(super) async fn log_in(
         &self,
         settings: &VoterSettings,
-        route: &Route,
+        route: &Dialer,
         address: &Address,
         command_timeout: Duration,
         on_push: &PushHandler,
@@ -61,11 +61,11 @@ impl Authenticator {
                 trust: settings.trust,
             };
             let on_push = Arc::clone(on_push);
-            let hear = move |channel: &[u8], message: &[u8]| on_push(channel, message);
-            match VoterConnection::open(stream, login, command_timeout, hear).await {
+            let on_message = move |channel: &[u8], message: &[u8]| on_push(channel, message);
+            match VoterConnection::open(stream, login, command_timeout, on_message).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),
-                    None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
+                    None if password.as_ref().is_some_and(Secret::has_surrounding_whitespace) => {
                         return Err(
                             error.and("the password that was sent begins or ends with a blank or line end")
                         );
@@ -87,7 +87,7 @@ impl Authenticator {
         command_timeout: Duration,
     ) {
         if let (Some(PasswordSource::File(file)), Some(sent)) = (&settings.credentials.password, sent) {
-            let follower = PasswordFollower {
+            let follower = PasswordFileWatcher {
                 voter: settings.name.clone(),
                 user: settings.username().to_owned(),
                 file: file.clone(),
@@ -100,7 +100,7 @@ impl Authenticator {
 }
 
 /// Watches the password file for one connection.
-struct PasswordFollower {
+struct PasswordFileWatcher {
     voter: String,
     user: String,
     file: PathBuf,
@@ -108,7 +108,7 @@ struct PasswordFollower {
     command_timeout: Duration,
 }
 
-impl PasswordFollower {
+impl PasswordFileWatcher {
     /// Sends `AUTH` whenever the file changes, until the connection is dropped. A refused `AUTH` leaves the
     /// connection logged in as it was.
     async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
@@ -116,7 +116,8 @@ impl PasswordFollower {
         let mut refused = None;
         while connection.strong_count() > 0 {
             tokio::time::sleep(std::mem::replace(&mut pause, RELOAD_INTERVAL)).await;
-            let Some(password) = secret_in(&self.file).await.ok().filter(|password| *password != sent) else {
+            let Some(password) = read_secret(&self.file).await.ok().filter(|password| *password != sent)
+            else {
                 continue;
             };
             *lock(&self.last_read) = Some(password.clone());

@@ -8,11 +8,11 @@ use std::net::{IpAddr, Ipv6Addr};
 use super::settings::Address;
 
 pub use self::election::{MAX_SLOTS, check_election, is_dns_label, object_name, slot_name, without_slot};
-pub(super) use self::election::{from_key, in_key};
+pub(super) use self::election::{escape_for_key, unescape_from_key};
 
-const KEY_PREFIX_LIMIT: usize = 64;
-/// The maximum length of a voter's name. A voter's name is a label of metrics, and every voter stores it.
-const VOTER_LIMIT: usize = 63;
+const MAX_KEY_PREFIX_LENGTH: usize = 64;
+/// A voter's name is a label of metrics, and every voter stores it.
+const MAX_VOTER_NAME_LENGTH: usize = 63;
 /// The maximum length of a display name, which equals the maximum length of a DNS name.
 const MAX_DISPLAY_NAME_LENGTH: usize = 253;
 
@@ -26,8 +26,8 @@ pub struct InvalidText {
     pub remedy: &'static str,
 }
 
-fn fit(is_fit: bool, rule: impl FnOnce() -> String, remedy: &'static str) -> Result<(), InvalidText> {
-    if is_fit { Ok(()) } else { Err(InvalidText { rule: rule(), remedy }) }
+fn require(is_valid: bool, rule: impl FnOnce() -> String, remedy: &'static str) -> Result<(), InvalidText> {
+    if is_valid { Ok(()) } else { Err(InvalidText { rule: rule(), remedy }) }
 }
 
 /// Checks the prefix of all keys on the voters. Braces would move the hash tag of the keys; blanks and glob characters
@@ -38,9 +38,9 @@ fn fit(is_fit: bool, rule: impl FnOnce() -> String, remedy: &'static str) -> Res
 /// The prefix is empty, too long, or has characters other than ASCII letters, digits and `._-:/`.
 pub fn check_key_prefix(prefix: &str) -> Result<(), InvalidText> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | ':' | '/');
-    let is_fit = (1..=KEY_PREFIX_LIMIT).contains(&prefix.len()) && prefix.chars().all(is_allowed);
-    let rule = || format!("must be 1 to {KEY_PREFIX_LIMIT} letters, digits, `.`, `_`, `-`, `:` or `/`");
-    fit(is_fit, rule, "choose a name such as quorate, without braces and blanks")
+    let is_valid = (1..=MAX_KEY_PREFIX_LENGTH).contains(&prefix.len()) && prefix.chars().all(is_allowed);
+    let rule = || format!("must be 1 to {MAX_KEY_PREFIX_LENGTH} letters, digits, `.`, `_`, `-`, `:` or `/`");
+    require(is_valid, rule, "choose a name such as quorate, without braces and blanks")
 }
 
 /// Checks the name of a voter.
@@ -50,9 +50,9 @@ pub fn check_key_prefix(prefix: &str) -> Result<(), InvalidText> {
 /// The name is empty, too long, or has characters other than ASCII letters, digits and `._-`.
 pub fn check_voter(name: &str) -> Result<(), InvalidText> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    let is_fit = (1..=VOTER_LIMIT).contains(&name.len()) && name.chars().all(is_allowed);
-    let rule = || format!("must be 1 to {VOTER_LIMIT} letters, digits, `.`, `_` or `-`");
-    fit(is_fit, rule, "choose a short name such as a, b, c; a voter's name is permanent")
+    let is_valid = (1..=MAX_VOTER_NAME_LENGTH).contains(&name.len()) && name.chars().all(is_allowed);
+    let rule = || format!("must be 1 to {MAX_VOTER_NAME_LENGTH} letters, digits, `.`, `_` or `-`");
+    require(is_valid, rule, "choose a short name such as a, b, c; a voter's name is permanent")
 }
 
 /// Validates a text that is only displayed to users.
@@ -61,9 +61,9 @@ pub fn check_voter(name: &str) -> Result<(), InvalidText> {
 ///
 /// The text is too long or has control characters.
 pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
-    let is_fit = text.len() <= MAX_DISPLAY_NAME_LENGTH && !text.chars().any(char::is_control);
+    let is_valid = text.len() <= MAX_DISPLAY_NAME_LENGTH && !text.chars().any(char::is_control);
     let rule = || format!("must be at most {MAX_DISPLAY_NAME_LENGTH} bytes without control characters");
-    fit(is_fit, rule, "choose a shorter name on one line")
+    require(is_valid, rule, "choose a shorter name on one line")
 }
 
 impl Address {

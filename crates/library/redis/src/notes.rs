@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
-use super::hint::Hint;
-use super::scope::{Keys, Scope, Texts};
+use super::hint::ChangeNotification;
+use super::scope::{KeyNames, Keys, Scope};
 
 /// The maximum length of a note (an auxiliary text that voters store), in bytes.
 pub const MAX_NOTE_BYTES: usize = 1000;
@@ -40,7 +40,7 @@ pub struct Note {
 
 /// Whether notes belong to one election or to a whole key prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotesAbout {
+pub enum NotesScope {
     /// The notes concern one election.
     Election,
     /// The notes concern all elections of the key prefix.
@@ -53,7 +53,7 @@ pub struct NotesKey {
     name: String,
     retention: Retention,
     selection: Selection,
-    hint: Option<Hint>,
+    change_notification: Option<ChangeNotification>,
 }
 
 /// Which notes of a kind a voter returns.
@@ -92,7 +92,7 @@ pub enum Retention {
 
 impl NotesKey {
     fn new(name: String) -> Self {
-        Self { name, retention: Retention::Newest, selection: Selection::All, hint: None }
+        Self { name, retention: Retention::Newest, selection: Selection::All, change_notification: None }
     }
 
     pub(super) fn of_members(scope: &Scope, group: &str) -> Self {
@@ -113,18 +113,18 @@ impl NotesKey {
 
     /// Sets the change notification that a request for this key publishes.
     #[must_use]
-    pub fn with_hint(self, hint: Option<Hint>) -> Self {
-        Self { hint, ..self }
+    pub fn with_notification(self, change_notification: Option<ChangeNotification>) -> Self {
+        Self { change_notification, ..self }
     }
 }
 
 impl Scope {
     /// The Redis key under which voters store the notes (auxiliary texts) of one kind. `kind` is a lowercase word.
     #[must_use]
-    pub fn notes(&self, info: NotesAbout, kind: &str) -> NotesKey {
+    pub fn notes(&self, info: NotesScope, kind: &str) -> NotesKey {
         NotesKey::new(match info {
-            NotesAbout::Election => format!("{}:notes:{kind}", self.keys_begin()),
-            NotesAbout::Prefix => format!("{}:notes:{kind}", self.memory_key()),
+            NotesScope::Election => format!("{}:notes:{kind}", self.election_key_prefix()),
+            NotesScope::Prefix => format!("{}:notes:{kind}", self.memory_key()),
         })
     }
 
@@ -139,7 +139,7 @@ impl Scope {
     #[must_use]
     pub fn for_prefix(&self) -> Self {
         let key = |what| self.key("", what);
-        let texts = Texts {
+        let texts = KeyNames {
             election: "",
             memory: self.keys.memory(),
             group: self.keys.group(),
@@ -171,9 +171,9 @@ impl<'a> NotesRequest<'a> {
     }
 
     fn new(writes: &[(&'a NotesKey, &[Note])], max: usize, longest: usize) -> Result<Self, VoterError> {
-        let is_unfit =
+        let exceeds_limits =
             |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > MAX_NOTE_TTL;
-        if writes.iter().any(|(_, notes)| notes.iter().any(is_unfit)) {
+        if writes.iter().any(|(_, notes)| notes.iter().any(exceeds_limits)) {
             let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
@@ -212,7 +212,7 @@ fn arguments(key: &NotesKey, notes: &[Note]) -> Vec<String> {
         Selection::Group(number) => format!("group {number}"),
     };
     let fields = |note: &Note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()];
-    let Hint { channel, message } = key.hint.clone().unwrap_or_default();
+    let ChangeNotification { channel, message } = key.change_notification.clone().unwrap_or_default();
     let head = [retention.to_owned(), selection, channel, message, notes.len().to_string()];
     head.into_iter().chain(notes.iter().flat_map(fields)).collect()
 }

@@ -20,22 +20,22 @@ use super::{Scope, Voter, lock};
 /// lease expires soonest.
 const CAPACITY: usize = 10_000;
 /// How many releases are sent together once the voter responds. A silent voter gets one release at a time.
-const MAX_ROUND: usize = 100;
+const MAX_RETRY_BATCH: usize = 100;
 /// The delay between retries at a voter that does not respond: a fifth of the shortest TTL.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// The delay between retries once all pending releases are older than their TTL. The voter may be gone
 /// permanently.
-const LONG_PAUSE: Duration = Duration::from_secs(1);
+const EXPIRED_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
-pub(super) struct OwedReleases {
-    queue: VecDeque<OwedRelease>,
+pub(super) struct ReleaseRetryQueue {
+    queue: VecDeque<PendingRelease>,
     /// Shows whether the retry task is alive: the task holds the only strong reference. This also works if the
     /// task is dropped with its tokio runtime.
     task: Weak<()>,
 }
 
-pub(super) struct OwedRelease {
+pub(super) struct PendingRelease {
     /// The key prefix of the release, which selects the connection in a cluster.
     key_prefix: Arc<str>,
     scope: Scope,
@@ -45,9 +45,9 @@ pub(super) struct OwedRelease {
     acknowledged: oneshot::Sender<()>,
 }
 
-impl OwedReleases {
+impl ReleaseRetryQueue {
     /// Queues a release, and starts the task that sends the queue to `voter` unless that task is running.
-    pub(super) fn add(&mut self, release: OwedRelease, voter: &Voter) {
+    pub(super) fn add(&mut self, release: PendingRelease, voter: &Voter) {
         self.push(release);
         if self.task.strong_count() == 0 {
             let running = Arc::new(());
@@ -56,21 +56,21 @@ impl OwedReleases {
         }
     }
 
-    fn push(&mut self, release: OwedRelease) {
+    fn push(&mut self, release: PendingRelease) {
         if self.queue.len() == CAPACITY {
             self.queue.pop_front();
         }
         self.queue.push_back(release);
     }
 
-    fn are_all_old(&self) -> bool {
+    fn are_all_expired(&self) -> bool {
         let now = clock::now().at;
         !self.queue.iter().any(|release| now.is_before(release.expires))
     }
 
     /// Takes the next releases to send. Returns `None` if the retry task should exit.
-    fn take_round(&mut self, size: usize, is_voter_used: bool) -> Option<Vec<OwedRelease>> {
-        if self.queue.is_empty() || !is_voter_used && self.are_all_old() {
+    fn take_batch(&mut self, size: usize, is_voter_used: bool) -> Option<Vec<PendingRelease>> {
+        if self.queue.is_empty() || !is_voter_used && self.are_all_expired() {
             *self = Self::default();
             return None;
         }
@@ -78,7 +78,7 @@ impl OwedReleases {
     }
 }
 
-impl OwedRelease {
+impl PendingRelease {
     /// Creates a lease release that is to be retried, and a receiver for the voter's acknowledgement.
     pub(super) fn new(
         key_prefix: Arc<str>,
@@ -115,12 +115,12 @@ async fn repeat(voter: Voter, _running: Arc<()>) {
     let mut responds = false;
     loop {
         if !responds {
-            let are_all_old = lock(&voter.root.owed_releases).are_all_old();
-            tokio::time::sleep(if are_all_old { LONG_PAUSE } else { PAUSE }).await;
+            let are_all_expired = lock(&voter.root.owed_releases).are_all_expired();
+            tokio::time::sleep(if are_all_expired { EXPIRED_RETRY_DELAY } else { RETRY_DELAY }).await;
         }
-        let size = if responds { MAX_ROUND } else { 1 };
+        let size = if responds { MAX_RETRY_BATCH } else { 1 };
         let is_voter_used = Arc::strong_count(&voter.root) > 1 + voter.root.attempts();
-        let Some(round) = lock(&voter.root.owed_releases).take_round(size, is_voter_used) else { return };
+        let Some(round) = lock(&voter.root.owed_releases).take_batch(size, is_voter_used) else { return };
         responds = join_all(round.into_iter().map(|release| release.send(&voter))).await.contains(&true);
     }
 }

@@ -7,27 +7,27 @@ use super::error::{VoterError, VoterErrorKind};
 
 /// Server products that cannot vote. Each entry has the `HELLO` field that identifies the product, its name, and
 /// the reason.
-const BY_HELLO: [(&str, &str, &str); 2] = [
+const UNSUPPORTED_PRODUCTS: [(&str, &str, &str); 2] = [
     ("dragonfly_version", "Dragonfly", "keeps its replication id when it has been a replica"),
     ("garnet_version", "Garnet", "always shows the same replication id"),
 ];
 
 /// The error of Redis Enterprise when a script calls `INFO`. The text also matches older servers, which write "scripts".
-const NOT_IN_SCRIPTS: &str = "command is not allowed from script";
+const INFO_DENIED_ERROR: &str = "command is not allowed from script";
 
-/// An error if a product that cannot vote gave this reply to `HELLO`. `fact` returns the text of a field.
-pub(super) fn by_hello<'a>(fact: impl Fn(&str) -> Option<&'a str>) -> Option<VoterError> {
-    BY_HELLO.into_iter().find_map(|(field, name, why)| {
-        let version = fact(field)?;
-        Some(unsuitable(format!("{name} {}: {why}", shown(version))))
+/// An error if a product that cannot vote gave this reply to `HELLO`. `map_field` returns the text of a field.
+pub(super) fn unsupported_by_hello<'a>(map_field: impl Fn(&str) -> Option<&'a str>) -> Option<VoterError> {
+    UNSUPPORTED_PRODUCTS.into_iter().find_map(|(field, name, why)| {
+        let version = map_field(field)?;
+        Some(unsuitable(format!("{name} {}: {why}", sanitized(version))))
     })
 }
 
 /// An error if a product that cannot vote gave this reply to `INFO memory`.
-pub(super) fn by_memory(info: &str) -> Option<VoterError> {
+pub(super) fn unsupported_by_memory_info(info: &str) -> Option<VoterError> {
     let provider = info.lines().find_map(|line| line.strip_prefix("storage_provider:"))?.trim();
     (provider != "none").then(|| {
-        let storage = shown(provider);
+        let storage = sanitized(provider);
         unsuitable(format!(
             "KeyDB with storage-provider {storage}: restores its replication id when it starts"
         ))
@@ -36,9 +36,9 @@ pub(super) fn by_memory(info: &str) -> Option<VoterError> {
 
 /// Classifies an error reply to a script, or to a command inside a script.
 pub(super) fn classify_script_error(code: &str, message: &str) -> VoterError {
-    if message.contains(NOT_IN_SCRIPTS) {
+    if message.contains(INFO_DENIED_ERROR) {
         unsuitable("refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do")
-            .for_hidden_info()
+            .for_denied_info()
     } else {
         VoterError::from_server_error(code, message)
     }
@@ -48,6 +48,6 @@ fn unsuitable(detail: impl Into<String>) -> VoterError {
     VoterError::with(VoterErrorKind::Unsuitable, detail)
 }
 
-fn shown(text: &str) -> String {
+fn sanitized(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(40).collect()
 }

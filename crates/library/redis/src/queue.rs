@@ -15,7 +15,7 @@ use super::{Scope, Voter, lock};
 
 /// An operation of a waiter on a lock's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum QueueVisit {
+pub enum QueueOperation {
     /// As [`Self::Wait`], but only if others wait or the lease is held.
     Peek,
     /// Joins the queue unless already queued. Skips the first waiter if that waiter fails to take the free
@@ -32,7 +32,7 @@ pub enum QueueVisit {
 
 /// A waiter's position in a lock's queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct QueuePlace {
+pub struct QueuePosition {
     /// How many waiters are ahead in the queue.
     pub ahead: u32,
     /// If the lease is free, the delay after which to check whether the first waiter has taken it.
@@ -46,19 +46,19 @@ pub struct Ticket {
     /// The ticket's ID: 16 hexadecimal digits that identify the process, and 8 that identify the ticket within
     /// the process.
     text: String,
-    calls: Arc<Calls>,
+    calls: Arc<TurnNotifiers>,
 }
 
 /// The notifications that a ticket has reached the first or the second place of its queue.
 #[derive(Default)]
-struct Calls {
+struct TurnNotifiers {
     first: Notify,
     second: Notify,
 }
 
 /// The entries (tickets) that this process has in the lock queues of one voter, by ID.
 #[derive(Default)]
-pub(super) struct Tickets(Mutex<HashMap<String, Arc<Calls>>>);
+pub(super) struct Tickets(Mutex<HashMap<String, Arc<TurnNotifiers>>>);
 
 impl Ticket {
     pub(super) fn new(voter: &Voter, scope: &Scope, process: u64, number: u32) -> Self {
@@ -68,7 +68,7 @@ impl Ticket {
         Self { voter: voter.clone(), scope: scope.clone(), text, calls }
     }
 
-    /// Runs a queue operation, and returns the ticket's position. Returns `None` if a [`QueueVisit::Peek`]
+    /// Runs a queue operation, and returns the ticket's position. Returns `None` if a [`QueueOperation::Peek`]
     /// finds nothing to wait for.
     ///
     /// # Errors
@@ -76,18 +76,18 @@ impl Ticket {
     /// Fails if the voter does not respond, or refuses the request.
     pub async fn visit(
         &self,
-        visit: QueueVisit,
+        visit: QueueOperation,
         timeout: Duration,
-    ) -> Result<Option<QueuePlace>, VoterError> {
+    ) -> Result<Option<QueuePosition>, VoterError> {
         let action = match visit {
-            QueueVisit::Peek => "look",
-            QueueVisit::Wait => "wait",
-            QueueVisit::WaitForHolder => "held",
-            QueueVisit::Stay => "stay",
-            QueueVisit::Leave => "leave",
+            QueueOperation::Peek => "look",
+            QueueOperation::Wait => "wait",
+            QueueOperation::WaitForHolder => "held",
+            QueueOperation::Stay => "stay",
+            QueueOperation::Leave => "leave",
         };
         let channels = format!("{}turn:", self.scope.prefix());
-        let queue = format!("{}:queue", self.scope.keys_begin());
+        let queue = format!("{}:queue", self.scope.election_key_prefix());
         let visiting = async {
             let connection = self.voter.connection(timeout).await?;
             connection.subscribe_once(format!("{channels}{}", &self.text[..16])).await?;
@@ -97,11 +97,11 @@ impl Ticket {
         let timed_out = |_| VoterError::new(VoterErrorKind::Timeout);
         let (ahead, check_in_ms) = tokio::time::timeout(timeout, visiting).await.map_err(timed_out)??;
         let check_in = u64::try_from(check_in_ms).ok().filter(|&ms| ms > 0).map(Duration::from_millis);
-        Ok(u32::try_from(ahead).ok().map(|ahead| QueuePlace { ahead, check_in }))
+        Ok(u32::try_from(ahead).ok().map(|ahead| QueuePosition { ahead, check_in }))
     }
 
     /// Waits until the voter announces that this ticket is first in the queue. Cancel-safe.
-    pub async fn called(&self) {
+    pub async fn became_first(&self) {
         self.calls.first.notified().await;
     }
 

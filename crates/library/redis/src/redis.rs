@@ -30,7 +30,7 @@ use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
 pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
 use self::sharding::KeyLayout;
 use super::batches::Batches;
-use super::connector::Naming;
+use super::connector::PrimaryInfo;
 use super::error::{VoterError, VoterErrorKind};
 use super::liveness::Liveness;
 use super::secret::Secret;
@@ -43,7 +43,7 @@ use super::{ScopedRequest, products, wire};
 pub(super) const MAX_REQUESTS_IN_FLIGHT: usize = 256;
 
 /// The first major version of Redis that supports `#!lua` headers.
-const FIRST_WITH_FLAGS: u32 = 7;
+const MIN_VERSION_WITH_SCRIPT_FLAGS: u32 = 7;
 
 pub(super) struct Login<'a> {
     pub(super) username: Option<&'a str>,
@@ -56,7 +56,7 @@ pub(super) struct VoterConnection {
     connection: MultiplexedConnection,
     driver: AbortHandle,
     /// Whether the server supports `#!lua` headers.
-    has_flags: bool,
+    supports_script_flags: bool,
     pub(super) trust: TrustServers,
     is_replica: bool,
     version: String,
@@ -75,18 +75,18 @@ pub(super) struct VoterConnection {
     /// The subscribed channels on which lock queues notify this process, one per key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
-    pub(super) naming: Naming,
+    pub(super) naming: PrimaryInfo,
     /// Whether the server is known to be sharded.
     is_sharded: AtomicBool,
 }
 
 impl VoterConnection {
-    /// Logs in. `hear` gets the channel and the text of every message on a subscribed channel, and must not block.
+    /// Logs in. `on_message` gets the channel and the text of every message on a subscribed channel, and must not block.
     pub(super) async fn open(
         stream: Stream,
         login: Login<'_>,
         command_timeout: Duration,
-        hear: impl Fn(&[u8], &[u8]) + Send + Sync + 'static,
+        on_message: impl Fn(&[u8], &[u8]) + Send + Sync + 'static,
     ) -> Result<Self, VoterError> {
         let is_broken = Arc::new(AtomicBool::new(false));
         let has_ended = Arc::clone(&is_broken);
@@ -98,7 +98,7 @@ impl VoterConnection {
                 match (push.kind, push.data.as_slice()) {
                     (PushKind::Disconnection, _) => has_ended.store(true, Ordering::Relaxed),
                     (PushKind::Message, [Value::BulkString(channel), Value::BulkString(message)]) => {
-                        hear(channel, message);
+                        on_message(channel, message);
                     }
                     _ => {}
                 }
@@ -111,7 +111,7 @@ impl VoterConnection {
         Ok(Self {
             connection,
             driver,
-            has_flags: false,
+            supports_script_flags: false,
             trust: login.trust,
             is_replica: false,
             version: String::new(),
@@ -123,7 +123,7 @@ impl VoterConnection {
             marked: tokio::sync::Mutex::default(),
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
-            naming: Naming::default(),
+            naming: PrimaryInfo::default(),
             is_sharded: AtomicBool::new(false),
         })
     }
@@ -139,15 +139,15 @@ impl VoterConnection {
     pub(super) async fn hello(&mut self) -> Result<String, VoterError> {
         // The redis crate has sent a `HELLO` to log in, but does not show the reply.
         let hello = self.call(cmd("HELLO").arg(3)).await?;
-        let fact = |name| fact(&hello, name).unwrap_or_default();
-        if let Some(error) = products::by_hello(|name| self::fact(&hello, name)) {
+        let map_field = |name| map_field(&hello, name).unwrap_or_default();
+        if let Some(error) = products::unsupported_by_hello(|name| self::map_field(&hello, name)) {
             return Err(error);
         }
-        self.is_replica = fact("mode") == "standalone" && fact("role") == "replica";
-        fact("version").clone_into(&mut self.version);
+        self.is_replica = map_field("mode") == "standalone" && map_field("role") == "replica";
+        map_field("version").clone_into(&mut self.version);
         let major = self.version.split('.').next().and_then(|digits| digits.parse::<u32>().ok());
-        self.has_flags = major.is_some_and(|major| major >= FIRST_WITH_FLAGS);
-        Ok(fact("mode").to_owned())
+        self.supports_script_flags = major.is_some_and(|major| major >= MIN_VERSION_WITH_SCRIPT_FLAGS);
+        Ok(map_field("mode").to_owned())
     }
 
     pub(super) async fn select(&self, endpoint: &Endpoint) -> Result<(), VoterError> {
@@ -158,7 +158,7 @@ impl VoterConnection {
     }
 
     /// Prepares the connection for voting: loads the election script, and rejects unsuitable servers.
-    pub(super) async fn get_ready(&mut self, naming: Naming) -> Result<(), VoterError> {
+    pub(super) async fn prepare_for_voting(&mut self, naming: PrimaryInfo) -> Result<(), VoterError> {
         // Reject a replica here. With `trustServers` the scripts may lack `INFO`, and then cannot recognize a
         // writable replica.
         if self.is_replica && self.trust != TrustServers::None {
@@ -171,26 +171,27 @@ impl VoterConnection {
         loaded?;
         self.node = server.ok().as_deref().and_then(crate::location::node).map(str::to_owned);
         // Ignore a failed `INFO`. If the user lacks the permission, the scripts report that later.
-        memory.ok().and_then(|info| products::by_memory(&info)).map_or(Ok(()), Err)
+        memory.ok().and_then(|info| products::unsupported_by_memory_info(&info)).map_or(Ok(()), Err)
     }
 
     /// Sends requests together as one command, and returns the script's responses in the same order. After an error it
     /// is unknown whether the server executed the requests.
-    pub(super) async fn request(&self, asked: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
-        let Some(first) = asked.first() else { return Ok(Vec::new()) };
-        let reply = self.evaluate_in_layout(&OPERATIONS, |layout| self.command(first, asked, layout)).await?;
-        self.responses(reply, asked.len())
+    pub(super) async fn request(&self, scoped: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
+        let Some(first) = scoped.first() else { return Ok(Vec::new()) };
+        let reply =
+            self.evaluate_in_layout(&OPERATIONS, |layout| self.command(first, scoped, layout)).await?;
+        self.responses(reply, scoped.len())
     }
 
-    fn command(&self, first: &ScopedRequest, asked: &[ScopedRequest], layout: KeyLayout) -> Cmd {
+    fn command(&self, first: &ScopedRequest, scoped: &[ScopedRequest], layout: KeyLayout) -> Cmd {
         let ScopedRequest { scope: first, list, .. } = first;
-        let mut command = Cmd::with_capacity(8 + 15 * asked.len(), 512 + 512 * asked.len());
+        let mut command = Cmd::with_capacity(8 + 15 * scoped.len(), 512 + 512 * scoped.len());
         command
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
-            .arg(1 + 2 * asked.len())
+            .arg(1 + 2 * scoped.len())
             .arg(&*self.key(first.keys.memory(), layout));
-        for ScopedRequest { scope, .. } in asked {
+        for ScopedRequest { scope, .. } in scoped {
             command.arg(&*self.key(scope.keys.record(), layout)).arg(&*self.key(scope.keys.lease(), layout));
         }
         let lists = first.keys.lists.text();
@@ -198,14 +199,14 @@ impl VoterConnection {
         let mut arguments = wire::Arguments::new(|text: &str| {
             command.arg(text);
         });
-        for ScopedRequest { scope, request, who, .. } in asked {
+        for ScopedRequest { scope, request, who, .. } in scoped {
             arguments.add(scope, request, who.as_deref().unwrap_or_default());
         }
         command
     }
 
     fn text_of<'a>(&self, script: &'a Script) -> &'a ScriptText {
-        if self.has_flags { &script.with_flags } else { &script.plain }.of(self.trust)
+        if self.supports_script_flags { &script.with_flags } else { &script.plain }.of(self.trust)
     }
 
     /// Sends an `EVALSHA`. If the server has lost the script, loads it and sends the command once more.
@@ -235,7 +236,7 @@ impl VoterConnection {
         let Ok(response) = tokio::time::timeout(self.command_timeout, response).await else {
             return Err(VoterError::new(VoterErrorKind::Timeout));
         };
-        response.map_err(|error| self.noted(classify_error(&error), &error))
+        response.map_err(|error| self.mark_broken_unless_server_error(classify_error(&error), &error))
     }
 
     /// The server's version, as the server reports it.
@@ -299,7 +300,7 @@ impl VoterConnection {
         let reply = self.connection.clone().send_packed_command(command).await;
         reply
             .inspect(|_| self.liveness.record_response(sent))
-            .map_err(|error| self.noted(classify_error(&error), &error))
+            .map_err(|error| self.mark_broken_unless_server_error(classify_error(&error), &error))
     }
 
     fn responses(&self, reply: Value, count: usize) -> Result<Vec<String>, VoterError> {
@@ -341,7 +342,7 @@ impl VoterConnection {
         error
     }
 
-    fn noted(&self, failure: VoterError, error: &RedisError) -> VoterError {
+    fn mark_broken_unless_server_error(&self, failure: VoterError, error: &RedisError) -> VoterError {
         if error.code().is_none() {
             self.set_broken();
         }
@@ -401,7 +402,7 @@ fn text(value: Value) -> Option<String> {
     }
 }
 
-fn fact<'a>(hello: &'a Value, name: &str) -> Option<&'a str> {
+fn map_field<'a>(hello: &'a Value, name: &str) -> Option<&'a str> {
     let Value::Map(facts) = hello else { return None };
     facts.iter().find_map(|(key, value)| match (key, value) {
         (Value::BulkString(key), Value::BulkString(value)) if key == name.as_bytes() => {

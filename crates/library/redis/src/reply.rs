@@ -12,14 +12,14 @@ pub struct Reply {
     /// The local time when the whole response had arrived, or the request had failed.
     pub received: Moment,
     /// Information for display. Set for the result of a poll, and for a configuration mismatch.
-    pub details: Option<Details>,
+    pub details: Option<ReplyDetails>,
     /// The reason, if the voter was silent, is a replica, or has data of another configuration.
     pub error: Option<VoterError>,
 }
 
 /// Facts about a voter's data that are only displayed. No election decision uses them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Details {
+pub struct ReplyDetails {
     /// JSON about the holder: identity, cluster, address; empty if the voter has no record of the election.
     pub who: String,
     /// The list of voters in the voter's data; absent until a candidate has written one.

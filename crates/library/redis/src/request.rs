@@ -75,17 +75,18 @@ impl<'a> Call<'a> {
         let now = if was_open { began } else { clock::now().at };
         let pending = sent.unwrap_or_else(|| connection.send_request(self.scoped_request(who), timeout));
         let is_queued = matches!(pending, PendingReply::Waiting(_));
-        let wait_in_queue = is_queued.then(|| connection.wait_in_queue(began, timeout));
-        let wait_in_queue = || wait_in_queue.as_ref()?();
+        let timeout_extension = is_queued.then(|| connection.timeout_extension(began, timeout));
+        let timeout_extension = || timeout_extension.as_ref()?();
         let shared = voter.shared();
         // A release grants nothing, so the witnesses need not confirm the primary for it.
         if shared.connector.kind.members().is_none()
             || matches!(self.request.operation, Operation::Release { .. })
         {
-            return timeout::within(began, now, timeout, pin!(pending), wait_in_queue).await;
+            return timeout::within(began, now, timeout, pin!(pending), timeout_extension).await;
         }
-        let mut witnessed = Box::pin(try_join(pending, shared.connector.witnessed(&connection, timeout)));
-        let outcome = timeout::within(began, now, timeout, witnessed.as_mut(), wait_in_queue).await?;
+        let mut witnessed =
+            Box::pin(try_join(pending, shared.connector.confirm_primary(&connection, timeout)));
+        let outcome = timeout::within(began, now, timeout, witnessed.as_mut(), timeout_extension).await?;
         Ok(outcome.map(|(response, ())| response))
     }
 
@@ -132,7 +133,7 @@ impl<'a> Call<'a> {
     fn scoped_request(&self, who: &str) -> ScopedRequest {
         let mut request = *self.request;
         if let Operation::Observe { options, .. } = &mut request.operation {
-            options.asks_if_unused &= !self.is_server_used;
+            options.checks_server_unused &= !self.is_server_used;
         }
         let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
         ScopedRequest { scope: self.scope.clone(), request, list: self.list, who }
@@ -169,7 +170,7 @@ impl<'a> Call<'a> {
                 shown.server_use = Some(ServerUse::Used);
             }
             // Give up the connection, because later responses on it may belong to other requests.
-            Err(error) if error.kind == VoterErrorKind::Malformed && !is_about_data(text) => {
+            Err(error) if error.kind == VoterErrorKind::Malformed && !indicates_corrupt_data(text) => {
                 self.connection.iter().for_each(|(connection, _)| connection.set_broken());
             }
             _ => {}
@@ -199,6 +200,6 @@ impl<'a> Call<'a> {
 }
 
 /// Whether an unreadable response shows damaged data on the server, which does not mean that the connection is broken.
-fn is_about_data(response: &str) -> bool {
+fn indicates_corrupt_data(response: &str) -> bool {
     ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning))
 }

@@ -4,9 +4,9 @@ mod keys;
 
 use std::sync::Arc;
 
-use quorate_proto::group_of;
+use quorate_proto::hash_bucket_of;
 
-pub(super) use self::keys::{Keys, Texts};
+pub(super) use self::keys::{KeyNames, Keys};
 use super::{VoterLists, format_1, naming};
 
 /// The key prefix unless one is configured.
@@ -38,12 +38,12 @@ impl Scope {
     #[must_use]
     pub fn with_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
         // The braces are a hash tag, which puts all keys of an election into one slot.
-        let tag = naming::in_key(election);
+        let tag = naming::escape_for_key(election);
         let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
-        let texts = Texts {
+        let texts = KeyNames {
             election,
             memory: &format!("{key_prefix}:memory"),
-            group: &format!(":rest:{:03x}", group_of(election)),
+            group: &format!(":rest:{:03x}", hash_bucket_of(election)),
             record: &key(format_1::KEY_SUFFIX),
             lease: &key("lease"),
             notification: &key("hint"),
@@ -116,11 +116,11 @@ impl Scope {
 
     /// A key of an election, as [`Self::new`] makes it.
     pub(super) fn key(&self, election: &str, what: &str) -> String {
-        format!("{}{{{}}}:{what}", self.prefix(), naming::in_key(election))
+        format!("{}{{{}}}:{what}", self.prefix(), naming::escape_for_key(election))
     }
 
     /// The prefix of all keys that belong to this election alone.
-    pub(super) fn keys_begin(&self) -> &str {
+    pub(super) fn election_key_prefix(&self) -> &str {
         self.keys.lease().trim_end_matches(":lease")
     }
 

@@ -17,7 +17,7 @@ impl Secret {
     }
 
     /// Whether the text begins or ends with whitespace, which most likely does not belong to the password.
-    pub(super) fn has_blank_at_an_end(&self) -> bool {
+    pub(super) fn has_surrounding_whitespace(&self) -> bool {
         self.0.trim().len() < self.0.len()
     }
 

@@ -253,11 +253,11 @@ impl Credentials {
             None => None,
             Some(PasswordSource::Literal(secret)) => Some(secret.clone()),
             Some(PasswordSource::Env(name)) => Some(
-                std::env::var(name)
-                    .map(|password| Secret::new(files::without_line_end(&password)))
-                    .map_err(|_| no_password(format!("the variable {name} is not set, or not text")))?,
+                std::env::var(name).map(|password| Secret::new(files::without_line_end(&password))).map_err(
+                    |_| unreadable_password_error(format!("the variable {name} is not set, or not text")),
+                )?,
             ),
-            Some(PasswordSource::File(file)) => match (secret_in(file).await, last) {
+            Some(PasswordSource::File(file)) => match (read_secret(file).await, last) {
                 (Ok(secret), _) => Some(secret),
                 (Err(error), None) => return Err(error),
                 (Err(error), Some(last)) => {
@@ -267,7 +267,7 @@ impl Credentials {
             },
         };
         let previous = match previous_password_file {
-            Some(file) => secret_in(file).await.ok(),
+            Some(file) => read_secret(file).await.ok(),
             None => None,
         };
         let previous = previous.filter(|previous| Some(previous) != current.as_ref());
@@ -275,10 +275,10 @@ impl Credentials {
     }
 }
 
-pub(super) async fn secret_in(file: &Path) -> Result<Secret, VoterError> {
-    read(file, files::read_password).await.map(Secret::new).map_err(no_password)
+pub(super) async fn read_secret(file: &Path) -> Result<Secret, VoterError> {
+    read(file, files::read_password).await.map(Secret::new).map_err(unreadable_password_error)
 }
 
-fn no_password(what: String) -> VoterError {
+fn unreadable_password_error(what: String) -> VoterError {
     VoterError::with(VoterErrorKind::Credentials, what)
 }

@@ -27,12 +27,12 @@ use tokio::runtime::{self, Handle};
 use tokio::sync::watch;
 
 use super::cache::VoterCache;
-use super::connector::{Connector, Kind};
+use super::connector::{Connector, ServerKind};
 use super::error::{VoterError, VoterErrorKind};
-use super::group::Members;
+use super::group::PrimaryLocator;
 use super::lanes::{Lane, PerLane};
 use super::login::PushHandler;
-use super::owed_releases::OwedReleases;
+use super::owed_releases::ReleaseRetryQueue;
 use super::queue::Tickets;
 use super::redis::VoterConnection;
 use super::subscriptions::Subscriptions;
@@ -47,7 +47,7 @@ pub(super) const CONNECT_TIMEOUT_FACTOR: u32 = 2;
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a connection attempt continues after the last request, as a multiple of the request timeout. A
 /// standby polls at least once in four timeouts, and the fifth is a margin.
-const WANTED_FOR_TIMEOUTS: u32 = 5;
+const CONNECT_KEEP_TRYING_FACTOR: u32 = 5;
 /// How long a caller that does not retry, such as an operator's command, waits for each step of connecting.
 /// Allows for a round trip of a second, plus a margin.
 pub(super) const CONNECT_STEP_TIMEOUT: Duration = Duration::from_millis(1400);
@@ -67,10 +67,10 @@ const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
 const MAX_BATCH_SIZE: usize = 500;
 
 /// The minimum delay after the last connection attempt before this error triggers a reconnect.
-fn pause_after(error: &VoterError) -> Duration {
+fn reconnect_delay_after(error: &VoterError) -> Duration {
     // If the address briefly led to another voter's server, reconnect soon, before this candidate overwrites the
     // voter name that the server stores.
-    if error.may_concern_one_name() && !error.is_of_other_name() {
+    if error.may_affect_only_one_election() && !error.is_wrong_voter_name() {
         PAUSE_AFTER_REQUEST_ERROR
     } else {
         PAUSE_AFTER_SERVER_ERROR
@@ -82,9 +82,9 @@ fn is_timeout(error: &VoterError) -> bool {
     matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Witnesses)
 }
 
-pub(super) type Opened = Result<Arc<VoterConnection>, VoterError>;
+pub(super) type ConnectResult = Result<Arc<VoterConnection>, VoterError>;
 /// A receiver for the result of a connection attempt. The value is `None` while the attempt runs.
-type Attempt = watch::Receiver<Option<Opened>>;
+type Attempt = watch::Receiver<Option<ConnectResult>>;
 
 /// The state that all handles of a voter share: one connection, and the parts that use it.
 pub(super) struct ConnectedVoter {
@@ -97,8 +97,8 @@ pub(super) struct ConnectedVoter {
     pub(super) subscriptions: Subscriptions,
     pub(super) tickets: Arc<Tickets>,
     pub(super) known: Mutex<VoterCache>,
-    pub(super) owed_releases: Mutex<OwedReleases>,
-    pub(super) memory_with_notes: tokio::sync::Mutex<Option<Instance>>,
+    pub(super) owed_releases: Mutex<ReleaseRetryQueue>,
+    pub(super) notes_synced_instance: tokio::sync::Mutex<Option<Instance>>,
     pub(super) log: Arc<SharedLog>,
 }
 
@@ -110,7 +110,7 @@ struct ConnectionState {
     opened: watch::Sender<Moment>,
     lanes: PerLane<LaneState>,
     /// When running connection attempts are abandoned, unless a new request extends this time.
-    wanted_until: Moment,
+    abandon_attempts_at: Moment,
 }
 
 #[derive(Default)]
@@ -124,15 +124,16 @@ struct LaneState {
 }
 
 impl ConnectionState {
-    fn record_wanted(&mut self, timeout: Duration) {
-        self.wanted_until = self.wanted_until.latest(clock::now().at.plus(timeout * WANTED_FOR_TIMEOUTS));
+    fn extend_attempt_deadline(&mut self, timeout: Duration) {
+        self.abandon_attempts_at =
+            self.abandon_attempts_at.latest(clock::now().at.plus(timeout * CONNECT_KEEP_TRYING_FACTOR));
     }
 
     fn connected(&self) -> Option<Arc<VoterConnection>> {
         self.connection.as_ref().filter(|connection| !connection.is_broken()).cloned()
     }
 
-    fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
+    fn is_current(&self, connection: &Arc<VoterConnection>) -> bool {
         self.connection.as_ref().is_some_and(|present| Arc::ptr_eq(present, connection))
     }
 }
@@ -147,7 +148,7 @@ impl ConnectedVoter {
             tickets: Arc::default(),
             known: Mutex::default(),
             owed_releases: Mutex::default(),
-            memory_with_notes: tokio::sync::Mutex::default(),
+            notes_synced_instance: tokio::sync::Mutex::default(),
             log: Arc::default(),
         }
     }
@@ -163,9 +164,12 @@ impl ConnectedVoter {
         let Some(group) = Group::from_cluster_address(&settings.endpoint.address) else {
             return Arc::clone(self);
         };
-        let members = Members::new(group, &settings.credentials, Some(Arc::clone(prefix)));
-        let connector =
-            Connector::new(settings.clone(), Kind::Named(Arc::new(members)), Arc::clone(is_cluster));
+        let members = PrimaryLocator::new(group, &settings.credentials, Some(Arc::clone(prefix)));
+        let connector = Connector::new(
+            settings.clone(),
+            ServerKind::DiscoveredPrimary(Arc::new(members)),
+            Arc::clone(is_cluster),
+        );
         let new = Arc::new(Self {
             subscriptions: self.subscriptions.with_same_listeners(),
             tickets: Arc::clone(&self.tickets),
@@ -189,14 +193,14 @@ impl ConnectedVoter {
     }
 
     /// The open connection, or the result of an attempt to open one.
-    pub(super) async fn connection(self: &Arc<Self>, timeout: Duration) -> Opened {
+    pub(super) async fn connection(self: &Arc<Self>, timeout: Duration) -> ConnectResult {
         let (suspect, attempt, mut openings) = {
             let mut state = lock(&self.state);
             match state.connected() {
                 Some(connection) if connection.liveness.suspect_for().is_none() => return Ok(connection),
                 suspect => {
                     state.connection.clone_from(&suspect);
-                    state.record_wanted(timeout);
+                    state.extend_attempt_deadline(timeout);
                     (suspect, self.attempt(&mut state, timeout), state.opened.subscribe())
                 }
             }
@@ -235,10 +239,10 @@ impl ConnectedVoter {
     ) {
         let mut state = lock(&self.state);
         let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
-        let is_due = clock::now().at.leader_elapsed(last) >= pause_after(error);
+        let is_due = clock::now().at.leader_elapsed(last) >= reconnect_delay_after(error);
         // A broken connection needs no attempt here, because the next request reconnects.
-        if is_due && state.is_present(connection) && !connection.is_broken() {
-            state.record_wanted(timeout);
+        if is_due && state.is_current(connection) && !connection.is_broken() {
+            state.extend_attempt_deadline(timeout);
             self.attempt(&mut state, timeout);
         }
     }
@@ -268,9 +272,9 @@ impl ConnectedVoter {
             let outcome = tokio::select! {
                 outcome = tokio::time::timeout(limit, shared.connector.connect(timeout, command_timeout, &on_push)) => outcome.ok(),
                 _ = opened.changed() => None,
-                () = shared.until_unwanted() => None,
+                () = shared.wait_until_abandoned() => None,
             };
-            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.connector.route.mark_known()));
+            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.connector.route.record_success()));
             let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
             shared
                 .end_attempt(
@@ -283,9 +287,9 @@ impl ConnectedVoter {
         attempt
     }
 
-    async fn until_unwanted(&self) {
+    async fn wait_until_abandoned(&self) {
         loop {
-            let left = lock(&self.state).wanted_until.observer_elapsed(clock::now().at);
+            let left = lock(&self.state).abandon_attempts_at.observer_elapsed(clock::now().at);
             if left.is_zero() {
                 return;
             }
@@ -298,8 +302,8 @@ impl ConnectedVoter {
     async fn end_attempt(
         self: &Arc<Self>,
         lane: Lane,
-        outcome: Opened,
-        outcome_sender: watch::Sender<Option<Opened>>,
+        outcome: ConnectResult,
+        outcome_sender: watch::Sender<Option<ConnectResult>>,
     ) {
         let (new, _replaced) = {
             let mut state = lock(&self.state);
@@ -344,8 +348,8 @@ impl ConnectedVoter {
     }
 
     /// Whether `connection` is the current connection, even if it is broken.
-    fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
-        lock(&self.state).is_present(connection)
+    fn is_current(&self, connection: &Arc<VoterConnection>) -> bool {
+        lock(&self.state).is_current(connection)
     }
 
     /// Returns the handler that passes published messages to tickets and listeners. The handler holds a weak
@@ -380,13 +384,13 @@ impl ConnectedVoter {
     /// Subscribes on a connection, and notes which channels the server refused.
     async fn subscribe(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
         for together in channels.chunks(MAX_BATCH_SIZE) {
-            if self.is_present(connection) {
-                self.subscribe_together(connection, together).await;
+            if self.is_current(connection) {
+                self.subscribe_batch(connection, together).await;
             }
         }
     }
 
-    async fn subscribe_together(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
+    async fn subscribe_batch(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
         let together = connection.subscribe(channels).await;
         let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
         let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {
@@ -396,15 +400,15 @@ impl ConnectedVoter {
         } else {
             vec![together; channels.len()]
         };
-        if !self.is_present(connection) {
+        if !self.is_current(connection) {
             return;
         }
-        let given_up =
+        let abandoned =
             self.subscriptions.record_outcomes(channels, outcomes, self.connector.settings.username());
         // Unsubscribe from channels whose listeners have left meanwhile. Their own `UNSUBSCRIBE` may have
         // preceded this `SUBSCRIBE`.
-        if !given_up.is_empty() {
-            let _ = connection.unsubscribe(&given_up).await;
+        if !abandoned.is_empty() {
+            let _ = connection.unsubscribe(&abandoned).await;
         }
     }
 
@@ -426,7 +430,8 @@ impl ConnectedVoter {
         let runtime = self.connected().and(Handle::try_current().ok())?;
         let (task, new_task) = self.subscriptions.mark_changed(runtime.id(), channel);
         if let Some(running) = new_task {
-            runtime.spawn(task::own(Arc::clone(self).update_subscriptions(runtime.id(), running)));
+            runtime
+                .spawn(task::bind_to_process(Arc::clone(self).update_subscriptions(runtime.id(), running)));
         }
         Some(task)
     }
@@ -451,7 +456,7 @@ async fn next_connection(
     mut attempt: Attempt,
     opened: impl Future<Output = Option<Arc<VoterConnection>>>,
     timeout: Duration,
-) -> Opened {
+) -> ConnectResult {
     let attempted = async {
         let outcome = attempt.wait_for(Option::is_some).await.ok().and_then(|outcome| outcome.clone());
         outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Unreachable)))
@@ -483,7 +488,7 @@ mod tests {
 
     #[test]
     fn an_address_that_led_to_another_voter_is_looked_up_again_before_that_can_be_renamed() {
-        let error = VoterError::new(VoterErrorKind::Mismatch).for_other_name();
-        assert!(pause_after(&error) < 2 * quorate_proto::MIN_TTL);
+        let error = VoterError::new(VoterErrorKind::Mismatch).for_wrong_voter_name();
+        assert!(reconnect_delay_after(&error) < 2 * quorate_proto::MIN_TTL);
     }
 }

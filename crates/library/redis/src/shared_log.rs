@@ -23,7 +23,7 @@ impl SharedLog {
             .is_some_and(|(by, at)| by != election && now.observer_elapsed(*at) < interval);
         if !by_another {
             let (topic, text) = message;
-            logged.retain(|(other, said), _| *other != topic || said.is_empty() == text.is_empty());
+            logged.retain(|(other, reported), _| *other != topic || reported.is_empty() == text.is_empty());
             logged.insert(message, (election.to_owned(), now));
         }
         !by_another

@@ -23,7 +23,7 @@ pub struct Notification {
     pub voter: Arc<str>,
     /// What was released; `None` if the message does not say.
     pub released: Option<ReleasedRecord>,
-    /// The election or set whose stored notes have changed, if the message is a [`Hint`](crate::Hint) that names one.
+    /// The election or set whose stored notes have changed, if the message is a [`ChangeNotification`](crate::ChangeNotification) that names one.
     pub topic: Option<Box<str>>,
 }
 
@@ -130,20 +130,20 @@ impl Subscriptions {
         outcomes: Vec<Result<(), VoterError>>,
         username: &str,
     ) -> Vec<String> {
-        let mut given_up = Vec::new();
+        let mut abandoned = Vec::new();
         let listeners = lock(&self.listeners);
         let mut failed = lock(&self.failed);
         for (channel, outcome) in channels.iter().zip(outcomes) {
             failed.remove(channel);
             match outcome {
-                _ if !listeners.contains_key(channel) => given_up.push(channel.clone()),
+                _ if !listeners.contains_key(channel) => abandoned.push(channel.clone()),
                 Err(error) => {
                     failed.insert(channel.clone(), error.for_user(username));
                 }
                 Ok(()) => {}
             }
         }
-        given_up
+        abandoned
     }
 
     /// Records that the listeners of `channel` have changed. The receiver closes when the server has been updated.

@@ -8,12 +8,12 @@ use quorate_host::{clock, task};
 use quorate_proto::Moment;
 
 /// The total wait, as a multiple of the timeout, after which a request's timeout is no longer extended.
-const MAX_WAIT: u32 = 10;
+const MAX_TOTAL_WAIT_FACTOR: u32 = 10;
 /// The longest single extension of the wait, as a multiple of the timeout.
-const MAX_STEP: u32 = 3;
+const MAX_EXTENSION_FACTOR: u32 = 3;
 /// A timer that is late by more than the timeout divided by this number indicates a busy process, which may not
 /// have read the response yet.
-const LATE_OF_TIMEOUT: u32 = 10;
+const LATE_TIMER_TIMEOUT_DIVISOR: u32 = 10;
 /// How late a timer may always fire without the process counting as busy. tokio's timers count whole
 /// milliseconds, so they are always a little late.
 const MIN_LATENESS: Duration = Duration::from_millis(3);
@@ -33,15 +33,15 @@ pub(super) enum TimedOut {
 }
 
 /// Awaits a request that started at `began`. `since` is the current time. While the request is still queued,
-/// `wait_in_queue` returns the minimum extension of the timeout.
+/// `timeout_extension` returns the minimum extension of the timeout.
 pub(super) async fn within<F: Future>(
     began: Moment,
     mut since: Moment,
     timeout: Duration,
     mut request: Pin<&mut F>,
-    wait_in_queue: impl Fn() -> Option<Duration>,
+    timeout_extension: impl Fn() -> Option<Duration>,
 ) -> Result<F::Output, TimedOut> {
-    let margin = timeout / LATE_OF_TIMEOUT;
+    let margin = timeout / LATE_TIMER_TIMEOUT_DIVISOR;
     let mut wait = timeout.saturating_sub(since.leader_elapsed(began));
     let mut was_queue_long = false;
     loop {
@@ -50,13 +50,13 @@ pub(super) async fn within<F: Future>(
         }
         let now = clock::now().at;
         let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
-        let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
+        let is_too_long = now.leader_elapsed(began) >= timeout * MAX_TOTAL_WAIT_FACTOR;
         let has_long_queue = task::run_queue_length() >= LONG_RUN_QUEUE;
         // Extend once more after a long run queue has drained, because the response needs a moment to arrive.
         let is_busy = is_late || has_long_queue || was_queue_long;
         was_queue_long = has_long_queue;
         since = now;
-        let rest = match wait_in_queue() {
+        let rest = match timeout_extension() {
             Some(_) if is_too_long => return Err(TimedOut::InQueue),
             Some(rest) => rest,
             None if is_busy && !is_too_long => margin,
@@ -64,7 +64,8 @@ pub(super) async fn within<F: Future>(
         };
         // Check at growing intervals. Otherwise the wakeups of thousands of waiting requests would keep the
         // process busy.
-        wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * MAX_STEP);
+        wait =
+            rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * MAX_EXTENSION_FACTOR);
     }
 }
 

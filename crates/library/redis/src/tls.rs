@@ -15,7 +15,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use quorate_host::clock;
 use quorate_host::files::{self, FileError};
-use quorate_host::pinned::Pinned;
+use quorate_host::pinned::PinnedCertVerifier;
 use quorate_proto::Moment;
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::CryptoProvider;
@@ -51,7 +51,7 @@ pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientCo
         .with_safe_default_protocol_versions()
         .map_err(|error| tls_error(error.to_string()))?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Pinned { webpki, trusted }));
+        .with_custom_certificate_verifier(Arc::new(PinnedCertVerifier { webpki, trusted }));
     let config = match &settings.identity {
         None => builder.with_no_client_auth(),
         Some(identity) => {
@@ -70,7 +70,7 @@ pub(super) fn server_name(settings: &TlsSettings, host: &str) -> Result<ServerNa
 }
 
 /// Converts the I/O error of a failed TLS handshake into an error with a remedy.
-pub(super) fn no_session(error: &std::io::Error) -> VoterError {
+pub(super) fn handshake_error(error: &std::io::Error) -> VoterError {
     let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
     cause.map_or_else(|| tls_error(error.to_string()), refused)
 }
@@ -151,9 +151,9 @@ fn cached_or_read(
 
 async fn read<T: Send + 'static>(
     file: &Path,
-    how: fn(&Path) -> Result<T, FileError>,
+    reader: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, VoterError> {
-    super::file_reader::read(file, how).await.map_err(tls_error)
+    super::file_reader::read(file, reader).await.map_err(tls_error)
 }
 
 fn unusable(file: &Path, why: impl std::fmt::Display) -> VoterError {

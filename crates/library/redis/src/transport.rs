@@ -27,13 +27,13 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 /// its maximum of requests in flight.
 const BUDGET_LIMIT: usize = 8 * MAX_RESPONSE_BYTES;
 /// The advice for a connection that is closed early, as a TLS server does after a plaintext request.
-const HUNG_UP: &str = "the connection was closed during the handshake: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
+const CLOSED_EARLY_ADVICE: &str = "the connection was closed during the handshake: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
 /// The advice for an unanswered TLS handshake. A plaintext server stays silent, because it waits for the end
 /// of a line.
-const NO_HANDSHAKE: &str =
+const HANDSHAKE_TIMEOUT_ADVICE: &str =
     "no answer to the TLS handshake yet: the server is slow, or the url's scheme does not fit";
 
-pub(super) type Stream = Bounded<Box<dyn net::Stream>>;
+pub(super) type Stream = ReadLimited<Box<dyn net::Stream>>;
 
 type Resolved = Result<Vec<SocketAddr>, VoterError>;
 
@@ -90,7 +90,7 @@ impl Resolver {
     }
 
     /// Resolves the host name in advance, and keeps the result for the next call of [`Self::resolve`].
-    async fn look_up(&self, host: &str, port: u16) {
+    async fn pre_resolve(&self, host: &str, port: u16) {
         if host.parse::<IpAddr>().is_err() {
             let mut running = self.running.lock().await;
             running.get_or_insert_with(|| Lookup::begin(host, port)).end(host).await;
@@ -107,21 +107,21 @@ impl Resolver {
 /// The DNS resolver of one voter, and the progress of its connection attempts, which makes errors more
 /// specific.
 #[derive(Default)]
-pub(super) struct Route {
+pub(super) struct Dialer {
     resolver: Resolver,
     /// Whether the current attempt has a TCP connection, but no TLS session.
     is_connected: AtomicBool,
     /// Whether the current attempt uses TLS.
     is_tls: AtomicBool,
     /// Whether a connection to this voter has ever succeeded. If so, errors are not blamed on the URL's scheme.
-    is_known: AtomicBool,
+    has_ever_connected: AtomicBool,
     /// When the server last responded to a step of connecting.
     last_step: std::sync::Mutex<Moment>,
     /// The server's certificate in the latest handshake.
     certificate: std::sync::Mutex<Option<CertificateValidity>>,
 }
 
-impl Route {
+impl Dialer {
     pub(super) fn certificate(&self) -> Option<CertificateValidity> {
         *crate::lock(&self.certificate)
     }
@@ -136,14 +136,14 @@ impl Route {
 
     /// Records that a connection was opened successfully, so that later errors are not blamed on the URL's
     /// scheme.
-    pub(super) fn mark_known(&self) {
-        self.is_known.store(true, Ordering::Relaxed);
+    pub(super) fn record_success(&self) {
+        self.has_ever_connected.store(true, Ordering::Relaxed);
     }
 
     /// Returns when the host name, if there is one, is resolved.
-    pub(super) async fn look_up(&self, address: &Address) {
+    pub(super) async fn pre_resolve(&self, address: &Address) {
         if let Address::Tcp { host, port } | Address::Tls { host, port, .. } = address {
-            self.resolver.look_up(host, *port).await;
+            self.resolver.pre_resolve(host, *port).await;
         }
     }
 
@@ -155,11 +155,12 @@ impl Route {
                 "it may only be slow: candidates go on waiting for it; check the name service of this host",
             );
         }
-        let is_unknown = self.is_connected.load(Ordering::Relaxed) && !self.is_known.load(Ordering::Relaxed);
+        let is_unknown =
+            self.is_connected.load(Ordering::Relaxed) && !self.has_ever_connected.load(Ordering::Relaxed);
         match error.kind {
-            VoterErrorKind::Unreachable if is_unknown => error.and(HUNG_UP),
+            VoterErrorKind::Unreachable if is_unknown => error.and(CLOSED_EARLY_ADVICE),
             VoterErrorKind::Timeout if is_unknown && self.is_tls.load(Ordering::Relaxed) => {
-                error.and(NO_HANDSHAKE)
+                error.and(HANDSHAKE_TIMEOUT_ADVICE)
             }
             _ => error,
         }
@@ -174,7 +175,7 @@ impl Route {
 }
 
 /// Opens a stream to a voter.
-pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, VoterError> {
+pub(super) async fn dial(address: &Address, route: &Dialer) -> Result<Stream, VoterError> {
     route.is_connected.store(false, Ordering::Relaxed);
     route.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
     let stream: Box<dyn net::Stream> = match address {
@@ -189,20 +190,21 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
             let socket = route.connect(host, *port).await?;
             let session = tokio_rustls::TlsConnector::from(config).connect(name, socket).await;
             route.is_connected.store(session.is_err(), Ordering::Relaxed);
-            let session = session.map_err(|error| tls::no_session(&error))?;
+            let session = session.map_err(|error| tls::handshake_error(&error))?;
             let validity = session.get_ref().1.peer_certificates().and_then(CertificateValidity::of_chain);
             *crate::lock(&route.certificate) = validity;
             Box::new(session)
         }
     };
     route.record_step();
-    Ok(Bounded { stream, budget: MAX_RESPONSE_BYTES })
+    Ok(ReadLimited { stream, budget: MAX_RESPONSE_BYTES })
 }
 
 /// Tries all addresses at once, so that an unreachable address does not use up the time; the first connection
 /// wins.
 async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, VoterError> {
-    let mut attempts: JoinSet<_> = addresses.into_iter().map(net::connect).map(task::own).collect();
+    let mut attempts: JoinSet<_> =
+        addresses.into_iter().map(net::connect).map(task::bind_to_process).collect();
     let mut last = VoterError::new(VoterErrorKind::Unreachable);
     while let Some(attempt) = attempts.join_next().await {
         match attempt {
@@ -215,12 +217,12 @@ async fn connect(addresses: Vec<SocketAddr>) -> Result<Box<dyn net::Stream>, Vot
 }
 
 /// A stream that fails when its read budget is used up. Each write adds to the budget.
-pub(super) struct Bounded<S> {
+pub(super) struct ReadLimited<S> {
     stream: S,
     budget: usize,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Bounded<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for ReadLimited<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -236,7 +238,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Bounded<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Bounded<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for ReadLimited<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         self.budget = (self.budget + MAX_RESPONSE_BYTES).min(BUDGET_LIMIT);
         Pin::new(&mut self.stream).poll_write(cx, buf)
@@ -265,16 +267,16 @@ mod tests {
             let _ = responded.await;
             Ok(vec![address])
         });
-        let route = Route::default();
+        let route = Dialer::default();
         *route.resolver.running.lock().await =
             Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
         let url = Address::Tcp { host: "redis.example".to_owned(), port: 6379 };
-        let short_wait = tokio::time::timeout(Duration::from_millis(5), route.look_up(&url)).await;
+        let short_wait = tokio::time::timeout(Duration::from_millis(5), route.pre_resolve(&url)).await;
         assert!(short_wait.is_err());
         let error = route.refine_error(VoterError::new(VoterErrorKind::Timeout));
         assert!(error.kind == VoterErrorKind::Dns && error.to_string().contains("name service"), "{error}");
         assert_eq!(response.send(()), Ok(()));
-        route.look_up(&url).await;
+        route.pre_resolve(&url).await;
         assert_eq!(
             route.refine_error(VoterError::new(VoterErrorKind::Timeout)).kind,
             VoterErrorKind::Timeout,

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use quorate_host::files::{self, FileError};
 use url::{Host, ParseError, Url};
 
-use self::query::{Options, either};
+use self::query::{Options, merge_option};
 use super::naming::InvalidText;
 use super::secret::{MASK, Secret};
 use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSettings};
@@ -21,13 +21,13 @@ use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSetting
 /// The port of Redis, if a URL has none.
 const DEFAULT_PORT: u16 = 6379;
 /// The largest database number. Redis stores the number in a C `int`.
-const DATABASE_LIMIT: u32 = 2_147_483_647;
+const MAX_DATABASE: u32 = 2_147_483_647;
 /// The maximum length of a socket's path: `sun_path` has 108 bytes with the closing zero.
 const SOCKET_PATH_LIMIT_BYTES: usize = 107;
 /// A placeholder host for `unix://` URLs with credentials. No real host has this name.
 const SOCKET_HOST: &str = "~";
 
-fn complaint<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
+fn invalid_url<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
     Err(InvalidText { rule: rule.to_owned(), remedy })
 }
 
@@ -41,7 +41,7 @@ impl Endpoint {
     ///
     /// The text is not a valid URL of a voter.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
-        let text = foreign_syntax::unwrapped(text);
+        let text = foreign_syntax::strip_quotes(text);
         Self::parse_native(text).map_err(|error| foreign_syntax::advice(text).unwrap_or(error))
     }
 
@@ -50,7 +50,10 @@ impl Endpoint {
         // newline.
         let text = &text.replace("\r\n", "\n").replacen("\n:", ":", 1).replacen("\n@", "@", 1);
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
-            return complaint("must not contain blanks or control characters", "percent-encode them, as %20");
+            return invalid_url(
+                "must not contain blanks or control characters",
+                "percent-encode them, as %20",
+            );
         }
         group::parse(text).unwrap_or_else(|| Self::parse_single_server(text))
     }
@@ -59,45 +62,46 @@ impl Endpoint {
         let url = match Url::parse(&with_socket_host(text)) {
             Ok(url) => url,
             Err(ParseError::InvalidPort) if group::lists_hosts(text) => {
-                return complaint(
+                return invalid_url(
                     "names several hosts",
                     "write redis+sentinel://HOSTS/NAME for Sentinels, redis+cluster://HOSTS for a cluster, or a voter for each host",
                 );
             }
             Err(ParseError::InvalidPort) => {
-                return complaint(
+                return invalid_url(
                     "has an invalid port",
                     "give a number from 1 to 65535, and percent-encode `:`, `/`, `?`, `#` and `@` in a password",
                 );
             }
             Err(_) => {
-                return complaint(
+                return invalid_url(
                     "is not a URL",
                     "write redis://host:port, rediss://host:port or unix:///path, and percent-encode `/`, `?`, `#`, `@`, `:` and `,` in a password",
                 );
             }
         };
         if url.fragment().is_some() {
-            return complaint("must not have a fragment", "percent-encode a `#` as %23");
+            return invalid_url("must not have a fragment", "percent-encode a `#` as %23");
         }
         let is_tls = match url.scheme() {
             "redis" | "valkey" | "unix" => false,
             "rediss" | "valkeys" => true,
             _ => {
-                return complaint(
+                return invalid_url(
                     "has a scheme that is not one of redis://, rediss:// and unix://",
                     "use redis:// for plain TCP, rediss:// for TLS, unix:// for a socket",
                 );
             }
         };
         let options = Options::parse(url.query().unwrap_or_default(), is_tls)?;
-        options.refuse_those_of_sentinels()?;
+        options.reject_sentinel_options()?;
         let (address, in_path) = if url.scheme() == "unix" {
             (socket(&url)?, None)
         } else {
             network(&url, is_tls.then(|| options.tls()).transpose()?.as_ref())?
         };
-        let database = either("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
+        let database =
+            merge_option("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
         Ok((Self { address, database }, credentials(&url, &options)?))
     }
 
@@ -131,8 +135,9 @@ impl Endpoint {
         };
         let TlsSettings { ca_file, identity, server_name } = given.clone();
         *tls = TlsSettings {
-            ca_file: either("", tls.ca_file.clone(), ca_file).map_err(|_| differs("ssl_ca_certs"))?,
-            identity: either("", tls.identity.clone(), identity).map_err(|_| differs("ssl_certfile"))?,
+            ca_file: merge_option("", tls.ca_file.clone(), ca_file).map_err(|_| differs("ssl_ca_certs"))?,
+            identity: merge_option("", tls.identity.clone(), identity)
+                .map_err(|_| differs("ssl_certfile"))?,
             server_name,
         };
         Ok(())
@@ -195,11 +200,11 @@ fn network(url: &Url, tls: Option<&TlsSettings>) -> Result<(Address, Option<u32>
         Some(Host::Domain(name)) if !name.is_empty() => plain_host(name)?,
         Some(Host::Ipv4(ip)) => ip.to_string(),
         Some(Host::Ipv6(ip)) => ip.to_string(),
-        Some(Host::Domain(_)) | None => return complaint("names no host", "write redis://host:port"),
+        Some(Host::Domain(_)) | None => return invalid_url("names no host", "write redis://host:port"),
     };
     let port = url.port().unwrap_or(DEFAULT_PORT);
     if port == 0 {
-        return complaint("has port 0", "give the port of the server, 1 to 65535");
+        return invalid_url("has port 0", "give the port of the server, 1 to 65535");
     }
     let database = match url.path().trim_start_matches('/') {
         "" => None,
@@ -209,7 +214,7 @@ fn network(url: &Url, tls: Option<&TlsSettings>) -> Result<(Address, Option<u32>
 }
 
 fn credentials(url: &Url, options: &Options) -> Result<Credentials, InvalidText> {
-    let one = |name, before| either(name, decoded(before)?, options.get(name).map(str::to_owned));
+    let one = |name, before| merge_option(name, decoded(before)?, options.get(name).map(str::to_owned));
     let username = one("username", url.username())?;
     let password = literal(one("password", url.password().unwrap_or_default())?)?;
     Ok(Credentials { username, password, ..Credentials::default() })
@@ -217,7 +222,7 @@ fn credentials(url: &Url, options: &Options) -> Result<Credentials, InvalidText>
 
 fn literal(password: Option<String>) -> Result<Option<PasswordSource>, InvalidText> {
     if password.as_deref() == Some(MASK) {
-        return complaint(
+        return invalid_url(
             "has `***` in place of its password, as a configuration that was printed does",
             "write the password, or better name a file that has it in auth.passwordFile",
         );
@@ -230,7 +235,7 @@ fn plain_host(name: &str) -> Result<String, InvalidText> {
     if name.chars().all(is_plain) {
         Ok(name.to_owned())
     } else {
-        complaint(
+        invalid_url(
             "names a host with other characters than letters, digits, `.`, `-` and `_`",
             "write redis://host:port",
         )
@@ -240,21 +245,21 @@ fn plain_host(name: &str) -> Result<String, InvalidText> {
 fn socket(url: &Url) -> Result<Address, InvalidText> {
     let remedy = "write unix:///run/redis.sock, with ?db=N for a database";
     if url.host_str().is_some_and(|host| host != SOCKET_HOST) {
-        return complaint("must have no host after unix://", remedy);
+        return invalid_url("must have no host after unix://", remedy);
     }
     match decoded(url.path())? {
         Some(path) if path.len() <= SOCKET_PATH_LIMIT_BYTES && path.len() > 1 => {
             Ok(Address::Unix { path: PathBuf::from(path) })
         }
-        _ => complaint(&format!("must have a path of 2 to {SOCKET_PATH_LIMIT_BYTES} bytes"), remedy),
+        _ => invalid_url(&format!("must have a path of 2 to {SOCKET_PATH_LIMIT_BYTES} bytes"), remedy),
     }
 }
 
 fn database(text: &str) -> Result<u32, InvalidText> {
     match text.parse::<u32>() {
-        Ok(number) if number <= DATABASE_LIMIT && text.bytes().all(|b| b.is_ascii_digit()) => Ok(number),
-        _ => complaint(
-            &format!("must name the database by a number from 0 to {DATABASE_LIMIT}"),
+        Ok(number) if number <= MAX_DATABASE && text.bytes().all(|b| b.is_ascii_digit()) => Ok(number),
+        _ => invalid_url(
+            &format!("must name the database by a number from 0 to {MAX_DATABASE}"),
             "write it after the port as /0, or leave it out",
         ),
     }
@@ -265,11 +270,11 @@ fn decoded(text: &str) -> Result<Option<String>, InvalidText> {
     // Reject an incomplete escape, which the `percent_encoding` crate would leave unchanged.
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     if !text.split('%').skip(1).all(is_escape) {
-        return complaint("has a `%` that is not followed by two hexadecimal digits", "write a `%` as %25");
+        return invalid_url("has a `%` that is not followed by two hexadecimal digits", "write a `%` as %25");
     }
     match percent_encoding::percent_decode_str(text).decode_utf8() {
         Ok(text) => Ok(Some(text.into_owned()).filter(|text| !text.is_empty())),
-        Err(_) => complaint("must be UTF-8 when decoded", "percent-encode the bytes of UTF-8"),
+        Err(_) => invalid_url("must be UTF-8 when decoded", "percent-encode the bytes of UTF-8"),
     }
 }
 

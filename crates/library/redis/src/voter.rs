@@ -12,15 +12,15 @@ use quorate_host::clock;
 use quorate_proto::{Ballot, ClockReading, Instance, KnownVoter, VoterRequest, VoterResponse};
 use tokio::sync::{mpsc, oneshot};
 
-use super::connector::{Connector, Kind};
-use super::group::Members;
+use super::connector::{Connector, ServerKind};
+use super::group::PrimaryLocator;
 use super::inspection::{Inspector, backends};
 use super::notes::NotesRequest;
-use super::owed_releases::OwedRelease;
+use super::owed_releases::PendingRelease;
 use super::redis::VoterConnection;
 use super::request::Call;
 use super::shared_connection::{
-    CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR, ConnectedVoter, Opened,
+    CONNECT_STEP_TIMEOUT, CONNECT_TIMEOUT, CONNECT_TIMEOUT_FACTOR, ConnectResult, ConnectedVoter,
 };
 use super::{
     Address, Admin, Backend, DEFAULT_KEY_PREFIX, Group, GroupSurvey, Inspection, Listed, Note, NotesKey,
@@ -46,19 +46,19 @@ impl Voter {
     #[must_use]
     pub fn new(settings: VoterSettings) -> Self {
         let Address::Group(group) = &settings.endpoint.address else {
-            return Self::with_kind(settings, Kind::Standalone);
+            return Self::with_kind(settings, ServerKind::Standalone);
         };
         let group = Group::clone(group);
         if group.primary_name.is_some() {
-            let members = Members::new(group, &settings.credentials, None);
-            return Self::with_kind(settings, Kind::Named(Arc::new(members)));
+            let members = PrimaryLocator::new(group, &settings.credentials, None);
+            return Self::with_kind(settings, ServerKind::DiscoveredPrimary(Arc::new(members)));
         }
-        let voter = Self::with_kind(settings, Kind::Standalone);
+        let voter = Self::with_kind(settings, ServerKind::Standalone);
         voter.root.connector.is_cluster.store(true, Ordering::Relaxed);
         voter
     }
 
-    pub(super) fn with_kind(settings: VoterSettings, kind: Kind) -> Self {
+    pub(super) fn with_kind(settings: VoterSettings, kind: ServerKind) -> Self {
         Self {
             root: Arc::new(ConnectedVoter::new(Connector::new(settings, kind, Arc::default()))),
             key_prefix: DEFAULT_KEY_PREFIX.into(),
@@ -135,19 +135,19 @@ impl Voter {
         Arc::clone(&self.root.log)
     }
 
-    /// Returns when the host name of this voter is resolved, or after `longest`. For callers that send a single
+    /// Returns when the host name of this voter is resolved, or after `max_wait`. For callers that send a single
     /// request; a candidate need not wait, because it retries.
-    pub async fn look_up(&self, longest: Duration) {
+    pub async fn pre_resolve(&self, max_wait: Duration) {
         let shared = self.shared();
         let looking_up = async {
             match shared.connector.kind.members() {
-                Some(members) => members.look_up().await,
-                None => shared.connector.route.look_up(self.address()).await,
+                Some(members) => members.pre_resolve().await,
+                None => shared.connector.route.pre_resolve(self.address()).await,
             }
         };
         if shared.connected().is_none() {
             // If the look-up takes longer, the first request reports that.
-            let _ = tokio::time::timeout(longest, looking_up).await;
+            let _ = tokio::time::timeout(max_wait, looking_up).await;
         }
     }
 
@@ -278,7 +278,7 @@ impl Voter {
 
     /// Returns the connection, and opens it if necessary. Connects again if the attempt reveals that an
     /// ordinary URL leads to a cluster.
-    pub(super) async fn connection(&self, timeout: Duration) -> Opened {
+    pub(super) async fn connection(&self, timeout: Duration) -> ConnectResult {
         let before = self.shared();
         match before.connection(timeout).await {
             Err(_) if !Arc::ptr_eq(&before, &self.shared()) => self.shared().connection(timeout).await,
@@ -286,25 +286,25 @@ impl Voter {
         }
     }
 
-    /// Runs `act` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting included.
+    /// Runs `operation` on the connection, within the [adapted](Self::adapted_timeout) timeout, connecting included.
     pub(super) async fn with_connection<T>(
         &self,
         timeout: Duration,
-        act: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
+        operation: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
     ) -> Result<T, VoterError> {
         let mut used = None;
-        let acting = async {
+        let running = async {
             let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
-            act(connection).await
+            operation(connection).await
         };
-        let acted = tokio::time::timeout(self.adapted_timeout(timeout), acting).await;
-        let acted = acted.unwrap_or_else(|_| {
+        let result = tokio::time::timeout(self.adapted_timeout(timeout), running).await;
+        let result = result.unwrap_or_else(|_| {
             Err(self.shared().connector.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
-        if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
+        if let (Some((connection, sent)), Err(error)) = (&used, &result) {
             self.shared().record_error(connection, error, *sent, timeout);
         }
-        acted.map_err(|error| error.for_user(self.username()))
+        result.map_err(|error| error.for_user(self.username()))
     }
 
     /// Retries a release in the background until the voter acknowledges it. Retries continue for `ttl`, and
@@ -313,7 +313,7 @@ impl Voter {
     ///
     /// Must be called inside a tokio runtime.
     #[must_use]
-    pub fn repeat_release(
+    pub fn retry_release(
         &self,
         scope: Scope,
         ballot: Ballot,
@@ -321,7 +321,7 @@ impl Voter {
         ttl: Duration,
     ) -> oneshot::Receiver<()> {
         let (release, acknowledgement) =
-            OwedRelease::new(Arc::clone(&self.key_prefix), scope, ballot, timeout, ttl);
+            PendingRelease::new(Arc::clone(&self.key_prefix), scope, ballot, timeout, ttl);
         lock(&self.root.owed_releases).add(release, self);
         acknowledgement
     }
@@ -360,8 +360,8 @@ impl Voter {
     /// The ID that this voter's data had when this process last copied the other voters' notes (auxiliary texts)
     /// to it. The ID changes with each loss of data. The mutex is held during a copy.
     #[must_use]
-    pub fn memory_with_notes(&self) -> &tokio::sync::Mutex<Option<Instance>> {
-        &self.root.memory_with_notes
+    pub fn notes_synced_instance(&self) -> &tokio::sync::Mutex<Option<Instance>> {
+        &self.root.notes_synced_instance
     }
 
     /// Writes `notes` under the first key of `kinds`, and returns the notes of every key, newest first. Takes

@@ -109,14 +109,14 @@ impl VoterLists {
 
     /// Whether this voter gets requests: no completed change of voters has removed it.
     #[must_use]
-    pub fn asks(&self, voter: VoterIndex) -> bool {
-        self.list().asked().contains(voter)
+    pub fn is_active(&self, voter: VoterIndex) -> bool {
+        self.list().active_voters().contains(voter)
     }
 
     /// Whether a completed change of voters has removed the named voter.
     #[must_use]
     pub fn is_retired(&self, name: &str) -> bool {
-        self.index_of(name).is_some_and(|voter| !self.asks(voter))
+        self.index_of(name).is_some_and(|voter| !self.is_active(voter))
     }
 
     /// The sorted names: `d,e,f`, or with former voters `a,b,c>d,e,f`.

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, HostReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, NameClaim,
-    Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerUse, ShownList, TERM_LIMIT,
-    TRUST_REMEDY, VoterRequest, VoterResponse, trust_of_format,
+    GrantTerm, HostClockReading, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, Observation,
+    Operation, RecordLocation, RecordVersion, Refusal, ServerUse, TERM_LIMIT, TRUST_REMEDY,
+    VersionComparison, VoterRenameRequest, VoterRequest, VoterResponse, trust_of_format,
 };
 
 use super::Endpoint;
 use super::error::{VoterError, VoterErrorKind};
-use super::{Details, Scope};
+use super::{ReplyDetails, Scope};
 
 /// Writes the arguments of the requests of one command, without an allocation for each.
 pub(super) struct Arguments<F> {
@@ -23,7 +23,7 @@ pub(super) struct Arguments<F> {
     last_instance: Option<Instance>,
     /// The send time of the previous request, with its cached text. Requests within one millisecond share the
     /// value.
-    last_sent: (Option<HostReading>, String),
+    last_sent: (Option<HostClockReading>, String),
 }
 
 impl<F: FnMut(&str)> Arguments<F> {
@@ -54,8 +54,8 @@ impl<F: FnMut(&str)> Arguments<F> {
                     None => self.text(""),
                 }
                 let letter = |is_set, letter| if is_set { letter } else { "" };
-                let marks = letter(options.asks_marks, "m");
-                let unused = letter(options.asks_if_unused, "u");
+                let marks = letter(options.reads_wait_time, "m");
+                let unused = letter(options.checks_server_unused, "u");
                 let unchanged =
                     options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
                 let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
@@ -112,9 +112,9 @@ impl<F: FnMut(&str)> Arguments<F> {
         }
     }
 
-    fn sent(&mut self, sent: Option<HostReading>) {
+    fn sent(&mut self, sent: Option<HostClockReading>) {
         if sent != self.last_sent.0 {
-            self.last_sent = (sent, sent.as_ref().map(HostReading::to_string).unwrap_or_default());
+            self.last_sent = (sent, sent.as_ref().map(HostClockReading::to_string).unwrap_or_default());
         }
         (self.push)(&self.last_sent.1);
     }
@@ -146,7 +146,7 @@ impl<F: FnMut(&str)> Arguments<F> {
     }
 }
 
-fn claim_text(claim: NameClaim, scope: &Scope) -> String {
+fn claim_text(claim: VoterRenameRequest, scope: &Scope) -> String {
     let lists = scope.lists();
     let entry = |name: &Arc<str>| Some(format!("{name}={}", lists.address_of(name)?));
     let addresses: Vec<_> = lists.names().iter().filter_map(entry).collect();
@@ -156,7 +156,7 @@ fn claim_text(claim: NameClaim, scope: &Scope) -> String {
 /// A parsed response, with details for display. `error` explains a `Replica` or `Mismatch` response.
 pub(super) struct ParsedResponse {
     pub(super) response: VoterResponse,
-    pub(super) details: Option<Details>,
+    pub(super) details: Option<ReplyDetails>,
     pub(super) error: Option<VoterError>,
 }
 
@@ -323,7 +323,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
         },
         uptime: optional(uptime)?.map(Duration::from_secs),
     };
-    let details = Details {
+    let details = ReplyDetails {
         who: who.to_owned(),
         electorate: Some(electorate.to_owned()).filter(|text| !text.is_empty()),
         foreign_format: None,
@@ -348,12 +348,12 @@ fn mismatch(
     ours: &str,
     [format, electorate, voter]: [&str; 3],
 ) -> ParsedResponse {
-    let shown = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
+    let sanitized = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
     let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
     let is_foreign = differs(format, ours);
     let lists = scope.keys.lists.text();
     let shown_list = list.compare(electorate, lists);
-    if let ShownList::Later(version) = shown_list
+    if let VersionComparison::Later(version) = shown_list
         && !is_foreign
         && !differs(voter, &scope.voter)
     {
@@ -361,12 +361,12 @@ fn mismatch(
     }
     // Compare the formats first, because in another format the remaining fields may mean something else.
     let modes = if is_foreign { trust_of_format(format).zip(trust_of_format(ours)) } else { None };
-    let told = if let Some((theirs, ours)) = modes {
+    let detail = if let Some((theirs, ours)) = modes {
         format!("trustServers there: {theirs}, here: {ours}")
     } else if is_foreign {
-        format!("format there: {}, here: {ours}", shown(format))
-    } else if shown_list != ShownList::Other {
-        let theirs = shown(voter);
+        format!("format there: {}, here: {ours}", sanitized(format))
+    } else if shown_list != VersionComparison::Other {
+        let theirs = sanitized(voter);
         let ours = &scope.voter;
         format!(
             "it was written for the voter {theirs}, not {ours}: are their URLs swapped, or both the same server?"
@@ -374,23 +374,23 @@ fn mismatch(
     } else {
         format!(
             "there: electorate {}, voter {}; configured: electorate {}, voter {}",
-            shown(electorate),
-            shown(voter),
+            sanitized(electorate),
+            sanitized(voter),
             list.text(lists),
             scope.voter
         )
     };
-    let theirs = Some(shown(electorate)).filter(|electorate| !electorate.is_empty());
-    let foreign_format = is_foreign.then(|| shown(format));
-    let details = Details { electorate: theirs, foreign_format, ..Details::default() };
-    let electorate_differs = is_foreign || !electorate.is_empty() && shown_list == ShownList::Other;
-    let error = match VoterError::with(VoterErrorKind::Mismatch, told) {
+    let theirs = Some(sanitized(electorate)).filter(|electorate| !electorate.is_empty());
+    let foreign_format = is_foreign.then(|| sanitized(format));
+    let details = ReplyDetails { electorate: theirs, foreign_format, ..ReplyDetails::default() };
+    let electorate_differs = is_foreign || !electorate.is_empty() && shown_list == VersionComparison::Other;
+    let error = match VoterError::with(VoterErrorKind::Mismatch, detail) {
         error if modes.is_some() => error.with_remedy(TRUST_REMEDY),
         error if is_foreign => error,
         error if electorate_differs => {
-            error.for_other_list(&shown(electorate), &shown(voter), scope, endpoint)
+            error.for_wrong_voter_list(&sanitized(electorate), &sanitized(voter), scope, endpoint)
         }
-        error => error.for_other_name(),
+        error => error.for_wrong_voter_name(),
     };
     ParsedResponse {
         response: VoterResponse::Mismatch { electorate_differs, has_holder },

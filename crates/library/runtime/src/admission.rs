@@ -26,29 +26,29 @@ use quorate_host::random::KeyedHasher;
 use tokio::sync::oneshot;
 
 pub(crate) use self::dispatcher::{Dispatcher, Ticket};
-use self::dispatcher::{Dispatchers, Verdict};
-pub use self::pace::{Pace, Untaken};
-pub use self::places::{Full, Place, Places};
+use self::dispatcher::{Dispatchers, RenewalState};
+pub use self::pace::{Pace, UncollectedLock};
+pub use self::places::{LimitExceeded, RequestLimiter, RequestReservation};
 pub use self::policy::Load;
 use self::policy::WaiterKind;
-pub(crate) use self::renewal_queue::Due;
-pub(crate) use self::window::Sample;
+pub(crate) use self::renewal_queue::RenewalSchedule;
+pub(crate) use self::window::LatencySample;
 
 /// How many requests for locks may be open in a process, and how many of them for one name.
 const MAX_REQUESTS: usize = 250_000;
-const MAX_REQUESTS_OF_NAME: usize = 100_000;
+const MAX_REQUESTS_PER_NAME: usize = 100_000;
 
 /// The admission control of all candidates that share connections. Clones share their state.
 #[derive(Clone)]
 pub struct Admission(Arc<Shared>);
 
-type Policy = policy::Policy<oneshot::Sender<Permit>, Arc<Verdict>>;
+type Policy = policy::Policy<oneshot::Sender<Permit>, Arc<RenewalState>>;
 
 struct Shared {
     policy: Mutex<Policy>,
     dispatchers: Mutex<Dispatchers>,
     hasher: KeyedHasher,
-    places: Places,
+    request_limiter: RequestLimiter,
 }
 
 /// What admission control knows about the caller that requests a lock.
@@ -70,17 +70,17 @@ pub struct Permit {
     /// The measurement period in which the permit was issued. Response times from earlier periods are ignored.
     period: u64,
     /// The response time of the latest request that was sent under this permit.
-    pub(crate) sample: Option<Sample>,
+    pub(crate) sample: Option<LatencySample>,
 }
 
 /// A place in a queue for a permit. Dropping it leaves the queue.
 pub(crate) struct QueuedPermit {
     permit: oneshot::Receiver<Permit>,
-    _counted: Counted,
+    _waiter_guard: WaiterGuard,
 }
 
 /// Counts one waiter in [`Load::queued`] until it is dropped.
-struct Counted(Admission);
+struct WaiterGuard(Admission);
 
 impl Default for Admission {
     fn default() -> Self {
@@ -88,7 +88,7 @@ impl Default for Admission {
             policy: Mutex::default(),
             dispatchers: Mutex::default(),
             hasher: KeyedHasher::default(),
-            places: Places::new(MAX_REQUESTS, MAX_REQUESTS_OF_NAME),
+            request_limiter: RequestLimiter::new(MAX_REQUESTS, MAX_REQUESTS_PER_NAME),
         }))
     }
 }
@@ -96,8 +96,8 @@ impl Default for Admission {
 impl Admission {
     /// Counts the open requests for locks.
     #[must_use]
-    pub fn places(&self) -> &Places {
-        &self.0.places
+    pub fn request_limiter(&self) -> &RequestLimiter {
+        &self.0.request_limiter
     }
 
     /// How far the process is behind at present.
@@ -134,22 +134,22 @@ impl Admission {
     ///
     /// Poll the future in a task of its own: if it is not polled any more, no other lock gets its permit.
     pub async fn permit_to_start(&self, name: &str, caller: &Caller) -> Permit {
-        let counted = Counted::new(self);
+        let waiter_guard = WaiterGuard::new(self);
         let name = self.0.hasher.hash_one(name);
-        let _passing = match caller {
-            Caller::Paced(pace) => pace.pass().await,
+        let _awaiting_permit = match caller {
+            Caller::Paced(pace) => pace.wait_for_capacity().await,
             Caller::Prompt | Caller::Holder => None,
         };
         let kind = match caller {
             Caller::Holder => WaiterKind::NestedLock(name),
             Caller::Prompt | Caller::Paced(_) => WaiterKind::NewLock(name),
         };
-        self.enqueue(counted, kind).await
+        self.enqueue(waiter_guard, kind).await
     }
 
     /// Waits for the next permit of a candidate that is running already.
-    pub(crate) fn permit_to_go_on(&self) -> QueuedPermit {
-        self.enqueue(Counted::new(self), WaiterKind::Candidate)
+    pub(crate) fn queue_for_permit(&self) -> QueuedPermit {
+        self.enqueue(WaiterGuard::new(self), WaiterKind::Candidate)
     }
 
     /// The dispatcher of renewals for the current tokio runtime.
@@ -157,12 +157,12 @@ impl Admission {
         self.dispatchers().find_or_start(self)
     }
 
-    fn enqueue(&self, counted: Counted, kind: WaiterKind) -> QueuedPermit {
+    fn enqueue(&self, waiter_guard: WaiterGuard, kind: WaiterKind) -> QueuedPermit {
         let (waiter, permit) = oneshot::channel();
         let mut policy = self.policy();
         policy.wait_for_permit(kind, waiter);
         self.admit_waiters(policy);
-        QueuedPermit { permit, _counted: counted }
+        QueuedPermit { permit, _waiter_guard: waiter_guard }
     }
 
     fn admit_waiters(&self, mut policy: MutexGuard<'_, Policy>) {
@@ -210,16 +210,16 @@ impl Future for QueuedPermit {
     }
 }
 
-impl Counted {
+impl WaiterGuard {
     fn new(admission: &Admission) -> Self {
         let counts = &mut admission.policy().counts;
         counts.queued += 1;
-        counts.ever_queued += 1;
+        counts.total_queued += 1;
         Self(admission.clone())
     }
 }
 
-impl Drop for Counted {
+impl Drop for WaiterGuard {
     fn drop(&mut self) {
         self.0.policy().counts.queued -= 1;
     }
@@ -237,9 +237,9 @@ mod tests {
     fn a_permit_goes_to_the_next_waiter_that_is_still_there() {
         let admission = Admission::default();
         let mut permits: Vec<_> = from_fn(|| admission.try_permit()).collect();
-        let gone = admission.permit_to_go_on();
-        let mut second = admission.permit_to_go_on();
-        let mut third = admission.permit_to_go_on();
+        let gone = admission.queue_for_permit();
+        let mut second = admission.queue_for_permit();
+        let mut third = admission.queue_for_permit();
         drop(gone);
         assert_eq!(admission.load().queued, 2);
         permits.pop();
@@ -255,7 +255,7 @@ mod tests {
         let mut locks: Vec<_> =
             (0..100).map(|_| Box::pin(admission.permit_to_start("a", &Caller::Prompt))).collect();
         assert!(locks.iter_mut().all(|lock| lock.now_or_never().is_none()));
-        let running = admission.permit_to_go_on();
+        let running = admission.queue_for_permit();
         permits.truncate(permits.len() - 2);
         assert!(running.now_or_never().is_some());
     }

@@ -16,14 +16,14 @@ pub struct DesiredState {
     /// Whether to campaign.
     pub campaign: bool,
     /// Leaderships up to this term must end: the work is stopped, and then the lease is released.
-    pub over: Term,
+    pub resign_through_term: Term,
     /// How long this candidate waits before it requests a free lease, so that other candidates can win first.
     pub defer: Duration,
 }
 
 impl DesiredState {
     /// The state of a new candidate, which campaigns without delay.
-    pub(crate) const INITIAL: Self = Self { campaign: true, over: 0, defer: Duration::ZERO };
+    pub(crate) const INITIAL: Self = Self { campaign: true, resign_through_term: 0, defer: Duration::ZERO };
 }
 
 /// The progress of a campaign or release, as the election's task reports it to the candidate's owner.
@@ -49,7 +49,7 @@ pub struct ElectionProgress {
     pub foreign: Option<ForeignRecord>,
     /// This candidate cannot be elected, and no majority agrees with its voter list. An operator has to
     /// intervene.
-    pub is_outvoted: bool,
+    pub lacks_usable_quorum: bool,
 }
 
 /// How an election's record at a voter differs from the configuration of this candidate.
@@ -106,14 +106,19 @@ impl CandidateControl {
     /// Ends the leadership of `term` if it is still running, and stops campaigning until [`Self::campaign`].
     pub fn end(&self, term: Term) {
         self.inbox.change_desired(|desired| {
-            *desired = DesiredState { campaign: false, over: desired.over.max(term), ..*desired };
+            *desired = DesiredState {
+                campaign: false,
+                resign_through_term: desired.resign_through_term.max(term),
+                ..*desired
+            };
         });
     }
 
     /// Ends the leadership of `term` if it is still running, without changing whether the candidate
     /// campaigns.
     pub fn hand_over(&self, term: Term) {
-        self.inbox.change_desired(|desired| desired.over = desired.over.max(term));
+        self.inbox
+            .change_desired(|desired| desired.resign_through_term = desired.resign_through_term.max(term));
     }
 
     /// Sets how long the candidate waits before it requests a free lease, so that other candidates can win
@@ -127,7 +132,7 @@ impl CandidateControl {
     /// Like [`Self::defer`], but does not wake the election's task. A leader needs the value only after its
     /// leadership ends, and a process that joins a set changes the value for thousands of elections.
     pub fn defer_after_leadership(&self, by: Duration) {
-        self.inbox.defer_quietly(by);
+        self.inbox.set_defer_without_wake(by);
     }
 
     /// Whether the candidate is currently asked to campaign.

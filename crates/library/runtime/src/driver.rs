@@ -7,7 +7,7 @@
 //! 3. [`actions`]: hands each action of the core to the part that carries it out.
 //!
 //! [`overload`] delays events in a process with thousands of elections. Skip it to follow a single election: without load,
-//! `Admitted::wait` is a timer, `admit` returns its event, and `handle_or_keep` calls [`Driver::handle_wake`].
+//! `AdmissionState::wait` is a timer, `admit` returns its event, and `handle_or_postpone` calls [`Driver::handle_wake`].
 //!
 //! Each other module is one part. A part owns its state, may read the core, and reports through the [`Reporter`].
 
@@ -42,17 +42,17 @@ use tokio::sync::watch;
 use self::attempts::Attempts;
 use self::debug_log::DebugLog;
 pub(super) use self::debug_log::candidate_span;
-pub(super) use self::event_loop::{Running, run};
+pub(super) use self::event_loop::{EventLoop, run};
 use self::follow_ups::{FollowUp, FollowUps};
 use self::inertness::Inertness;
 use self::leadership::Leadership;
 use self::linger::Linger;
-use self::lock_queue::Queueing;
-pub(super) use self::lookout::Lookouts;
+use self::lock_queue::LockQueueing;
 use self::lookout::PollDuty;
-pub(super) use self::permits::Admitted;
+pub(super) use self::lookout::SharedPollers;
+pub(super) use self::permits::AdmissionState;
 use self::quorum_log::QuorumLog;
-use self::release::Releasing;
+use self::release::PendingRelease;
 use self::reporter::Reporter;
 use self::shutdown::Shutdown;
 use self::wait_report::WaitReport;
@@ -63,13 +63,13 @@ use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::pauses::Pauses;
 use super::port::{ScopedVoter, Work};
 use super::predecessor::Predecessor;
-use super::turns::Turns;
-use super::verify::Rounds;
+use super::turns::LockQueueClient;
+use super::verify::VerifyRounds;
 use super::voter_health::VoterHealth;
 use super::{ElectionSettings, LockLog};
 
-/// The most events that one call of `turn` passes to the protocol core, including follow-up events. The core needs two.
-const MAX_STEPS_PER_TURN: usize = 16;
+/// The most events that one call of `handle_event` passes to the protocol core, including follow-up events. The core needs two.
+const MAX_STEPS_PER_EVENT: usize = 16;
 
 /// The parts of a driver that exist before its task runs.
 pub(crate) struct TaskInputs {
@@ -78,11 +78,11 @@ pub(crate) struct TaskInputs {
     /// The id by which other processes that share a set of elections recognize this candidate.
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
-    pub(crate) turns: Option<Box<Turns>>,
+    pub(crate) queue_client: Option<Box<LockQueueClient>>,
     pub(crate) pauses: Box<dyn Pauses>,
-    pub(crate) admitted: Admitted,
-    pub(crate) lookouts: Lookouts,
-    pub(crate) rounds: Rounds,
+    pub(crate) admitted: AdmissionState,
+    pub(crate) shared_pollers: SharedPollers,
+    pub(crate) verify_rounds: VerifyRounds,
 }
 
 /// The state of one election's task. A process may have thousands of drivers, so state that is seldom needed is boxed.
@@ -91,22 +91,22 @@ struct Driver<W> {
     core: Candidate,
     follow_ups: FollowUps,
     in_flight: InFlight,
-    admitted: Admitted,
+    admitted: AdmissionState,
     poll_duty: PollDuty,
-    last_turn: Moment,
+    last_event_at: Moment,
 
     // What the code that started the candidate has asked for.
     /// The desired state that was last applied to the core.
     desired: DesiredState,
-    rounds: Rounds,
+    verify_rounds: VerifyRounds,
     shutdown: Option<Box<Shutdown>>,
 
     // The stages of a campaign.
-    queueing: Queueing,
+    queueing: LockQueueing,
     attempts: Attempts,
     leadership: Leadership<W>,
     /// The latest release of a lease. Kept until its result is logged, or longer if it is retried at a voter that missed it.
-    releasing: Option<Box<Releasing>>,
+    releasing: Option<Box<PendingRelease>>,
     linger: Linger,
 
     // State for logs, metrics and the status. No decision of the protocol core depends on these fields.
@@ -127,8 +127,17 @@ impl<W: Work> Driver<W> {
         work: W,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<Self, random::Error> {
-        let TaskInputs { handle, progress, member, lock_log, turns, pauses, admitted, lookouts, rounds } =
-            inputs;
+        let TaskInputs {
+            handle,
+            progress,
+            member,
+            lock_log,
+            queue_client,
+            pauses,
+            admitted,
+            shared_pollers,
+            verify_rounds,
+        } = inputs;
         let ElectionSettings { candidate_info, timing, drain_timeout, .. } = settings;
         let voter_health = VoterHealth::new(candidate_info, voters.iter().map(|one| one.voter.log()));
         Ok(Self {
@@ -136,12 +145,12 @@ impl<W: Work> Driver<W> {
             follow_ups: FollowUps::default(),
             in_flight: InFlight::new(voters, timing, pauses)?,
             admitted,
-            poll_duty: PollDuty::new(lookouts),
-            last_turn: clock::now().at,
+            poll_duty: PollDuty::new(shared_pollers),
+            last_event_at: clock::now().at,
             desired: DesiredState::INITIAL,
-            rounds,
+            verify_rounds,
             shutdown: None,
-            queueing: Queueing::new(turns),
+            queueing: LockQueueing::new(queue_client),
             attempts: Attempts::new(member),
             leadership: Leadership::new(work, timing.ttl, *drain_timeout),
             releasing: None,
@@ -160,19 +169,19 @@ impl<W: Work> Driver<W> {
     }
 
     /// Reads the clocks, passes the event to the core, carries out the actions, and handles the events that these cause.
-    fn turn(&mut self, event: Event) {
-        self.turn_at(clock::now(), event);
+    fn handle_event(&mut self, event: Event) {
+        self.handle_event_at(clock::now(), event);
     }
 
-    /// Like [`Self::turn`], with clocks that were read after the event happened and after the last turn.
-    fn turn_at(&mut self, mut now: Now, event: Event) {
+    /// Like [`Self::handle_event`], with clocks that were read after the event happened and after the last turn.
+    fn handle_event_at(&mut self, mut now: Now, event: Event) {
         if self.follow_ups.is_empty() {
             self.step_at_new_time(now, event);
         } else {
             self.follow_ups.push(FollowUp::Postponed(Box::new(event)));
             self.begin_step(now);
         }
-        for _ in 1..MAX_STEPS_PER_TURN {
+        for _ in 1..MAX_STEPS_PER_EVENT {
             let Some(follow_up) = self.follow_ups.pop() else { return };
             if follow_up.is_immediate() {
                 self.step(now, follow_up.into());
@@ -192,17 +201,17 @@ impl<W: Work> Driver<W> {
 
     /// Records that the task is alive, and reports an overrun if the task has slept past the end of its lease.
     fn begin_step(&mut self, now: Now) {
-        self.reporter.handle.stepped(now.at);
+        self.reporter.handle.record_heartbeat(now.at);
         if let Some(claim) = self.reporter.handle.claim()
             && !claim.holds(now.at)
-            && self.last_turn.is_before(claim.hard)
+            && self.last_event_at.is_before(claim.hard)
         {
             let late_ms = whole_ms(now.at.leader_elapsed(claim.until));
             tracing::error!(election = %self.reporter.election(), term = claim.term, late_ms,
                 "overrun: the leader was suspended or starved of CPU past the end of its lease");
             self.reporter.count(MetricEvent::Overrun);
         }
-        self.last_turn = now.at;
+        self.last_event_at = now.at;
     }
 
     /// Passes one event to the core, and carries out its actions.
@@ -215,13 +224,13 @@ impl<W: Work> Driver<W> {
         } else {
             self.core.handle(now, event);
         }
-        let mut asked_to_confirm = VoterSet::EMPTY;
+        let mut confirms_sent_to = VoterSet::EMPTY;
         while let Some(action) = self.core.poll_action() {
-            self.act(now, &action, &mut asked_to_confirm);
+            self.execute_action(now, &action, &mut confirms_sent_to);
         }
         if !verifies
-            && !asked_to_confirm.is_empty()
-            && self.core.list().for_leases().is_quorum(asked_to_confirm)
+            && !confirms_sent_to.is_empty()
+            && self.core.list().for_leases().is_quorum(confirms_sent_to)
         {
             self.leadership.record_renewal_sent(now.at, &self.reporter);
             self.poll_duty.record_renewal();

@@ -199,14 +199,14 @@ pub fn rfc3339(wall_us: u64) -> String {
 }
 
 /// How many characters of untrusted text are shown. Equals the maximum length of a DNS name.
-const SHOWN_LIMIT: usize = 253;
+const MAX_DISPLAY_CHARS: usize = 253;
 
 /// Makes untrusted text safe for one line of a terminal. Truncates long text, and escapes characters that
 /// move the cursor or change the reading direction, as in `\u{1b}`.
 #[must_use]
 pub fn printable(text: &str) -> String {
     let mut shown = String::new();
-    for character in text.chars().take(SHOWN_LIMIT) {
+    for character in text.chars().take(MAX_DISPLAY_CHARS) {
         let is_invisible = matches!(character,
             '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
         if character.is_control() || is_invisible {
@@ -245,6 +245,6 @@ mod tests {
         assert_eq!(who.identity.as_deref(), Some(r"\u{1b}[31mred\u{d}\u{a}"));
         assert_eq!((who.cluster.as_deref(), who.address), (Some(r"\u{202e}ab"), None));
         assert_eq!(who.since.as_deref(), Some("Zürich"));
-        assert_eq!(printable(&"x".repeat(1_000)).len(), SHOWN_LIMIT);
+        assert_eq!(printable(&"x".repeat(1_000)).len(), MAX_DISPLAY_CHARS);
     }
 }

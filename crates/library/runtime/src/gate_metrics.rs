@@ -5,7 +5,7 @@ use quorate_proto::words;
 words! {
     /// A publisher, named after what it writes to the Kubernetes API server.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum GateName {
+    pub enum PublisherName {
         /// The label that marks this pod as the leader.
         PodLabel = "pod_label",
         /// The endpoints of a Service without selector.
@@ -22,7 +22,7 @@ words! {
 words! {
     /// Why a publisher could not update its Kubernetes object.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum GateErrorKind {
+    pub enum PublisherErrorKind {
         /// The API server did not respond within the timeout.
         Timeout = "timeout",
         /// The connection to the API server failed, or its certificate is not trusted.

@@ -37,7 +37,7 @@ use super::waiting::Wait;
 /// because a process may watch thousands of elections.
 const MAX_EVENT_LAG: usize = 16;
 
-static HAS_ANY_BEEN_WATCHED: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
+static ANY_ELECTION_WATCHED: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
 /// A read-only view of an election's state. Clones share the state.
 #[derive(Clone)]
@@ -57,7 +57,7 @@ impl ElectionHandle {
     /// leadership, so only metrics may use it.
     #[must_use]
     pub fn sees_renewals(&self, now: Moment) -> bool {
-        let idle_ns = now.boot_ns().saturating_sub(self.shared.stepped_boot_ns.load(Ordering::Relaxed));
+        let idle_ns = now.boot_ns().saturating_sub(self.shared.heartbeat_boot_ns.load(Ordering::Relaxed));
         Duration::from_nanos(idle_ns) < self.candidate_info().ttl
             && self.observations().shows_renewals(self.list())
     }
@@ -89,8 +89,8 @@ impl ElectionHandle {
     /// Whether this candidate leads at `now` and has not reached the soft deadline, so that new work may
     /// start.
     #[must_use]
-    pub fn leads_before_soft(&self, now: Moment) -> bool {
-        self.shared.claim.load().as_ref().is_some_and(|claim| claim.leads_before_soft(now))
+    pub fn is_before_soft_deadline(&self, now: Moment) -> bool {
+        self.shared.claim.load().as_ref().is_some_and(|claim| claim.is_before_soft_deadline(now))
     }
 
     /// The remaining validity at `now`; zero if this candidate does not lead.
@@ -116,9 +116,9 @@ impl ElectionHandle {
     /// a restart would lose the remaining leases.
     #[must_use]
     pub fn is_alive(&self, now: Moment) -> bool {
-        let stepped = self.shared.stepped_boot_ns.load(Ordering::Relaxed);
-        let idle = Duration::from_nanos(now.boot_ns().saturating_sub(stepped));
-        let is_late = self.shared.claim.load().as_ref().is_some_and(|claim| claim.is_past_hard(now));
+        let heartbeat = self.shared.heartbeat_boot_ns.load(Ordering::Relaxed);
+        let idle = Duration::from_nanos(now.boot_ns().saturating_sub(heartbeat));
+        let is_late = self.shared.claim.load().as_ref().is_some_and(|claim| claim.is_past_hard_deadline(now));
         idle < self.shared.candidate_info.ttl && !is_late || self.shared.is_shedding_load(now)
     }
 
@@ -137,7 +137,7 @@ impl ElectionHandle {
     /// Who leads at `now`, as far as this candidate knows.
     #[must_use]
     pub fn leader(&self, now: Moment) -> Option<Leader> {
-        self.shared.leader_by(&self.observations(), now)
+        self.shared.current_leader(&self.observations(), now)
     }
 
     /// Whether [`Self::leader`] would return a leader. Avoids cloning the leader's strings.
@@ -160,20 +160,20 @@ impl ElectionHandle {
     /// Whether a quorum of voters has responded to their last polls.
     #[must_use]
     pub fn has_quorum(&self) -> bool {
-        self.list().is_quorum(self.observations().voters_answering())
+        self.list().is_quorum(self.observations().responding_voters())
     }
 
     /// How many voters have responded to their last polls, and how many are asked.
     #[must_use]
     pub fn voters_responding(&self) -> (usize, usize) {
-        let asked = self.list().asked();
-        (self.observations().voters_answering().among(asked).len(), asked.len())
+        let asked = self.list().active_voters();
+        (self.observations().responding_voters().intersection(asked).len(), asked.len())
     }
 
     /// Whether a quorum of voters responds and may vote, whatever leases they hold.
     #[must_use]
-    pub fn has_able_quorum(&self) -> bool {
-        self.list().is_quorum(self.observations().voters_able())
+    pub fn has_eligible_quorum(&self) -> bool {
+        self.list().is_quorum(self.observations().eligible_voters())
     }
 
     /// Why and how long this standby has to wait, if the voters' responses allow an estimate.
@@ -185,7 +185,7 @@ impl ElectionHandle {
     /// Whether other clients hold so many voters that nobody can be elected until one of their leases ends.
     #[must_use]
     pub fn is_taken(&self) -> bool {
-        self.list().blocks(self.observations().voters_taken())
+        self.list().can_block_quorum(self.observations().voters_held_by_others())
     }
 
     /// The candidate's full status, as served on `/status`.
@@ -211,9 +211,9 @@ impl ElectionHandle {
             lease_remaining_ms: lease.map_or(0, whole_ms),
             ttl_ms: whole_ms(info.ttl),
             quorum: info.quorum(),
-            voters: list.asked().len(),
+            voters: list.active_voters().len(),
             voters_held: observations.voters_held(list, claim.is_some(), now.at),
-            leader: self.shared.leader_by(&observations, now.at),
+            leader: self.shared.current_leader(&observations, now.at),
             voter: observations.voter_statuses(&info.voters, claim.is_some(), now.at),
             voter_change: crate::voter_change(&info.voters),
             last_transitions: observations.transitions(),
@@ -260,14 +260,14 @@ impl ElectionHandle {
     /// once, the process must not be shutting down, and the work must not be stuck, preparing or unhealthy.
     #[must_use]
     pub fn is_able(&self) -> bool {
-        self.shared.able.load(Ordering::Relaxed) && !self.is_ending() && self.work().can_begin()
+        self.shared.has_reached_quorum.load(Ordering::Relaxed) && !self.is_ending() && self.work().can_begin()
     }
 
     /// A message with cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new
     /// voters.
     #[must_use]
-    pub fn new_list_obstacle(&self) -> Option<String> {
-        crate::voter_change::new_list_obstacle(&self.candidate_info().voters, &self.observations())
+    pub fn new_voters_problem(&self) -> Option<String> {
+        crate::voter_change::new_voters_problem(&self.candidate_info().voters, &self.observations())
     }
 
     /// Whether the process is shutting down.
@@ -291,7 +291,7 @@ impl ElectionHandle {
 
     /// The state of the work at `now`, as [`WorkStatus::state`] computes it from the current claim.
     #[must_use]
-    pub fn work_state_for(&self, now: Moment) -> Option<(WorkState, Duration)> {
+    pub fn work_state_and_duration(&self, now: Moment) -> Option<(WorkState, Duration)> {
         self.work().state(self.shared.claim.load().as_deref(), now)
     }
 
@@ -299,7 +299,7 @@ impl ElectionHandle {
     /// lease after its command has completed.
     #[must_use]
     pub fn work_state(&self, now: Moment) -> Option<WorkState> {
-        Some(self.work_state_for(now)?.0)
+        Some(self.work_state_and_duration(now)?.0)
     }
 
     /// Whether this candidate's work has failed, and is not being retried yet.
@@ -314,13 +314,14 @@ impl ElectionHandle {
     #[must_use]
     pub fn has_untried_work(&self, now: Moment) -> bool {
         let observations = self.observations();
-        self.work().is_untried() && !self.shared.shows_tried_work(&observations, now)
+        self.work().is_untried() && !self.shared.counts_work_as_tried(&observations, now)
     }
 
     /// Whether this candidate should get the leader's traffic at `now`: it leads, and its work, if it has any, is ready.
     #[must_use]
     pub fn is_serving(&self, now: Moment) -> bool {
-        self.leads_before_soft(now) && self.work_state(now).is_none_or(|state| state == WorkState::Ready)
+        self.is_before_soft_deadline(now)
+            && self.work_state(now).is_none_or(|state| state == WorkState::Ready)
     }
 
     /// Returns the current state as an event, and a receiver for all later events. No event is lost in
@@ -328,7 +329,7 @@ impl ElectionHandle {
     #[must_use]
     pub fn watch(&self, now: Moment) -> (ElectionEvent, broadcast::Receiver<ElectionEvent>) {
         let observations = self.observations();
-        HAS_ANY_BEEN_WATCHED.with(|has| has.store(true, Ordering::Relaxed));
+        ANY_ELECTION_WATCHED.with(|has| has.store(true, Ordering::Relaxed));
         let is_first = !self.is_watched();
         let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(MAX_EVENT_LAG)).subscribe();
         if is_first
@@ -339,11 +340,11 @@ impl ElectionHandle {
         }
         let claim = self.claim().filter(|claim| claim.holds(now));
         let kind = match &claim {
-            Some(claim) if claim.leads_before_soft(now) => ElectionEventKind::Elected,
+            Some(claim) if claim.is_before_soft_deadline(now) => ElectionEventKind::Elected,
             Some(_) => ElectionEventKind::Jeopardy,
             None => ElectionEventKind::LeaderChanged,
         };
-        let leader = self.shared.leader_by(&observations, now);
+        let leader = self.shared.current_leader(&observations, now);
         let current = ElectionEvent {
             id: observations.event_id,
             kind,
@@ -357,8 +358,8 @@ impl ElectionHandle {
 
     /// Whether any election of this process has ever had a [watcher](Self::watch).
     #[must_use]
-    pub fn has_any_been_watched() -> bool {
-        HAS_ANY_BEEN_WATCHED.with(|has| has.load(Ordering::Relaxed))
+    pub fn was_any_election_watched() -> bool {
+        ANY_ELECTION_WATCHED.with(|has| has.load(Ordering::Relaxed))
     }
 
     pub(crate) fn is_watched(&self) -> bool {
@@ -377,8 +378,8 @@ impl ElectionHandle {
     #[must_use]
     pub fn deadline_changes(&self) -> watch::Receiver<()> {
         // Subscribe while holding the lock, so that no change is missed.
-        let _board = self.observations();
-        self.shared.moved.get_or_init(|| watch::Sender::new(())).subscribe()
+        let _observations = self.observations();
+        self.shared.deadlines_changed.get_or_init(|| watch::Sender::new(())).subscribe()
     }
 
     fn observations(&self) -> MutexGuard<'_, Observations> {

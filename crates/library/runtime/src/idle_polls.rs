@@ -24,7 +24,7 @@ pub async fn poll_voters(
     let info = handle.candidate_info();
     let health = Mutex::new(VoterHealth::new(info, voters.iter().map(|one| one.voter.log())));
     let keep_polling = async |(index, voter): (VoterIndex, ScopedVoter)| {
-        while voter.scope.lists().asks(index) {
+        while voter.scope.lists().is_active(index) {
             let completed = poll(index, &voter, timing).await;
             let now = clock::now();
             let view = VoterView { reachable: completed.reply.error.is_none(), ..VoterView::default() };
@@ -36,7 +36,7 @@ pub async fn poll_voters(
                 }
                 health.state(now, index, &view)
             };
-            handle.stepped(now.at);
+            handle.record_heartbeat(now.at);
             handle.set_voter(index, state);
             tokio::time::sleep(if view.reachable { timing.ttl / 2 } else { timing.observe_interval }).await;
         }
@@ -52,9 +52,9 @@ async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> Complet
         voter: index,
         operation: OperationKind::Observe,
         at: clock::now().at,
-        over: None,
-        releases: None,
-        gives_floor: false,
+        released_predecessor: None,
+        ballot_to_release: None,
+        sets_floor: false,
     };
     let timeout = voter.voter.adapted_timeout(timing.voter_timeout);
     let reply = voter.send_request(Operation::observe(None).into(), Arc::default(), timeout).await;

@@ -18,16 +18,16 @@ use quorate_redis::{Reply, VoterErrorKind, Warnings};
 use tokio::sync::oneshot;
 
 use super::metrics_sink::OperationKind;
-use super::pauses::{CopyPlan, Pauses};
+use super::pauses::{PauseCopyPlan, Pauses};
 use super::port::{BoxFuture, ScopedVoter};
 use super::randomness::SystemRandomness;
 
 /// The maximum number of requests in flight to one voter. Within one voter timeout a candidate sends one or
 /// two polls and a renewal, plus a grant and a release per attempt. Attempts skip unresponsive voters and
 /// back off. A request beyond the limit fails at once as unanswered, and the core retries if necessary.
-const IN_FLIGHT_PER_VOTER: usize = 16;
+const MAX_IN_FLIGHT_PER_VOTER: usize = 16;
 /// A renewal waits for a slow voter for the TTL divided by this number. After that time the work has had to stop.
-const SLOW_RENEWAL_OF_TTL: u32 = 2;
+const SLOW_RENEWAL_TTL_DIVISOR: u32 = 2;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SentRequest {
@@ -36,11 +36,10 @@ pub(super) struct SentRequest {
     pub(super) operation: OperationKind,
     pub(super) at: Moment,
     /// For a grant after a release: the ballot that was released.
-    pub(super) over: Option<Ballot>,
-    /// The ballot to release, if the request is a release.
-    pub(super) releases: Option<Ballot>,
+    pub(super) released_predecessor: Option<Ballot>,
+    pub(super) ballot_to_release: Option<Ballot>,
     /// Whether the request is a join that gives the voter a floor (a bound on all earlier terms).
-    pub(super) gives_floor: bool,
+    pub(super) sets_floor: bool,
 }
 
 #[derive(Debug)]
@@ -49,9 +48,8 @@ pub(super) struct CompletedRequest {
     pub(super) reply: Reply,
 }
 
-/// The special treatment that a request needs when it is sent.
 #[derive(Clone, Copy)]
-pub(super) enum Handling {
+pub(super) enum SendMode {
     Plain,
     /// A release that is sent after the given delay.
     Delayed(Duration),
@@ -61,7 +59,7 @@ pub(super) enum Handling {
     Renewal,
     /// A request that gives a new or emptied voter its floor (a bound on all earlier terms). The pauses are copied
     /// to the voter first, because candidates rely on its list of pauses afterwards.
-    Floor(CopyPlan),
+    Floor(PauseCopyPlan),
 }
 
 pub(super) struct InFlight {
@@ -95,46 +93,49 @@ impl InFlight {
         })
     }
 
-    /// Queues a request. [`next`](Self::next) sends the request, and returns the response. `wanted_timeout`
+    /// Queues a request. [`next`](Self::next) sends the request, and returns the response. `requested_timeout`
     /// is the timeout that the core asks for.
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
         mut request: VoterRequest,
-        who: Arc<str>,
-        handling: Handling,
-        wanted_timeout: Duration,
+        holder_json: Arc<str>,
+        send_mode: SendMode,
+        requested_timeout: Duration,
     ) {
-        self.randomness.complete(&mut request);
+        self.randomness.fill_proposal(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
         // Wait longer for a slow voter: a late acknowledgement still renews the lease, counted from the time
         // of sending (protocol.md rule 6). Half of the in-flight limit is reserved for other requests.
-        let waits_longer = matches!(handling, Handling::Renewal)
+        let waits_longer = matches!(send_mode, SendMode::Renewal)
             && self.slow.contains(sent.voter)
-            && in_flight < IN_FLIGHT_PER_VOTER / 2;
-        let place = if in_flight < IN_FLIGHT_PER_VOTER { self.voters.get(sent.voter) } else { None };
-        let Some(place) = place else {
+            && in_flight < MAX_IN_FLIGHT_PER_VOTER / 2;
+        let scoped_voter =
+            if in_flight < MAX_IN_FLIGHT_PER_VOTER { self.voters.get(sent.voter) } else { None };
+        let Some(scoped_voter) = scoped_voter else {
             return self.open.push((sent, Box::pin(async { Reply::unsent() })));
         };
         let timeout = if waits_longer {
-            self.timeout.max(self.ttl / SLOW_RENEWAL_OF_TTL)
-        } else if wanted_timeout > self.timeout && place.voter.is_connected() {
-            wanted_timeout
+            self.timeout.max(self.ttl / SLOW_RENEWAL_TTL_DIVISOR)
+        } else if requested_timeout > self.timeout && scoped_voter.voter.is_connected() {
+            requested_timeout
         } else {
             // Keep the short timeout while disconnected, so that a recovered voter is noticed sooner.
             self.timeout
         };
-        let asking = place.send_request(request, who, timeout);
-        let asking: BoxFuture<Reply> = match handling {
-            Handling::Delayed(by) => Box::pin(async move {
+        let pending = scoped_voter.send_request(request, holder_json, timeout);
+        let pending: BoxFuture<Reply> = match send_mode {
+            SendMode::Delayed(by) => Box::pin(async move {
                 tokio::time::sleep(by).await;
-                asking.await
+                pending.await
             }),
-            Handling::Confirmation => self.pauses.guard(sent.voter, place.scope.election(), timeout, asking),
-            Handling::Floor(plan) => self.pauses.copy_before(plan, &self.voters, timeout, asking),
-            Handling::Plain | Handling::Renewal => asking,
+            SendMode::Confirmation => {
+                self.pauses.guard(sent.voter, scoped_voter.scope.election(), timeout, pending)
+            }
+            SendMode::Floor(plan) => self.pauses.copy_before_join(plan, &self.voters, timeout, pending),
+            SendMode::Plain | SendMode::Renewal => pending,
         };
-        self.open.push((sent, asking));
+        self.open.push((sent, pending));
     }
 
     /// Waits for the next request to complete. Stays pending if no request is in flight. Cancel-safe.
@@ -151,13 +152,13 @@ impl InFlight {
                 return Poll::Ready(completed);
             }
         }
-        let completed = (0..waited_for).find_map(|place| self.poll_one(place, context));
+        let completed = (0..waited_for).find_map(|index| self.poll_one(index, context));
         completed.map_or(Poll::Pending, Poll::Ready)
     }
 
-    fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<Box<CompletedRequest>> {
-        let Poll::Ready(reply) = self.open[place].1.as_mut().poll(context) else { return None };
-        let (sent, _) = self.open.remove(place);
+    fn poll_one(&mut self, index: usize, context: &mut Context<'_>) -> Option<Box<CompletedRequest>> {
+        let Poll::Ready(reply) = self.open[index].1.as_mut().poll(context) else { return None };
+        let (sent, _) = self.open.remove(index);
         if self.open.is_empty() {
             // Free the buffer: a process may run thousands of elections, and few have open requests at once.
             self.open = Vec::new();
@@ -183,7 +184,7 @@ impl InFlight {
 
     /// Retries a release in the background if it did not reach its voter. The returned channel reports the
     /// acknowledgement.
-    pub(super) fn repeat_if_missed(
+    pub(super) fn retry_missed_release(
         &self,
         CompletedRequest { sent, reply }: &CompletedRequest,
     ) -> Option<oneshot::Receiver<()>> {
@@ -191,9 +192,9 @@ impl InFlight {
         if !is_missed {
             return None;
         }
-        let ballot = sent.releases?;
+        let ballot = sent.ballot_to_release?;
         let ScopedVoter { voter, scope } = &self.voters[sent.voter];
-        Some(voter.repeat_release(scope.clone(), ballot, self.timeout, self.ttl))
+        Some(voter.retry_release(scope.clone(), ballot, self.timeout, self.ttl))
     }
 
     /// Another election's reading of the voter's clock, if that reading can replace a poll.
@@ -226,12 +227,12 @@ impl InFlight {
     }
 
     /// The voters that have a request in flight.
-    pub(super) fn asked(&self) -> VoterSet {
+    pub(super) fn pending_voters(&self) -> VoterSet {
         self.open.iter().map(|(sent, _)| sent.voter).collect()
     }
 
-    pub(super) fn is_giving_floor(&self) -> bool {
-        self.open.iter().any(|(sent, _)| sent.gives_floor)
+    pub(super) fn is_setting_floor(&self) -> bool {
+        self.open.iter().any(|(sent, _)| sent.sets_floor)
     }
 
     /// How many requests of the given kind are in flight.

@@ -12,7 +12,7 @@ use tokio::task::coop::cooperative;
 
 use super::control::DesiredState;
 use super::resigner::Resignation;
-use super::verify::Caller;
+use super::verify::VerifyRequest;
 
 /// Sends requests to an election's task. Clones share the inbox.
 #[derive(Clone, Debug)]
@@ -27,11 +27,11 @@ struct InboxState {
     desired: DesiredState,
     resignations: Vec<Resignation>,
     /// The callers that wait for the next round of verification.
-    callers: Vec<Caller>,
+    callers: Vec<VerifyRequest>,
     /// Something was posted since the task last took the desired state.
     has_update: bool,
     /// Whether `desired.defer` has changed without waking the task.
-    has_quiet_defer: bool,
+    has_defer_update: bool,
     /// Whether the application runs campaigns with a timeout back to back. Only the steering crate reads this
     /// flag.
     repeats_campaigns: bool,
@@ -44,7 +44,7 @@ struct InboxState {
 const MAX_RESIGNATIONS: usize = 4;
 /// How many callers may wait for a verification. Further callers get `Unknown` at once. The HTTP server's own
 /// limit is lower.
-const MAX_CALLERS: usize = 1024;
+const MAX_VERIFY_REQUESTS: usize = 1024;
 
 impl Inbox {
     pub(crate) fn new() -> (Self, InboxReader) {
@@ -53,7 +53,7 @@ impl Inbox {
             resignations: Vec::new(),
             callers: Vec::new(),
             has_update: false,
-            has_quiet_defer: false,
+            has_defer_update: false,
             repeats_campaigns: false,
             is_closed: false,
             task: None,
@@ -75,9 +75,9 @@ impl Inbox {
     }
 
     /// Sets `desired.defer` without waking the task. The task applies the value before its next event.
-    pub(crate) fn defer_quietly(&self, by: Duration) {
+    pub(crate) fn set_defer_without_wake(&self, by: Duration) {
         let mut state = self.state();
-        state.has_quiet_defer |= std::mem::replace(&mut state.desired.defer, by) != by;
+        state.has_defer_update |= std::mem::replace(&mut state.desired.defer, by) != by;
     }
 
     pub(crate) fn repeats_campaigns(&self) -> bool {
@@ -100,15 +100,15 @@ impl Inbox {
     }
 
     /// Queues a request for verification. Drops the request if the queue is full or the task has ended.
-    pub(crate) fn add_caller(&self, caller: Caller) {
+    pub(crate) fn add_verify_request(&self, caller: VerifyRequest) {
         self.post(|state| {
-            if !state.is_closed && state.callers.len() < MAX_CALLERS {
+            if !state.is_closed && state.callers.len() < MAX_VERIFY_REQUESTS {
                 state.callers.push(caller);
             }
         });
     }
 
-    pub(crate) fn take_callers(&self) -> Vec<Caller> {
+    pub(crate) fn take_verify_requests(&self) -> Vec<VerifyRequest> {
         std::mem::take(&mut self.state().callers)
     }
 
@@ -136,10 +136,10 @@ impl InboxReader {
         state.desired
     }
 
-    /// Returns `desired.defer` if [`Inbox::defer_quietly`] has changed it since the last call.
-    pub(crate) fn take_quiet_defer(&self) -> Option<Duration> {
+    /// Returns `desired.defer` if [`Inbox::set_defer_without_wake`] has changed it since the last call.
+    pub(crate) fn take_defer_update(&self) -> Option<Duration> {
         let mut state = self.0.state();
-        std::mem::take(&mut state.has_quiet_defer).then_some(state.desired.defer)
+        std::mem::take(&mut state.has_defer_update).then_some(state.desired.defer)
     }
 
     pub(crate) fn take_resignations(&self) -> Vec<Resignation> {

@@ -50,18 +50,19 @@ pub use ask_all::ask_all;
 pub use candidate_info::CandidateInfo;
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
-pub use gate_metrics::{GateErrorKind, GateName};
+pub use gate_metrics::{PublisherErrorKind, PublisherName};
 pub use handle::{
     CountedChange, DriverHandle, ElectionHandle, EndedTerm, EventSink, LeaderChange, OtherClusters,
     SteeringHandle, WorkHandle,
 };
 pub use idle_polls::poll_voters;
 pub use metrics_sink::{
-    AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
+    AttemptResult, END_REASONS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_reason_str,
+    reset_kind_str,
 };
 pub use node_resources::NodeResources;
 pub use observed::{ObservedLeader, Rival, VoterState};
-pub use pauses::{CopyPlan, Pauses};
+pub use pauses::{PauseCopyPlan, Pauses};
 pub use port::{BoxFuture, NoWork, ScopedVoter, Work};
 pub use predecessor::Succession;
 pub use randomness::SystemRandomness;
@@ -73,7 +74,7 @@ pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
 
-pub use quorate_host::alarm::Alarm;
+pub use quorate_host::alarm::DeadlineTimer;
 use quorate_host::{clock, random};
 use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
@@ -88,7 +89,7 @@ pub use quorate_work_contract::{
 pub const NOTIFICATION_QUEUE_CAPACITY: usize = 64;
 
 /// How many consecutive requests a try-lock needs: connect, poll, grant and confirm.
-pub const REQUESTS_OF_ONE_TRY: u32 = 4;
+pub const TRY_LOCK_ROUND_TRIPS: u32 = 4;
 
 /// The settings of an election.
 #[derive(Clone, Debug)]
@@ -142,7 +143,7 @@ pub struct LockLog {
     /// The tracing subscriber of the code that requested the lock.
     pub dispatch: tracing::Dispatch,
     /// Whether the request is a try-lock, which neither waits for a holder nor logs a wait.
-    pub is_one_try: bool,
+    pub is_try_lock: bool,
 }
 
 /// An election that is ready to [`run`](Self::run). The handles can be used before the election runs.
@@ -160,10 +161,10 @@ pub struct ElectionTask {
     settings: ElectionSettings,
     member: Option<u64>,
     lock_log: Option<LockLog>,
-    turns: Option<Box<turns::Turns>>,
+    queue_client: Option<Box<turns::LockQueueClient>>,
     pauses: Box<dyn Pauses>,
-    admitted: driver::Admitted,
-    lookouts: driver::Lookouts,
+    admitted: driver::AdmissionState,
+    shared_pollers: driver::SharedPollers,
 }
 
 /// The resources that the caller supplies to [`ElectionTask::run`].
@@ -202,10 +203,10 @@ impl ElectionTask {
             settings,
             member: None,
             lock_log: None,
-            turns: None,
+            queue_client: None,
             pauses: Box::new(pauses),
-            admitted: driver::Admitted::default(),
-            lookouts: driver::Lookouts::default(),
+            admitted: driver::AdmissionState::default(),
+            shared_pollers: driver::SharedPollers::default(),
         }
     }
 
@@ -259,10 +260,10 @@ impl ElectionTask {
         // arguments and the state built from them.
         let offset = tick_offset::TickOffset::new();
         let phase = offset.phase(self.settings.timing.observe_interval);
-        let running = self.begin(phase, dependencies);
+        let event_loop = self.begin(phase, dependencies);
         async move {
             let _offset = offset;
-            driver::run(running?).await
+            driver::run(event_loop?).await
         }
     }
 
@@ -270,7 +271,7 @@ impl ElectionTask {
         self,
         phase: Duration,
         dependencies: Dependencies<W>,
-    ) -> Result<Box<driver::Running<W>>, ElectionError> {
+    ) -> Result<Box<driver::EventLoop<W>>, ElectionError> {
         let mut candidate = Candidate::new(
             quorate_proto::CandidateSettings {
                 timing: Timing { phase, ..self.settings.timing },
@@ -282,7 +283,7 @@ impl ElectionTask {
             },
             Box::new(randomness::CoreRandomness(SystemRandomness::new()?)),
         );
-        if self.settings.policy.expects_free_name() {
+        if self.settings.policy.acquires_optimistically() {
             let known: Vec<_> = dependencies.voters.iter().map(ScopedVoter::known).collect();
             candidate.expect_free(clock::now().at, &known);
         }
@@ -292,13 +293,13 @@ impl ElectionTask {
             progress,
             member: self.member,
             lock_log: self.lock_log,
-            turns: self.turns,
+            queue_client: self.queue_client,
             pauses: self.pauses,
             admitted: self.admitted,
-            lookouts: self.lookouts,
-            rounds: verify::Rounds::new(self.control.inbox()),
+            shared_pollers: self.shared_pollers,
+            verify_rounds: verify::VerifyRounds::new(self.control.inbox()),
         };
-        driver::Running::new(candidate, &self.settings, inputs, inbox, dependencies)
+        driver::EventLoop::new(candidate, &self.settings, inputs, inbox, dependencies)
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use quorate_host::{clock, random};
 use quorate_proto::{
-    HighWater, HostReading, Observation, Operation, PollOptions, VoterRequest, VoterResponse,
+    HostClockReading, Observation, Operation, PollOptions, VersionHighWaterMark, VoterRequest, VoterResponse,
 };
 
 use crate::port::ScopedVoter;
@@ -38,10 +38,10 @@ impl ScopedVoter {
         let proposal = u128::from(random::u64().ok()?) << 64 | u128::from(random::u64().ok()?);
         let request = VoterRequest {
             operation: Operation::Observe { proposal: Some(proposal), options },
-            high_water: Some(HighWater { instance: seen.instance, version: seen.version }),
+            high_water: Some(VersionHighWaterMark { instance: seen.instance, version: seen.version }),
             // Read the clocks after receiving the version. An earlier reading could predate the holder's
             // renewal.
-            sent: Some(HostReading::from(clock::now())),
+            sent: Some(HostClockReading::from(clock::now())),
             list: None,
         };
         self.poll(request, timeout).await.map(drop)

@@ -23,7 +23,7 @@ use quorate_host::clock;
 
 use self::elections::ElectionSeries;
 use self::families::Families;
-pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
+pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockMetricsSink};
 use self::series::Series;
 use crate::admission::Admission;
 use crate::{CandidateInfo, ElectionHandle, MetricsSink};
@@ -35,7 +35,7 @@ pub struct Metrics {
     series: Arc<Series>,
     elections: Mutex<ElectionSeries>,
     /// The source of the voters' state while an agent takes part in no election.
-    voters_seen: Option<ElectionHandle>,
+    idle_poll_handle: Option<ElectionHandle>,
     admission: Option<Admission>,
 }
 
@@ -52,24 +52,24 @@ impl Metrics {
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
         let elections = Mutex::new(ElectionSeries::new(&families, info, max_named)?);
-        Ok(Self { registry, families, series, elections, voters_seen: None, admission: None })
+        Ok(Self { registry, families, series, elections, idle_poll_handle: None, admission: None })
     }
 
-    /// Adds the series of an agent's leases. `voters_seen` supplies the voters' state while the agent has no election.
+    /// Adds the series of an agent's leases. `idle_poll_handle` supplies the voters' state while the agent has no election.
     ///
     /// # Errors
     ///
     /// If the series of leases are already registered, which is a bug.
     pub fn register_leases(
         &mut self,
-        voters_seen: ElectionHandle,
+        idle_poll_handle: ElectionHandle,
     ) -> Result<LeaseMetrics, prometheus::Error> {
-        self.voters_seen = Some(voters_seen);
+        self.idle_poll_handle = Some(idle_poll_handle);
         LeaseMetrics::register(&self.registry)
     }
 
     /// Adds the series of admission control.
-    pub fn show_admission(&mut self, admission: Admission) {
+    pub fn register_admission(&mut self, admission: Admission) {
         self.admission = Some(admission);
     }
 
@@ -90,7 +90,7 @@ impl Metrics {
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
         let now = clock::now();
         self.series.read(elections, now);
-        if let Some(handle) = elections.first().or(self.voters_seen.as_ref()) {
+        if let Some(handle) = elections.first().or(self.idle_poll_handle.as_ref()) {
             self.series.read_voters(&self.families, handle, now);
         }
         // Keep the lock while gathering, because a concurrent scrape removes and recreates the series of churn.
@@ -109,7 +109,7 @@ impl Metrics {
 /// # Errors
 ///
 /// If the series cannot be written: a bug.
-pub fn render_together<'a>(
+pub fn render_merged<'a>(
     all: impl Iterator<Item = (&'a Metrics, Vec<ElectionHandle>)>,
     admissions: &[Admission],
 ) -> Result<String, prometheus::Error> {

@@ -10,7 +10,7 @@ use quorate_work_contract::WorkEnd;
 use quorate_proto::words;
 use std::time::Duration;
 
-use super::gate_metrics::{GateErrorKind, GateName};
+use super::gate_metrics::{PublisherErrorKind, PublisherName};
 
 /// How an attempt to be elected ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,12 +34,12 @@ words! {
     }
 }
 
-pub use quorate_proto::end_word;
-pub use quorate_work_contract::ENDS;
+pub use quorate_proto::end_reason_str;
+pub use quorate_work_contract::END_REASONS;
 
 /// The word for a kind of epoch reset in JSON, logs and labels.
 #[must_use]
-pub fn reset_word(kind: ResetKind) -> &'static str {
+pub fn reset_kind_str(kind: ResetKind) -> &'static str {
     match kind {
         ResetKind::First => "first",
         ResetKind::Forgotten => "forgotten",
@@ -153,19 +153,19 @@ pub enum MetricEvent {
     LoopDelay(Duration),
     /// A quorum of voters has started (`true`) or stopped (`false`) responding.
     Quorum(bool),
-    /// A gate, which publishes the leader in a Kubernetes object, sent a write to the API server.
-    GateWrote(GateName),
+    /// A publisher, which shows the leader in a Kubernetes object, sent a write to the API server.
+    PublisherWrote(PublisherName),
     /// A request to publish the leader in a Kubernetes object failed.
-    GateFailed {
+    PublisherFailed {
         /// The publisher whose request failed.
-        gate: GateName,
+        publisher: PublisherName,
         /// Why the request failed.
-        kind: GateErrorKind,
+        kind: PublisherErrorKind,
     },
     /// A Kubernetes object that shows the leader has become out of date, or is up to date again.
-    GateFailing {
+    PublisherFailing {
         /// The publisher that maintains the object.
-        gate: GateName,
+        publisher: PublisherName,
         /// Whether the object has been out of date for longer than one request takes.
         is_failing: bool,
     },

@@ -6,23 +6,27 @@ use quorate_redis::Notification;
 use tokio::sync::mpsc;
 
 use crate::admission::Admission;
-use crate::driver::{Admitted, Lookouts};
-use crate::turns::{Queues, Turns};
+use crate::driver::{AdmissionState, SharedPollers};
+use crate::turns::{LockQueueClient, LockQueues};
 use crate::{ElectionTask, ReleaseListener, ScopedVoter};
 
 /// State shared between elections: admission control, lock queues, and the choice of leaders that poll on
 /// behalf of other leaders.
 pub struct NodeResources {
     admission: Admission,
-    queues: Arc<Queues>,
-    lookouts: Lookouts,
+    queues: Arc<LockQueues>,
+    shared_pollers: SharedPollers,
 }
 
 impl NodeResources {
     /// Creates the shared resources for the given number of voters.
     #[must_use]
     pub fn new(voters: usize, admission: Admission) -> Self {
-        Self { admission, queues: Arc::new(Queues::new(voters)), lookouts: Lookouts::default() }
+        Self {
+            admission,
+            queues: Arc::new(LockQueues::new(voters)),
+            shared_pollers: SharedPollers::default(),
+        }
     }
 
     /// Limits how many candidates ask the voters at a time.
@@ -40,10 +44,11 @@ impl NodeResources {
         takes_turns: bool,
     ) -> (ReleaseListener, mpsc::Receiver<Box<Notification>>) {
         let (releases, notifications) = ReleaseListener::new(voters);
-        task.admitted = Admitted::new(self.admission.clone());
+        task.admitted = AdmissionState::new(self.admission.clone());
         task.driver_handle.set_admission(&self.admission);
-        task.lookouts = self.lookouts.clone();
-        task.turns = takes_turns.then(|| Box::new(Turns::new(Arc::clone(&self.queues), releases.clone())));
+        task.shared_pollers = self.shared_pollers.clone();
+        task.queue_client =
+            takes_turns.then(|| Box::new(LockQueueClient::new(Arc::clone(&self.queues), releases.clone())));
         (releases, notifications)
     }
 }

@@ -33,7 +33,7 @@ impl CandidateActivity {
     pub(super) fn phase(self, claim: Option<&Claim>, now: Moment) -> Phase {
         match (self, claim.filter(|claim| claim.holds(now))) {
             (Self::Stopping, _) => Phase::Stopping,
-            (_, Some(claim)) if claim.leads_before_soft(now) => Phase::Leading,
+            (_, Some(claim)) if claim.is_before_soft_deadline(now) => Phase::Leading,
             (_, Some(_)) => Phase::Jeopardy,
             (Self::Resigned(None), None) => Phase::Resigned,
             (Self::Resigned(Some(end)), None) if now.is_before(end) => Phase::Resigned,
@@ -111,7 +111,7 @@ pub struct VoterState {
 struct Voter {
     is_reachable: bool,
     is_duplicate: bool,
-    shown: Option<LastObservation>,
+    last_seen: Option<LastObservation>,
     who: Option<Arc<str>>,
     held_until: Option<Moment>,
     round_trip: Option<Duration>,
@@ -148,7 +148,7 @@ fn percent_left(key: LeaseKey, ttl: Duration) -> Option<u8> {
 impl Voter {
     fn new(state: VoterState, before: Option<LastObservation>) -> Self {
         let VoterState { view, is_own, who, clock_offset, version, node, error } = state;
-        let shown = view.observation.map(|observation| LastObservation {
+        let last_seen = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
             key: observation.key,
             percent_left: observation.ttl.and_then(|ttl| percent_left(observation.key, ttl)),
@@ -167,7 +167,7 @@ impl Voter {
         Self {
             is_reachable,
             is_duplicate,
-            shown,
+            last_seen,
             who,
             held_until,
             round_trip,
@@ -210,11 +210,11 @@ impl Observations {
     /// of the lease keys, so a single poll is enough.
     pub(super) fn is_leader_late(&self) -> bool {
         let Some(&ObservedLeader { ballot, ttl, .. }) = self.observed.as_deref() else { return false };
-        let is_fresh = |shown: LastObservation| {
-            shown.holder == Some(ballot)
-                && matches!(shown.key, LeaseKey::Holders { left } if left >= ttl * 4 / 5)
+        let is_fresh = |last_seen: LastObservation| {
+            last_seen.holder == Some(ballot)
+                && matches!(last_seen.key, LeaseKey::Holders { left } if left >= ttl * 4 / 5)
         };
-        !self.voters.iter().any(|voter| voter.is_reachable && voter.shown.is_some_and(is_fresh))
+        !self.voters.iter().any(|voter| voter.is_reachable && voter.last_seen.is_some_and(is_fresh))
     }
 
     pub(super) fn new(voters: usize, now: Now) -> Self {
@@ -251,7 +251,7 @@ impl Observations {
         self.activity = CandidateActivity::Observing;
     }
 
-    pub(super) fn remember(
+    pub(super) fn record_transition(
         &mut self,
         now: Now,
         event: &'static str,
@@ -274,7 +274,7 @@ impl Observations {
 
     /// The last round-trip time of each voter that responds and is not a duplicate.
     pub(super) fn round_trips(&self) -> impl Iterator<Item = (VoterIndex, Duration)> {
-        self.voters_answering().iter().filter_map(|voter| Some((voter, self.voters[voter].round_trip?)))
+        self.responding_voters().iter().filter_map(|voter| Some((voter, self.voters[voter].round_trip?)))
     }
 
     pub(super) fn transitions(&self) -> Vec<Transition> {
@@ -291,7 +291,7 @@ impl Observations {
 
     pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) {
         if let Some(place) = self.voters.get_mut(voter) {
-            *place = Voter::new(state, place.shown);
+            *place = Voter::new(state, place.last_seen);
         }
     }
 
@@ -301,25 +301,25 @@ impl Observations {
         }
     }
 
-    fn voters_that(&self, is_wanted: impl Fn(&Voter) -> bool) -> VoterSet {
-        (0..self.voters.len()).filter(|&voter| is_wanted(&self.voters[voter])).collect()
+    fn voters_matching(&self, predicate: impl Fn(&Voter) -> bool) -> VoterSet {
+        (0..self.voters.len()).filter(|&voter| predicate(&self.voters[voter])).collect()
     }
 
     /// The voters that currently respond, excluding voters that are the same server as another voter.
-    pub(super) fn voters_answering(&self) -> VoterSet {
-        self.voters_that(Voter::counts)
+    pub(super) fn responding_voters(&self) -> VoterSet {
+        self.voters_matching(Voter::is_responding)
     }
 
     /// The voters that count for readiness. Before a change of voters begins, new voters count only once they
     /// can vote. Otherwise a rollout could replace the leader with a candidate that cannot be elected yet.
-    pub(super) fn voters_usable(&self, list: VoterList) -> VoterSet {
+    pub(super) fn usable_voters(&self, list: VoterList) -> VoterSet {
         let added = if list.version().stage == ListStage::Former { list.added() } else { VoterSet::EMPTY };
-        self.voters_answering().without(added.among(self.voters_joining()))
+        self.responding_voters().without(added.intersection(self.joining_voters()))
     }
 
     /// The voters that are separate servers, as far as is known.
-    pub(super) fn voters_distinct(&self) -> VoterSet {
-        self.voters_that(|voter| !voter.is_duplicate)
+    pub(super) fn distinct_voters(&self) -> VoterSet {
+        self.voters_matching(|voter| !voter.is_duplicate)
     }
 
     pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {
@@ -329,81 +329,90 @@ impl Observations {
 
     /// How many voters hold this leader's lease, excluding voters whose last acknowledgement has expired.
     pub(super) fn voters_held(&self, list: VoterList, leads: bool, now: Moment) -> usize {
-        self.voters_that(|voter| leads && voter.holds_us(now)).among(list.deciding()).len()
+        self.voters_matching(|voter| leads && voter.holds_us(now)).intersection(list.deciding()).len()
     }
 
     /// The voters that hold another candidate's unexpired lease, or the lock of a client other than Quorate.
-    pub(super) fn voters_taken(&self) -> VoterSet {
+    pub(super) fn voters_held_by_others(&self) -> VoterSet {
         let is_taken = |voter: &Voter| {
-            if !voter.counts() {
+            if !voter.is_responding() {
                 return false;
             }
-            voter.shown.is_some_and(|shown| match shown.key {
+            voter.last_seen.is_some_and(|last_seen| match last_seen.key {
                 LeaseKey::Free => false,
-                LeaseKey::Holders { .. } => !shown.is_released && !shown.is_own,
+                LeaseKey::Holders { .. } => !last_seen.is_released && !last_seen.is_own,
                 LeaseKey::Foreign { .. } => true,
             })
         };
-        self.voters_that(is_taken)
+        self.voters_matching(is_taken)
     }
 
     /// Whether another candidate renews its lease at enough voters to form a quorum with the unreachable
     /// voters.
     pub(super) fn shows_renewals(&self, list: VoterList) -> bool {
-        let is_renewed = |shown: &LastObservation| !shown.is_own && shown.changes > MAX_CHANGES_BY_ATTEMPT;
+        let is_renewed =
+            |last_seen: &LastObservation| !last_seen.is_own && last_seen.changes > MAX_CHANGES_BY_ATTEMPT;
         let holder =
-            |voter: &Voter| voter.shown.filter(is_renewed)?.holder.filter(|ballot| voter.holds(*ballot));
+            |voter: &Voter| voter.last_seen.filter(is_renewed)?.holder.filter(|ballot| voter.holds(*ballot));
         let may_lead =
-            |ballot| list.is_quorum(self.voters_that(|voter| !voter.is_reachable || voter.holds(ballot)));
-        list.is_quorum(self.voters_answering()) && self.voters.iter().filter_map(holder).any(may_lead)
+            |ballot| list.is_quorum(self.voters_matching(|voter| !voter.is_reachable || voter.holds(ballot)));
+        list.is_quorum(self.responding_voters()) && self.voters.iter().filter_map(holder).any(may_lead)
     }
 
     pub(super) fn rivals(&self, list: VoterList) -> Vec<Rival> {
         let rival = |(index, voter): (usize, &Voter)| {
-            let shown = voter.shown?;
-            let ballot = shown.holder?;
+            let last_seen = voter.last_seen?;
+            let ballot = last_seen.holder?;
             // A voter that has confirmed a term never reports a lower term afterwards.
             let may_have_confirmed = |other: &Voter| {
-                !other.counts()
-                    || other.shown.is_none_or(|theirs| {
-                        theirs.standing == Standing::Joining || theirs.term >= shown.term
+                !other.is_responding()
+                    || other.last_seen.is_none_or(|theirs| {
+                        theirs.standing == Standing::Joining || theirs.term >= last_seen.term
                     })
             };
-            (voter.counts() && !shown.is_own && !shown.is_released).then(|| Rival {
-                may_have_led: list.is_quorum(self.voters_that(may_have_confirmed)),
+            (voter.is_responding() && !last_seen.is_own && !last_seen.is_released).then(|| Rival {
+                may_have_led: list.is_quorum(self.voters_matching(may_have_confirmed)),
                 has_expired: !voter.holds(ballot),
-                percent_left: shown.percent_left,
+                percent_left: last_seen.percent_left,
                 voter: index,
-                holder: voter.who.as_deref().map(HolderInfo::parse).unwrap_or_default().leading(shown.term),
-                has_renewed: shown.changes > MAX_CHANGES_BY_ATTEMPT,
+                holder: voter
+                    .who
+                    .as_deref()
+                    .map(HolderInfo::parse)
+                    .unwrap_or_default()
+                    .leading(last_seen.term),
+                has_renewed: last_seen.changes > MAX_CHANGES_BY_ATTEMPT,
             })
         };
         self.voters.iter().enumerate().filter_map(rival).collect()
     }
 
     /// The voters that can vote, whatever leases they hold.
-    pub(super) fn voters_able(&self) -> VoterSet {
+    pub(super) fn eligible_voters(&self) -> VoterSet {
         let is_member = |voter: &Voter| {
-            voter.counts() && voter.shown.is_some_and(|shown| shown.standing == Standing::Member)
+            voter.is_responding()
+                && voter.last_seen.is_some_and(|last_seen| last_seen.standing == Standing::Member)
         };
-        self.voters_that(is_member)
+        self.voters_matching(is_member)
     }
 
     /// The voters that have shown that they cannot vote yet.
-    pub(super) fn voters_joining(&self) -> VoterSet {
-        self.voters_that(|voter| voter.shown.is_some_and(|shown| shown.standing == Standing::Joining))
+    pub(super) fn joining_voters(&self) -> VoterSet {
+        self.voters_matching(|voter| {
+            voter.last_seen.is_some_and(|last_seen| last_seen.standing == Standing::Joining)
+        })
     }
 
     pub(super) fn voter_statuses(&self, lists: &VoterLists, leads: bool, now: Moment) -> Vec<VoterStatus> {
         let other = self.observed.as_ref().filter(|observed| !leads && observed.is_live(now));
         let other = other.map(|observed| observed.ballot);
         let status = |voter: VoterIndex| self.voters[voter].status(&lists.names()[voter], leads, other, now);
-        lists.list().asked().iter().map(status).collect()
+        lists.list().active_voters().iter().map(status).collect()
     }
 }
 
 impl Voter {
-    fn counts(&self) -> bool {
+    fn is_responding(&self) -> bool {
         self.is_reachable && !self.is_duplicate
     }
 
@@ -413,12 +422,12 @@ impl Voter {
 
     /// Whether the voter's last observation showed a lease held by `ballot`.
     fn holds(&self, ballot: Ballot) -> bool {
-        if !self.counts() {
+        if !self.is_responding() {
             return false;
         }
-        self.shown.is_some_and(|shown| {
-            let is_held = matches!(shown.key, LeaseKey::Holders { .. }) && !shown.is_released;
-            is_held && shown.holder == Some(ballot)
+        self.last_seen.is_some_and(|last_seen| {
+            let is_held = matches!(last_seen.key, LeaseKey::Holders { .. }) && !last_seen.is_released;
+            is_held && last_seen.holder == Some(ballot)
         })
     }
 
@@ -427,24 +436,23 @@ impl Voter {
         let holds_us = leads && self.holds_us(now);
         VoterStatus {
             name: name.to_owned(),
-            reachable: self.counts(),
-            standing: self.shown.map(|seen| match seen.standing {
+            reachable: self.is_responding(),
+            standing: self.last_seen.map(|seen| match seen.standing {
                 Standing::Member => VoterStanding::Member,
                 Standing::Joining => VoterStanding::Joining,
             }),
             holds_us,
             holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),
-            round_trip_ms: self.round_trip.map(|took| to_hundredth(took.as_secs_f64() * 1e3)),
-            clock_offset_ms: self.clock_offset.map(|seconds| to_hundredth(seconds * 1e3)),
+            round_trip_ms: self.round_trip.map(|took| round_to_hundredth(took.as_secs_f64() * 1e3)),
+            clock_offset_ms: self.clock_offset.map(|seconds| round_to_hundredth(seconds * 1e3)),
             version: self.version.as_deref().map(str::to_owned),
             node: self.node.as_deref().map(str::to_owned),
-            foreign_key: self.shown.and_then(|seen| ForeignKey::of(seen.key)),
+            foreign_key: self.last_seen.and_then(|seen| ForeignKey::of(seen.key)),
             error: self.error.as_deref().map(str::to_owned),
         }
     }
 }
 
-/// Rounds to two decimals for display.
-fn to_hundredth(value: f64) -> f64 {
+fn round_to_hundredth(value: f64) -> f64 {
     (value * 100.0).round() / 100.0
 }

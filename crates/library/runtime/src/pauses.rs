@@ -20,9 +20,9 @@ pub trait Pauses: Send + Sync {
     ) -> BoxFuture<Reply>;
 
     /// Copies the pauses to a voter that has lost its data, and then sends `join` to let the voter rejoin.
-    fn copy_before(
+    fn copy_before_join(
         &self,
-        plan: CopyPlan,
+        plan: PauseCopyPlan,
         voters: &[ScopedVoter],
         timeout: Duration,
         join: BoxFuture<Reply>,
@@ -31,7 +31,7 @@ pub trait Pauses: Send + Sync {
 
 /// The plan for copying the pauses to a voter that has lost its data.
 #[derive(Clone, Copy)]
-pub struct CopyPlan {
+pub struct PauseCopyPlan {
     /// The voter that has lost its data.
     pub target: VoterIndex,
     /// The random id of the target's data, which is new after each data loss. The pauses are copied once per id.
@@ -41,23 +41,27 @@ pub struct CopyPlan {
     /// The reachable voters from which the pauses are read.
     pub sources: VoterSet,
     /// The other voters that already have a floor (a bound on all earlier terms), and therefore store the pauses.
-    pub informed: VoterSet,
+    pub voters_with_floor: VoterSet,
     /// Whether the pauses must be read from a quorum. If false, the voters that respond are enough.
     pub needs_quorum: bool,
 }
 
-impl CopyPlan {
+impl PauseCopyPlan {
     pub(crate) fn new(core: &Candidate, target: VoterIndex, memory: Instance) -> Self {
         let list = core.list();
         let shown = |voter| core.voter(voter).observation.map(|observation| observation.memory);
-        let others = list.asked().iter().filter(|&voter| voter != target);
-        let informed: VoterSet =
+        let others = list.active_voters().iter().filter(|&voter| voter != target);
+        let voters_with_floor: VoterSet =
             others.clone().filter(|&voter| shown(voter).is_some_and(|one| one.has_floor)).collect();
         let sources = others.filter(|&voter| core.voter(voter).reachable).collect();
         // For one TTL after its data loss the target cannot grant a lease, so waiting for a quorum costs
         // nothing. After that, a voter that has failed since its last poll must not delay elections.
         let is_young = shown(target).is_none_or(|one| one.age < core.settings().timing.ttl);
-        let needs_quorum = list.is_quorum(if is_young { informed } else { informed.among(sources) });
-        Self { target, memory, list, sources, informed, needs_quorum }
+        let needs_quorum = list.is_quorum(if is_young {
+            voters_with_floor
+        } else {
+            voters_with_floor.intersection(sources)
+        });
+        Self { target, memory, list, sources, voters_with_floor, needs_quorum }
     }
 }

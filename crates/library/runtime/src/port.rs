@@ -57,11 +57,11 @@ impl ScopedVoter {
     pub(crate) fn send_request(
         &self,
         request: VoterRequest,
-        who: Arc<str>,
+        holder_json: Arc<str>,
         timeout: Duration,
     ) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();
-        Box::pin(async move { voter.send_request(&scope, &request, &who, timeout).await })
+        Box::pin(async move { voter.send_request(&scope, &request, &holder_json, timeout).await })
     }
 
     pub(crate) fn warnings(&self) -> Warnings {

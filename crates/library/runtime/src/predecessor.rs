@@ -22,7 +22,7 @@ const MAX_OWN_BALLOTS: usize = 16;
 /// last renewal implies a release: a leader that hands over has renewed within a fifth of the TTL, whereas
 /// after a crash standbys wait for more than a TTL. A leader with no renewal for that time may have crashed,
 /// because leaders renew at least twice per TTL.
-const SOON_OF_TTL: u32 = 2;
+const HANDOVER_TTL_DIVISOR: u32 = 2;
 
 /// How the lease came free before a leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,13 +57,13 @@ struct PreviousLeader {
     /// The id of each voter's data when the voter last showed the leader's record. The id changes if data is lost.
     records: BTreeMap<VoterIndex, Instance>,
     /// Whether a voter has cleaned up the leader's record, because the record was not renewed within its TTL.
-    is_cleared_up: bool,
+    is_record_cleaned_up: bool,
     is_silence_logged: bool,
-    end: End,
+    end: LeadershipEnd,
 }
 
 impl PreviousLeader {
-    fn new(ballot: Ballot, ttl: Duration, last_seen_alive: Moment, end: End) -> Self {
+    fn new(ballot: Ballot, ttl: Duration, last_seen_alive: Moment, end: LeadershipEnd) -> Self {
         Self {
             ballot,
             term: None,
@@ -75,7 +75,7 @@ impl PreviousLeader {
             last_seen_alive,
             was_seen_alive: false,
             records: BTreeMap::new(),
-            is_cleared_up: false,
+            is_record_cleaned_up: false,
             is_silence_logged: false,
             end,
         }
@@ -84,7 +84,7 @@ impl PreviousLeader {
 
 /// Whether and how the previous leadership has ended.
 #[derive(Clone, Copy, Debug)]
-enum End {
+enum LeadershipEnd {
     /// The leadership is not known to have ended. The voters in `by` show a release, first seen at
     /// `released`.
     Open { released: Option<Moment>, by: VoterSet },
@@ -94,7 +94,7 @@ enum End {
     Lapsed,
 }
 
-impl End {
+impl LeadershipEnd {
     fn open() -> Self {
         Self::Open { released: None, by: VoterSet::EMPTY }
     }
@@ -133,8 +133,7 @@ impl Predecessor {
         self.notified.get_or_insert(now);
     }
 
-    /// Records the ballot of a new attempt to be elected.
-    pub(super) fn attempted(&mut self, own: Ballot) {
+    pub(super) fn record_attempt(&mut self, own: Ballot) {
         if self.own.len() == MAX_OWN_BALLOTS {
             self.own.pop_front();
         }
@@ -147,7 +146,7 @@ impl Predecessor {
     }
 
     /// Records that a voter granted the lease after a release by `holder`, which proves that release.
-    pub(super) fn taken_over(&mut self, holder: Ballot, voter: VoterIndex, received: Moment) {
+    pub(super) fn record_grant_after_release(&mut self, holder: Ballot, voter: VoterIndex, received: Moment) {
         if self.seen.as_ref().is_some_and(|seen| seen.ballot == holder) {
             self.released(voter, received);
         }
@@ -156,17 +155,16 @@ impl Predecessor {
     /// Records that the leader that was seen last has released a voter.
     fn released(&mut self, voter: VoterIndex, received: Moment) {
         let Some(PreviousLeader { end, .. }) = self.seen.as_deref_mut() else { return };
-        let End::Open { released, by } = end else { return };
+        let LeadershipEnd::Open { released, by } = end else { return };
         let since = *released.get_or_insert(self.notified.unwrap_or(received));
         by.insert(voter);
         if self.voters.list().is_quorum(*by) {
-            *end = End::Released(since);
+            *end = LeadershipEnd::Released(since);
         }
     }
 
-    /// Records the end of this candidate's own leadership.
-    pub(super) fn was_ourselves(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
-        let end = if is_released { End::Released(now) } else { End::Lapsed };
+    pub(super) fn record_own_end(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
+        let end = if is_released { LeadershipEnd::Released(now) } else { LeadershipEnd::Lapsed };
         let ourselves = PreviousLeader::new(ballot, self.ttl, now, end);
         self.seen = Some(Box::new(PreviousLeader { was_seen_alive: true, ..ourselves }));
         self.notified = None;
@@ -181,36 +179,37 @@ impl Predecessor {
             let succession = Some(self.succession(received));
             let after_expiry =
                 if let Some(Succession::Expired(term)) = succession { Some((term, received)) } else { None };
-            let leader = PreviousLeader::new(ballot, self.ttl, received, End::open());
+            let leader = PreviousLeader::new(ballot, self.ttl, received, LeadershipEnd::open());
             self.seen = Some(Box::new(PreviousLeader { succession, after_expiry, ..leader }));
             self.notified = None;
         }
-        let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
+        let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, LeadershipEnd::Open { .. }))
+        else {
             return;
         };
-        let life = observation.memory.instance;
-        let shown = observation.seen;
-        if shown.released && shown.holder.is_none() && seen.records.get(&voter) == Some(&life) {
+        let instance = observation.memory.instance;
+        let record = observation.seen;
+        if record.released && record.holder.is_none() && seen.records.get(&voter) == Some(&instance) {
             // The record was cleaned up after expiry: a release would have kept the holder's ballot.
-            seen.is_cleared_up = true;
+            seen.is_record_cleaned_up = true;
             return;
         }
-        let is_its_own = shown.holder == Some(seen.ballot);
+        let is_leaders_record = record.holder == Some(seen.ballot);
         // A record that has vanished without a data loss was removed after its release or expiry. Ignore the holder
         // in that case: without a record, the voter reports a summary that several elections share.
         let is_removed =
-            observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&life);
-        if !is_its_own && !is_removed {
+            observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&instance);
+        if !is_leaders_record && !is_removed {
             return;
         }
         if observation.location != RecordLocation::Nowhere {
-            seen.records.insert(voter, life);
+            seen.records.insert(voter, instance);
             seen.ttl = observation.ttl.unwrap_or(self.ttl);
         }
         let has_lapsed = received.leader_elapsed(seen.last_seen_alive) >= seen.ttl;
-        if shown.released && !has_lapsed {
+        if record.released && !has_lapsed {
             self.released(voter, received);
-        } else if renewed && !shown.released {
+        } else if renewed && !record.released {
             (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(received), true);
             seen.renewed_voters.insert(voter);
             if self.voters.list().is_quorum(seen.renewed_voters) {
@@ -219,15 +218,15 @@ impl Predecessor {
             }
             // The leader still renews, so the notification was not about its release.
             self.notified = None;
-            (seen.is_cleared_up, seen.is_silence_logged) = (false, false);
+            (seen.is_record_cleaned_up, seen.is_silence_logged) = (false, false);
         } else if has_lapsed {
-            seen.end = End::Lapsed;
+            seen.end = LeadershipEnd::Lapsed;
         }
     }
 
     /// Records that the leader with `ballot` last renewed no later than `latest`. A clock reading that an
     /// earlier process left at a voter may prove a time before this candidate's first poll.
-    pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
+    pub(super) fn cap_last_renewal(&mut self, ballot: Ballot, latest: Moment) {
         if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
             seen.last_seen_alive = seen.last_seen_alive.earliest(latest);
         }
@@ -250,8 +249,8 @@ impl Predecessor {
         // Renewals at a minority show that the leader ran until recently, but do not keep its lease.
         let has_lost_quorum = self.notified.is_none()
             && self.seen.as_ref().is_some_and(|seen| {
-                matches!(seen.end, End::Open { released: None, .. })
-                    && now.leader_elapsed(seen.last_quorum_renewal) >= seen.ttl / SOON_OF_TTL
+                matches!(seen.end, LeadershipEnd::Open { released: None, .. })
+                    && now.leader_elapsed(seen.last_quorum_renewal) >= seen.ttl / HANDOVER_TTL_DIVISOR
             });
         let reason = if has_lost_quorum { ElectionReason::Expired } else { self.outcome(now).0 };
         match (reason, self.seen.as_ref().and_then(|seen| seen.term)) {
@@ -268,8 +267,8 @@ impl Predecessor {
     fn recent_expiry(&self, now: Moment) -> Option<Term> {
         let seen = self.seen.as_ref()?;
         let (term, first_seen) = seen.after_expiry?;
-        let released = if let End::Released(at) = seen.end { at } else { now };
-        (released.leader_elapsed(first_seen) < seen.ttl / SOON_OF_TTL).then_some(term)
+        let released = if let LeadershipEnd::Released(at) = seen.end { at } else { now };
+        (released.leader_elapsed(first_seen) < seen.ttl / HANDOVER_TTL_DIVISOR).then_some(term)
     }
 
     /// When the leader with `ballot` was last seen alive.
@@ -278,16 +277,16 @@ impl Predecessor {
     }
 
     /// Whether the leader with this ballot has not renewed for so long that it may have crashed. True only once.
-    pub(super) fn becomes_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
+    pub(super) fn should_log_silence(&mut self, ballot: Ballot, now: Moment) -> bool {
         let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_logged);
         let Some(seen) = seen else { return false };
-        seen.is_silence_logged = now.leader_elapsed(seen.last_seen_alive) >= seen.ttl / SOON_OF_TTL;
+        seen.is_silence_logged = now.leader_elapsed(seen.last_seen_alive) >= seen.ttl / HANDOVER_TTL_DIVISOR;
         seen.is_silence_logged
     }
 
     /// Returns why this candidate could be elected, and how long there was no leader, if known. Forgets the
     /// previous leader.
-    pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
+    pub(super) fn take_outcome(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
         let outcome = self.outcome(now);
         self.seen = None;
         self.notified = None;
@@ -296,23 +295,23 @@ impl Predecessor {
 
     fn outcome(&self, now: Moment) -> (ElectionReason, Option<Duration>) {
         let notified = self.notified;
-        let Some(&PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_cleared_up, end, .. }) =
+        let Some(&PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_record_cleaned_up, end, .. }) =
             self.seen.as_deref()
         else {
             return (ElectionReason::Vacant, None);
         };
         let since = |ended: Moment| Some(now.leader_elapsed(ended));
         // A refused grant also leaves a record without a holder, so any sign of a release overrides
-        // `is_cleared_up`.
-        let has_released = notified.is_some() || matches!(end, End::Open { released: Some(_), .. });
-        let is_soon =
-            now.leader_elapsed(last_seen_alive) < ttl / SOON_OF_TTL && (has_released || !is_cleared_up);
+        // `is_record_cleaned_up`.
+        let has_released = notified.is_some() || matches!(end, LeadershipEnd::Open { released: Some(_), .. });
+        let is_soon = now.leader_elapsed(last_seen_alive) < ttl / HANDOVER_TTL_DIVISOR
+            && (has_released || !is_record_cleaned_up);
         match end {
-            End::Released(at) => (ElectionReason::Released, since(at)),
-            End::Open { released, .. } if is_soon => {
+            LeadershipEnd::Released(at) => (ElectionReason::Released, since(at)),
+            LeadershipEnd::Open { released, .. } if is_soon => {
                 (ElectionReason::Released, since(released.or(notified).unwrap_or(last_seen_alive)))
             }
-            End::Open { .. } | End::Lapsed => {
+            LeadershipEnd::Open { .. } | LeadershipEnd::Lapsed => {
                 (ElectionReason::Expired, if was_seen_alive { since(last_seen_alive) } else { None })
             }
         }
@@ -322,7 +321,7 @@ impl Predecessor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_proto::{Memory, RecordVersion as Compared, ServerLife, Standing};
+    use quorate_proto::{Memory, RecordVersion as Compared, ServerRunId, Standing};
 
     const TTL: Duration = Duration::from_secs(10);
     const OTHER: Ballot = Ballot(1);
@@ -336,7 +335,7 @@ mod tests {
     }
 
     fn observation(place: RecordLocation, version: u64, holder: Ballot, released: bool) -> Observation {
-        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
         Observation {
             standing: Standing::Member,
@@ -349,7 +348,13 @@ mod tests {
     }
 
     /// A voter shows the record of the other leader.
-    fn show(predecessor: &mut Predecessor, voter: VoterIndex, second: u64, released: bool, renewed: bool) {
+    fn observe_other_leader(
+        predecessor: &mut Predecessor,
+        voter: VoterIndex,
+        second: u64,
+        released: bool,
+        renewed: bool,
+    ) {
         let observation = observation(RecordLocation::Memory, second, OTHER, released);
         let leader = if released { None } else { Some(OTHER) };
         predecessor.observed(
@@ -362,14 +367,14 @@ mod tests {
     fn release_of_a_failed_attempt_does_not_hide_the_expiry_before_it() {
         for (second, succession) in [(12, Succession::Expired(7)), (20, Succession::Released)] {
             let mut predecessor = predecessor();
-            show(&mut predecessor, 0, 0, false, true);
+            observe_other_leader(&mut predecessor, 0, 0, false, true);
             predecessor.set_term(7);
             let observation = &observation(RecordLocation::Memory, 11, Ballot(2), false);
             predecessor.observed(
                 Some(Ballot(2)),
                 ObservedRecord { voter: 0, observation, received: at(11), renewed: false },
             );
-            (0..2).for_each(|voter| predecessor.taken_over(Ballot(2), voter, at(second)));
+            (0..2).for_each(|voter| predecessor.record_grant_after_release(Ballot(2), voter, at(second)));
             assert_eq!(predecessor.succession(at(second)), succession);
         }
     }
@@ -377,8 +382,8 @@ mod tests {
     #[test]
     fn a_leader_that_lapsed_and_is_elected_again_follows_itself() {
         let mut predecessor = predecessor();
-        predecessor.was_ourselves(Ballot(1), at(10), false);
-        assert_eq!(predecessor.succeeded(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
+        predecessor.record_own_end(Ballot(1), at(10), false);
+        assert_eq!(predecessor.take_outcome(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
     }
 
     /// The record may be that of a leader that had crashed long before this candidate started.
@@ -386,40 +391,40 @@ mod tests {
     fn how_long_nobody_had_led_is_known_only_if_the_leader_was_seen_to_renew() {
         for (renewed, gap) in [(false, None), (true, Some(Duration::from_secs(11)))] {
             let mut predecessor = predecessor();
-            show(&mut predecessor, 0, 10, false, false);
-            show(&mut predecessor, 0, 11, false, renewed);
-            assert_eq!(predecessor.succeeded(at(22)), (ElectionReason::Expired, gap));
+            observe_other_leader(&mut predecessor, 0, 10, false, false);
+            observe_other_leader(&mut predecessor, 0, 11, false, renewed);
+            assert_eq!(predecessor.take_outcome(at(22)), (ElectionReason::Expired, gap));
         }
     }
 
     #[test]
     fn what_a_leader_releases_after_it_lapsed_is_not_a_handover() {
         let mut ourselves = predecessor();
-        ourselves.was_ourselves(OTHER, at(10), false);
+        ourselves.record_own_end(OTHER, at(10), false);
         let mut another = predecessor();
-        show(&mut another, 0, 0, false, true);
-        show(&mut another, 0, 10, false, false);
+        observe_other_leader(&mut another, 0, 0, false, true);
+        observe_other_leader(&mut another, 0, 10, false, false);
         for predecessor in [&mut ourselves, &mut another] {
-            predecessor.attempted(Ballot(2));
+            predecessor.record_attempt(Ballot(2));
             for voter in 0..3 {
-                show(predecessor, voter, 11, true, false);
-                predecessor.taken_over(OTHER, voter, at(11));
+                observe_other_leader(predecessor, voter, 11, true, false);
+                predecessor.record_grant_after_release(OTHER, voter, at(11));
             }
         }
-        assert_eq!(ourselves.succeeded(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(2))));
-        assert_eq!(another.succeeded(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(12))));
+        assert_eq!(ourselves.take_outcome(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(2))));
+        assert_eq!(another.take_outcome(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(12))));
     }
 
     #[test]
     fn a_candidate_that_is_elected_soon_follows_a_release_also_where_others_have_covered_its_traces() {
         for (second, why, gap) in [(12, ElectionReason::Released, 1), (16, ElectionReason::Expired, 6)] {
             let mut predecessor = predecessor();
-            (0..3).for_each(|voter| show(&mut predecessor, voter, 10, false, true));
+            (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 10, false, true));
             predecessor.notified(at(11));
-            predecessor.attempted(Ballot(3));
+            predecessor.record_attempt(Ballot(3));
             // Another candidate had acquired and released these voters.
-            (0..2).for_each(|voter| predecessor.taken_over(Ballot(2), voter, at(second)));
-            assert_eq!(predecessor.succeeded(at(second)), (why, Some(Duration::from_secs(gap))));
+            (0..2).for_each(|voter| predecessor.record_grant_after_release(Ballot(2), voter, at(second)));
+            assert_eq!(predecessor.take_outcome(at(second)), (why, Some(Duration::from_secs(gap))));
         }
     }
 
@@ -427,13 +432,13 @@ mod tests {
     fn a_release_that_reached_fewer_than_a_quorum_is_not_a_handover() {
         for (voters, why) in [(0..1, ElectionReason::Expired), (0..2, ElectionReason::Released)] {
             let mut observed = predecessor();
-            show(&mut observed, 2, 1, false, false);
-            voters.clone().for_each(|voter| show(&mut observed, voter, 2, true, false));
+            observe_other_leader(&mut observed, 2, 1, false, false);
+            voters.clone().for_each(|voter| observe_other_leader(&mut observed, voter, 2, true, false));
             let mut asked = predecessor();
-            show(&mut asked, 2, 1, false, false);
-            asked.attempted(Ballot(2));
-            voters.for_each(|voter| asked.taken_over(OTHER, voter, at(2)));
-            assert_eq!((observed.succeeded(at(12)).0, asked.succeeded(at(12)).0), (why, why));
+            observe_other_leader(&mut asked, 2, 1, false, false);
+            asked.record_attempt(Ballot(2));
+            voters.for_each(|voter| asked.record_grant_after_release(OTHER, voter, at(2)));
+            assert_eq!((observed.take_outcome(at(12)).0, asked.take_outcome(at(12)).0), (why, why));
         }
     }
 
@@ -442,14 +447,14 @@ mod tests {
     fn a_record_that_disappears_in_time_was_released_no_matter_who_is_named_instead() {
         for (second, why) in [(2, ElectionReason::Released), (12, ElectionReason::Expired)] {
             let mut predecessor = predecessor();
-            (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, false));
+            (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 1, false, false));
             let removed = observation(RecordLocation::Nowhere, 70, Ballot(7), true);
             for voter in 0..3 {
                 let poll =
                     ObservedRecord { voter, observation: &removed, received: at(second), renewed: true };
                 predecessor.observed(None, poll);
             }
-            assert_eq!(predecessor.succeeded(at(20)).0, why);
+            assert_eq!(predecessor.take_outcome(at(20)).0, why);
         }
     }
 
@@ -457,49 +462,60 @@ mod tests {
     fn a_record_that_a_voter_has_cleared_up_was_not_released() {
         for place in [RecordLocation::Nowhere, RecordLocation::Memory] {
             let mut predecessor = predecessor();
-            (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, true));
+            (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 1, false, true));
             let mut cleared = observation(place, 70, OTHER, true);
             cleared.seen.holder = None;
             for voter in 0..3 {
                 let poll = ObservedRecord { voter, observation: &cleared, received: at(2), renewed: true };
                 predecessor.observed(None, poll);
             }
-            assert_eq!(predecessor.succeeded(at(2)), (ElectionReason::Expired, Some(Duration::from_secs(1))));
+            assert_eq!(
+                predecessor.take_outcome(at(2)),
+                (ElectionReason::Expired, Some(Duration::from_secs(1)))
+            );
         }
     }
 
     #[test]
     fn a_leader_that_does_not_renew_for_half_a_ttl_is_logged_once() {
         let mut predecessor = predecessor();
-        show(&mut predecessor, 0, 1, false, false);
+        observe_other_leader(&mut predecessor, 0, 1, false, false);
         let reported = |predecessor: &mut Predecessor| {
-            (1..12).filter(|&s| predecessor.becomes_silent(OTHER, at(s))).collect::<Vec<_>>()
+            (1..12).filter(|&s| predecessor.should_log_silence(OTHER, at(s))).collect::<Vec<_>>()
         };
         assert_eq!(reported(&mut predecessor), [6]);
-        show(&mut predecessor, 0, 7, false, true);
-        assert!(!predecessor.becomes_silent(OTHER, at(11)) && predecessor.becomes_silent(OTHER, at(12)));
-        assert!(!predecessor.becomes_silent(Ballot(2), at(30)), "another one");
+        observe_other_leader(&mut predecessor, 0, 7, false, true);
+        assert!(
+            !predecessor.should_log_silence(OTHER, at(11)) && predecessor.should_log_silence(OTHER, at(12))
+        );
+        assert!(!predecessor.should_log_silence(Ballot(2), at(30)), "another one");
     }
 
     #[test]
     fn a_notification_alone_is_not_a_release_but_an_attempt_that_was_won_on_it_is() {
         let mut predecessor = predecessor();
-        show(&mut predecessor, 0, 10, false, true);
+        observe_other_leader(&mut predecessor, 0, 10, false, true);
         // The first attempt failed, because the notification was false. The next one waited.
         predecessor.notified(at(11));
-        predecessor.attempted(Ballot(2));
-        predecessor.attempted(Ballot(3));
-        assert_eq!(predecessor.succeeded(at(21)), (ElectionReason::Expired, Some(Duration::from_secs(11))));
+        predecessor.record_attempt(Ballot(2));
+        predecessor.record_attempt(Ballot(3));
+        assert_eq!(
+            predecessor.take_outcome(at(21)),
+            (ElectionReason::Expired, Some(Duration::from_secs(11)))
+        );
 
-        show(&mut predecessor, 0, 30, false, false);
+        observe_other_leader(&mut predecessor, 0, 30, false, false);
         predecessor.notified(at(31));
         // Granted by one voter to an attempt that failed, by another to the one that was won.
-        predecessor.attempted(Ballot(4));
-        predecessor.taken_over(OTHER, 0, at(31));
-        predecessor.attempted(Ballot(5));
-        predecessor.taken_over(Ballot(4), 0, at(32));
-        predecessor.taken_over(OTHER, 1, at(32));
-        assert_eq!(predecessor.succeeded(at(32)), (ElectionReason::Released, Some(Duration::from_secs(1))));
+        predecessor.record_attempt(Ballot(4));
+        predecessor.record_grant_after_release(OTHER, 0, at(31));
+        predecessor.record_attempt(Ballot(5));
+        predecessor.record_grant_after_release(Ballot(4), 0, at(32));
+        predecessor.record_grant_after_release(OTHER, 1, at(32));
+        assert_eq!(
+            predecessor.take_outcome(at(32)),
+            (ElectionReason::Released, Some(Duration::from_secs(1)))
+        );
         assert!(predecessor.is_own(Ballot(2)) && !predecessor.is_own(OTHER));
     }
 }

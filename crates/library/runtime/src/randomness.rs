@@ -6,12 +6,12 @@ use quorate_proto::{Operation, Randomness, VoterRequest};
 /// Random bits from the operating system, with a seeded generator as a fallback if a later call fails.
 pub struct SystemRandomness {
     seed: u64,
-    refused: u64,
+    fallback_counter: u64,
 }
 
 /// The core's source of randomness, which returns zero for a poll's proposal (a random id for an empty
 /// voter). Each proposal costs a system call, and most polls of a leader are never sent.
-/// [`SystemRandomness::complete`] fills in the proposal when a poll is sent.
+/// [`SystemRandomness::fill_proposal`] fills in the proposal when a poll is sent.
 pub(super) struct CoreRandomness(pub(super) SystemRandomness);
 
 impl SystemRandomness {
@@ -21,11 +21,11 @@ impl SystemRandomness {
     ///
     /// If the operating system provides no random bits.
     pub fn new() -> Result<Self, random::Error> {
-        Ok(Self { seed: random::u64()?, refused: 0 })
+        Ok(Self { seed: random::u64()?, fallback_counter: 0 })
     }
 
     /// Fills in a poll's proposal (a random id for an empty voter), which [`CoreRandomness`] has left at zero.
-    pub(super) fn complete(&mut self, request: &mut VoterRequest) {
+    pub(super) fn fill_proposal(&mut self, request: &mut VoterRequest) {
         if let Operation::Observe { proposal: Some(proposal), .. } = &mut request.operation {
             *proposal = self.bits_128();
         }
@@ -36,8 +36,8 @@ impl Randomness for SystemRandomness {
     fn bits(&mut self) -> u64 {
         random::u64().unwrap_or_else(|_| {
             // Fall back to SplitMix64: each counter value gives a distinct output, and the seed is random.
-            self.refused = self.refused.wrapping_add(0x9e37_79b9_7f4a_7c15);
-            let mut z = self.seed.wrapping_add(self.refused);
+            self.fallback_counter = self.fallback_counter.wrapping_add(0x9e37_79b9_7f4a_7c15);
+            let mut z = self.seed.wrapping_add(self.fallback_counter);
             z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
             z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
             z ^ (z >> 31)

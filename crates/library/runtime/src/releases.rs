@@ -39,20 +39,20 @@ impl ReleaseListener {
     /// Subscribes to release notifications.
     pub fn subscribe(&self) {
         self.is_subscribed.store(true, Ordering::Relaxed);
-        for ScopedVoter { voter, scope } in self.asked() {
+        for ScopedVoter { voter, scope } in self.active_voters() {
             voter.listen(scope, self.notification.clone());
         }
     }
 
     /// Subscribes before a candidate's next poll, unless already subscribed. Waits only for a quorum of
     /// voters: at least one voter of a quorum reports any release, and the remaining voters may hang.
-    pub(crate) async fn subscribe_first(&self) {
+    pub(crate) async fn subscribe_at_quorum(&self) {
         if self.is_subscribed.swap(true, Ordering::Relaxed) {
             return;
         }
         let listen =
             |ScopedVoter { voter, scope }: &ScopedVoter| voter.listen(scope, self.notification.clone());
-        let subscribing: FuturesUnordered<_> = self.asked().filter_map(listen).collect();
+        let subscribing: FuturesUnordered<_> = self.active_voters().filter_map(listen).collect();
         // The candidate may have ended on another thread, and nothing else would end these subscriptions.
         if self.notification.is_closed() {
             return self.unsubscribe();
@@ -61,7 +61,7 @@ impl ReleaseListener {
         subscribing.take(quorum).count().await;
     }
 
-    fn asked(&self) -> impl Iterator<Item = &ScopedVoter> {
+    fn active_voters(&self) -> impl Iterator<Item = &ScopedVoter> {
         self.voters.iter().filter(|one| !one.is_retired())
     }
 

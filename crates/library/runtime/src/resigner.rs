@@ -10,7 +10,7 @@ use super::inbox::Inbox;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resignation {
     /// A handover was requested. The candidate does not campaign during the given cooldown.
-    Asked(Cooldown),
+    Requested(Cooldown),
     /// An operator has requested a handover, and can cancel its cooldown.
     ByOperator(Duration),
     /// Ends the cooldowns of operators, and keeps all others.
@@ -30,9 +30,9 @@ impl Resigner {
         Self { inbox }
     }
 
-    /// Hands over if this candidate leads. Leader or not, the candidate stops campaigning for `stand_back`.
-    pub fn resign(&self, stand_back: Cooldown) {
-        self.inbox.add_resignation(Resignation::Asked(stand_back));
+    /// Hands over if this candidate leads. Leader or not, the candidate stops campaigning for `cooldown`.
+    pub fn resign(&self, cooldown: Cooldown) {
+        self.inbox.add_resignation(Resignation::Requested(cooldown));
     }
 
     /// Like [`Self::resign`], but [`Self::cancel`] can end the cooldown.

@@ -10,17 +10,17 @@ const TTL: Duration = Duration::from_secs(10);
 const MARGINS: Margins =
     Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };
 
-fn logged(act: impl FnOnce()) -> String {
+fn capture_log(action: impl FnOnce()) -> String {
     let (log, writer) = std::io::pipe().unwrap();
     let subscriber = tracing_subscriber::fmt().with_writer(std::sync::Mutex::new(writer)).finish();
-    tracing::subscriber::with_default(subscriber, act);
+    tracing::subscriber::with_default(subscriber, action);
     std::io::read_to_string(log).unwrap()
 }
 
 #[test]
 fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
     let now = clock::now();
-    let led = || {
+    let elected_handle = || {
         let handle = DriverHandle::new(
             CandidateInfo { margins: MARGINS, ..CandidateInfo::example("orders", TTL) },
             now,
@@ -29,16 +29,16 @@ fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
         handle
     };
     let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
-    let handle = led();
+    let handle = elected_handle();
     assert_eq!(handle.for_work().seal_past_soft(now), StopDecision::Leads);
-    let log = logged(|| {
+    let log = capture_log(|| {
         assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::RanOut);
         handle.report_jeopardy(past_soft);
     });
     assert_eq!(log.matches("in jeopardy").count(), 1, "{log}");
     assert_eq!(handle.for_work().seal_past_soft(past_soft), StopDecision::GivenUp);
     assert!(handle.holds(past_soft.at) && handle.claim().unwrap().sealed);
-    let handle = led();
+    let handle = elected_handle();
     handle.give_up(now, EndReason::Resigned);
     assert_eq!(
         handle.for_work().seal_past_soft(past_soft),

@@ -13,7 +13,7 @@ use std::time::Duration;
 use quorate_host::random::KeyedHasher;
 use quorate_host::{clock, random, task};
 use quorate_proto::{Event, Moment, Term};
-use quorate_redis::{QueuePlace, QueueVisit, Ticket, VoterError};
+use quorate_redis::{QueueOperation, QueuePosition, Ticket, VoterError};
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -26,7 +26,7 @@ use crate::releases::ReleaseListener;
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// In a long queue, a waiter's time between two checks is this value times the number of waiters ahead of it.
 /// All waiters together then send only a few hundred requests per second.
-const CHECK_INTERVAL_PER_PLACE: Duration = Duration::from_millis(4);
+const CHECK_INTERVAL_PER_WAITER: Duration = Duration::from_millis(4);
 /// The longest time between a waiter's requests to the queue, well below the queue's expiry time.
 const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
 /// The timeout for a request to the queue, in addition to four round trips. If the queue's voter hangs, a
@@ -38,7 +38,7 @@ const FAILURE_COOLDOWN: Duration = Duration::from_secs(10);
 const MAX_RECENT_NAMES: usize = 256;
 
 /// The queueing state shared by all locks of one key prefix in this process.
-pub(crate) struct Queues {
+pub(crate) struct LockQueues {
     hasher: KeyedHasher,
     process: u64,
     tickets: AtomicU32,
@@ -48,10 +48,10 @@ pub(crate) struct Queues {
     failed: Mutex<Vec<Option<Moment>>>,
 }
 
-impl Queues {
+impl LockQueues {
     pub(crate) fn new(voters: usize) -> Self {
         let hasher = KeyedHasher::default();
-        let process = random::u64_or_weaker();
+        let process = random::u64_with_fallback();
         let held = std::array::from_fn(|_| AtomicU64::new(0));
         let failed = Mutex::new(vec![None; voters]);
         Self { hasher, process, tickets: AtomicU32::new(0), held, failed }
@@ -74,8 +74,8 @@ impl Queues {
         let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());
-        let (avoided, sound): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);
-        if sound.is_empty() { avoided.into_iter().take(1).collect() } else { sound }
+        let (avoided, healthy): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);
+        if healthy.is_empty() { avoided.into_iter().take(1).collect() } else { healthy }
     }
 
     fn record_failure(&self, voter: usize) {
@@ -94,8 +94,8 @@ enum QueueUpdate {
 }
 
 /// One candidate's state in the queue of a lock's waiters.
-pub(crate) struct Turns {
-    queues: Arc<Queues>,
+pub(crate) struct LockQueueClient {
+    queues: Arc<LockQueues>,
     releases: ReleaseListener,
     /// Keeps the [`Waiter`] task running. Dropping the guard leaves the queue.
     waiter: Option<DropGuard>,
@@ -104,26 +104,25 @@ pub(crate) struct Turns {
     /// Cancelling this token gives the candidate its turn, regardless of its position in the queue.
     stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
-    idle: Option<(Moment, Term)>,
+    free_since: Option<(Moment, Term)>,
     /// Whether another candidate is known to hold the lease. Shared with the [`Waiter`] task.
     is_held: Arc<AtomicBool>,
     has_begun: bool,
-    /// Whether other waiters are or were ahead of this candidate in the queue.
-    pub(crate) has_met_others: bool,
+    pub(crate) has_queued_behind_others: bool,
 }
 
-impl Turns {
-    pub(crate) fn new(queues: Arc<Queues>, releases: ReleaseListener) -> Self {
+impl LockQueueClient {
+    pub(crate) fn new(queues: Arc<LockQueues>, releases: ReleaseListener) -> Self {
         Self {
             queues,
             releases,
             waiter: None,
             update: None,
             stop_waiting: CancellationToken::new(),
-            idle: None,
+            free_since: None,
             is_held: Arc::default(),
             has_begun: false,
-            has_met_others: false,
+            has_queued_behind_others: false,
         }
     }
 
@@ -141,12 +140,12 @@ impl Turns {
             return None;
         }
         let (slot, hash) = self.queues.slot(name);
-        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Peek))
+        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueOperation::Peek))
     }
 
     /// Enters the queue to wait for the holder, unless already queued. Returns the event for the core.
     pub(crate) fn wait(&mut self) -> Option<Event> {
-        self.waiter.is_none().then(|| self.enter(QueueVisit::WaitForHolder))
+        self.waiter.is_none().then(|| self.enter(QueueOperation::WaitForHolder))
     }
 
     /// Records the latest `term` while polls show a free lease, or `None` while the lease is held. The
@@ -154,8 +153,8 @@ impl Turns {
     /// voter cannot detect that state if it alone still has a lease key.
     pub(crate) fn record_free(&mut self, term: Option<Term>, limit: Duration) {
         let now = clock::now().at;
-        let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
-        self.idle = unchanged.or(term.map(|term| (now, term)));
+        let unchanged = self.free_since.filter(|&(_, before)| Some(before) == term);
+        self.free_since = unchanged.or(term.map(|term| (now, term)));
         if unchanged.is_some_and(|(since, _)| now.observer_elapsed(since) > limit + CHECK_INTERVAL) {
             self.stop_waiting.cancel();
         }
@@ -167,7 +166,7 @@ impl Turns {
         self.is_held.store(is_held, Ordering::Relaxed);
     }
 
-    pub(crate) fn is_awaited(&self) -> bool {
+    pub(crate) fn is_waiting_for_turn(&self) -> bool {
         self.update.is_some()
     }
 
@@ -184,7 +183,7 @@ impl Turns {
             if update.changed().await.is_ok() { *update.borrow_and_update() } else { QueueUpdate::Turn };
         match update {
             QueueUpdate::Nothing | QueueUpdate::Behind => {
-                self.has_met_others = true;
+                self.has_queued_behind_others = true;
                 return Event::Wake;
             }
             QueueUpdate::NoQueue => self.waiter = None,
@@ -194,35 +193,36 @@ impl Turns {
         Event::Turn { has_waited: update == QueueUpdate::Turn }
     }
 
-    fn enter(&mut self, visit: QueueVisit) -> Event {
-        let left = CancellationToken::new();
+    fn enter(&mut self, visit: QueueOperation) -> Event {
+        let left_queue = CancellationToken::new();
         let (update, receiver) = watch::channel(QueueUpdate::Nothing);
         let queues = Arc::clone(&self.queues);
         let releases = self.releases.clone();
-        (self.stop_waiting, self.idle) = (left.child_token(), None);
+        (self.stop_waiting, self.free_since) = (left_queue.child_token(), None);
         let stop_waiting = self.stop_waiting.clone();
         let is_held = Arc::clone(&self.is_held);
         task::spawn(
-            Waiter { queues, releases, update, is_held, stop_waiting, left: left.clone() }.run(visit),
+            Waiter { queues, releases, update, is_held, stop_waiting, left_queue: left_queue.clone() }
+                .run(visit),
         );
-        (self.waiter, self.update) = (Some(left.drop_guard()), Some(receiver));
+        (self.waiter, self.update) = (Some(left_queue.drop_guard()), Some(receiver));
         Event::Queued
     }
 }
 
 /// The background task that keeps one candidate's position in a lock's queue.
 struct Waiter {
-    queues: Arc<Queues>,
+    queues: Arc<LockQueues>,
     releases: ReleaseListener,
     update: watch::Sender<QueueUpdate>,
     is_held: Arc<AtomicBool>,
-    /// Ends the wait for the turn. A child token of `left`.
+    /// Ends the wait for the turn. A child token of `left_queue`.
     stop_waiting: CancellationToken,
-    left: CancellationToken,
+    left_queue: CancellationToken,
 }
 
 impl Waiter {
-    async fn run(self, first_visit: QueueVisit) {
+    async fn run(self, first_visit: QueueOperation) {
         let voters = self.releases.scoped();
         let timeout = self.timeout();
         for index in self.queues.voters_in_order(voters) {
@@ -234,8 +234,8 @@ impl Waiter {
             self.queues.record_failure(index);
             // A slow voter may still have queued the ticket, so remove it. If the removal fails too, the next
             // waiter skips the ticket.
-            task::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
-            if self.left.is_cancelled() {
+            task::spawn(async move { ticket.visit(QueueOperation::Leave, timeout).await });
+            if self.left_queue.is_cancelled() {
                 return;
             }
         }
@@ -247,7 +247,7 @@ impl Waiter {
     async fn queue(
         &self,
         ticket: &Ticket,
-        first_visit: QueueVisit,
+        first_visit: QueueOperation,
         timeout: Duration,
     ) -> Result<(), VoterError> {
         let mut visited = ticket.visit(first_visit, timeout).await?;
@@ -256,11 +256,11 @@ impl Waiter {
             if std::mem::replace(&mut logged_ahead, place.ahead) != place.ahead {
                 tracing::debug!(parent: &self.span(), ahead = place.ahead, "waiting in the queue for the lock");
             }
-            if !self.has_to_check(ticket, place).await {
+            if !self.wait_for_next_check(ticket, place).await {
                 break;
             }
             let is_held = self.is_held.load(Ordering::Relaxed);
-            let visit = if is_held { QueueVisit::WaitForHolder } else { QueueVisit::Wait };
+            let visit = if is_held { QueueOperation::WaitForHolder } else { QueueOperation::Wait };
             visited = ticket.visit(visit, timeout).await?;
         }
         if visited.is_none() {
@@ -268,23 +268,27 @@ impl Waiter {
             return Ok(());
         }
         self.give_turn().await;
-        while tokio::time::timeout(MAX_VISIT_INTERVAL, self.left.cancelled()).await.is_err() {
+        while tokio::time::timeout(MAX_VISIT_INTERVAL, self.left_queue.cancelled()).await.is_err() {
             // Ignore a failure: at worst the queue expires, and later waiters start a new queue.
-            let _ = ticket.visit(QueueVisit::Stay, timeout).await;
+            let _ = ticket.visit(QueueOperation::Stay, timeout).await;
         }
         // Ignore a failure: the next waiter then skips this ticket.
-        let _ = ticket.visit(QueueVisit::Leave, timeout).await;
+        let _ = ticket.visit(QueueOperation::Leave, timeout).await;
         Ok(())
     }
 
     /// Waits until the queue has to be checked again. Returns `false` if the turn has come or is no longer
     /// needed.
-    async fn has_to_check(&self, ticket: &Ticket, QueuePlace { ahead, check_in }: QueuePlace) -> bool {
+    async fn wait_for_next_check(
+        &self,
+        ticket: &Ticket,
+        QueuePosition { ahead, check_in }: QueuePosition,
+    ) -> bool {
         if ahead == 0 {
             return false;
         }
         self.report(QueueUpdate::Behind);
-        let usual = (CHECK_INTERVAL_PER_PLACE * ahead).clamp(CHECK_INTERVAL, MAX_VISIT_INTERVAL);
+        let usual = (CHECK_INTERVAL_PER_WAITER * ahead).clamp(CHECK_INTERVAL, MAX_VISIT_INTERVAL);
         let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
         let mut is_second = ahead == 1;
         loop {
@@ -296,7 +300,7 @@ impl Waiter {
             tokio::select! {
                 biased;
                 () = self.stop_waiting.cancelled() => return false,
-                () = ticket.called() => return false,
+                () = ticket.became_first() => return false,
                 () = ticket.became_second() => is_second = true,
                 () = &mut check => return true,
             }
@@ -317,8 +321,8 @@ impl Waiter {
     /// Subscribes to release notifications. Needs a timeout, because the request may be stuck behind a
     /// command on a dead connection. Polls then detect any missed release.
     async fn subscribe(&self) {
-        let subscribing = tokio::time::timeout(self.timeout(), self.releases.subscribe_first());
-        self.left.run_until_cancelled(subscribing).await;
+        let subscribing = tokio::time::timeout(self.timeout(), self.releases.subscribe_at_quorum());
+        self.left_queue.run_until_cancelled(subscribing).await;
     }
 
     /// Gives the candidate its turn. Subscribes first, because the core polls at once and must be notified of

@@ -47,7 +47,7 @@ impl Verifier {
     /// remaining validity.
     pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
         let (reply_to, response) = oneshot::channel();
-        self.inbox.add_caller(Caller { term, at_most, reply_to });
+        self.inbox.add_verify_request(VerifyRequest { term, at_most, reply_to });
         let response = tokio::time::timeout(self.timeout, response).await;
         response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
     }
@@ -55,14 +55,14 @@ impl Verifier {
 
 /// A pending call of [`Verifier::verify`]. If this value is dropped, the call returns `Unknown`.
 #[derive(Debug)]
-pub(crate) struct Caller {
+pub(crate) struct VerifyRequest {
     term: Term,
     at_most: Duration,
     reply_to: oneshot::Sender<Verification>,
 }
 
 /// The verification rounds of one election's task.
-pub(super) struct Rounds {
+pub(super) struct VerifyRounds {
     last_request: u64,
     in_flight: Option<Box<Round>>,
     /// The inbox in which callers wait for the next round.
@@ -71,11 +71,11 @@ pub(super) struct Rounds {
 
 struct Round {
     request: u64,
-    begun: Moment,
-    callers: Vec<Caller>,
+    started_at: Moment,
+    callers: Vec<VerifyRequest>,
 }
 
-impl Rounds {
+impl VerifyRounds {
     pub(super) fn new(inbox: Inbox) -> Self {
         Self { last_request: 0, in_flight: None, inbox }
     }
@@ -86,18 +86,19 @@ impl Rounds {
     }
 
     /// Starts a round if callers are waiting, and returns its request id for the core. A round in flight
-    /// blocks the new round until it is older than `longest`.
-    pub(super) fn begin(&mut self, now: Moment, longest: Duration) -> Option<u64> {
-        if self.in_flight.as_ref().is_some_and(|round| now.leader_elapsed(round.begun) <= longest) {
+    /// blocks the new round until it is older than `round_timeout`.
+    pub(super) fn begin(&mut self, now: Moment, round_timeout: Duration) -> Option<u64> {
+        if self.in_flight.as_ref().is_some_and(|round| now.leader_elapsed(round.started_at) <= round_timeout)
+        {
             return None;
         }
-        let mut callers = self.inbox.take_callers();
+        let mut callers = self.inbox.take_verify_requests();
         callers.retain(|caller| !caller.reply_to.is_closed());
         if callers.is_empty() {
             return None;
         }
         self.last_request += 1;
-        self.in_flight = Some(Box::new(Round { request: self.last_request, begun: now, callers }));
+        self.in_flight = Some(Box::new(Round { request: self.last_request, started_at: now, callers }));
         Some(self.last_request)
     }
 
@@ -112,7 +113,8 @@ impl Rounds {
     ) {
         let ended = self.in_flight.take_if(|round| round.request == request);
         let callers = ended.into_iter().flat_map(|round| round.callers);
-        for Caller { term, at_most, reply_to } in callers.filter(|caller| !caller.reply_to.is_closed()) {
+        for VerifyRequest { term, at_most, reply_to } in callers.filter(|caller| !caller.reply_to.is_closed())
+        {
             let verification = match confirmed {
                 None => Verification::Unknown,
                 Some(other) if other != term => Verification::OtherTerm(other),
@@ -131,14 +133,18 @@ mod tests {
 
     const MAX_DURATION: Duration = Duration::from_secs(1);
 
-    fn call_for(rounds: &Rounds, term: Term, at_most: Duration) -> oneshot::Receiver<Verification> {
+    fn call_for(
+        verify_rounds: &VerifyRounds,
+        term: Term,
+        at_most: Duration,
+    ) -> oneshot::Receiver<Verification> {
         let (reply_to, response) = oneshot::channel();
-        rounds.inbox.add_caller(Caller { term, at_most, reply_to });
+        verify_rounds.inbox.add_verify_request(VerifyRequest { term, at_most, reply_to });
         response
     }
 
-    fn call(rounds: &Rounds) -> oneshot::Receiver<Verification> {
-        call_for(rounds, 7, MAX_DURATION)
+    fn call(verify_rounds: &VerifyRounds) -> oneshot::Receiver<Verification> {
+        call_for(verify_rounds, 7, MAX_DURATION)
     }
 
     fn promise_all(_: Term, at_most: Duration) -> Option<Duration> {
@@ -148,56 +154,56 @@ mod tests {
     #[test]
     fn only_a_caller_that_waits_for_time_in_the_confirmed_term_is_promised_any() {
         let (inbox, _reader) = Inbox::new();
-        let mut rounds = Rounds::new(inbox);
+        let mut verify_rounds = VerifyRounds::new(inbox);
         let mut callers = [(7, MAX_DURATION), (6, MAX_DURATION * 2), (7, Duration::ZERO)]
-            .map(|(term, at_most)| call_for(&rounds, term, at_most));
-        let short_wait = call_for(&rounds, 7, MAX_DURATION * 3);
-        assert_eq!(rounds.begin(Moment::default(), MAX_DURATION), Some(1));
+            .map(|(term, at_most)| call_for(&verify_rounds, term, at_most));
+        let short_wait = call_for(&verify_rounds, 7, MAX_DURATION * 3);
+        assert_eq!(verify_rounds.begin(Moment::default(), MAX_DURATION), Some(1));
         drop(short_wait);
         let mut promised = Vec::new();
-        rounds.on_response(1, Some(7), |_, at_most| {
+        verify_rounds.on_response(1, Some(7), |_, at_most| {
             promised.push(at_most);
             Some(at_most)
         });
         assert_eq!(promised, [MAX_DURATION]);
-        let answers = [
+        let expected = [
             Verification::Promised(MAX_DURATION),
             Verification::OtherTerm(7),
             Verification::Promised(Duration::ZERO),
         ];
-        assert_eq!(callers.each_mut().map(oneshot::Receiver::try_recv), answers.map(Ok));
+        assert_eq!(callers.each_mut().map(oneshot::Receiver::try_recv), expected.map(Ok));
     }
 
     #[test]
     fn anyone_who_asks_during_a_round_shares_the_next_one() {
         let (inbox, _reader) = Inbox::new();
-        let mut rounds = Rounds::new(inbox);
+        let mut verify_rounds = VerifyRounds::new(inbox);
         let now = Moment::default();
-        let mut first = call(&rounds);
-        assert_eq!(rounds.begin(now, MAX_DURATION), Some(1));
-        let mut second = call(&rounds);
-        let mut third = call(&rounds);
-        assert_eq!(rounds.begin(now, MAX_DURATION), None);
-        rounds.on_response(1, Some(7), promise_all);
+        let mut first = call(&verify_rounds);
+        assert_eq!(verify_rounds.begin(now, MAX_DURATION), Some(1));
+        let mut second = call(&verify_rounds);
+        let mut third = call(&verify_rounds);
+        assert_eq!(verify_rounds.begin(now, MAX_DURATION), None);
+        verify_rounds.on_response(1, Some(7), promise_all);
         assert_eq!(first.try_recv(), Ok(Verification::Promised(MAX_DURATION)));
-        assert_eq!(rounds.begin(now, MAX_DURATION), Some(2));
-        rounds.on_response(1, Some(7), promise_all);
+        assert_eq!(verify_rounds.begin(now, MAX_DURATION), Some(2));
+        verify_rounds.on_response(1, Some(7), promise_all);
         assert!(second.try_recv().is_err(), "its round has not ended");
-        rounds.on_response(2, None, promise_all);
+        verify_rounds.on_response(2, None, promise_all);
         assert_eq!(
             (second.try_recv(), third.try_recv()),
             (Ok(Verification::Unknown), Ok(Verification::Unknown))
         );
-        assert_eq!(rounds.begin(now, MAX_DURATION), None, "nobody waits");
+        assert_eq!(verify_rounds.begin(now, MAX_DURATION), None, "nobody waits");
     }
 
     #[test]
     fn callers_do_not_wait_for_a_task_that_has_ended() {
         let (inbox, reader) = Inbox::new();
-        let rounds = Rounds::new(inbox);
-        let before = call(&rounds);
+        let verify_rounds = VerifyRounds::new(inbox);
+        let before = call(&verify_rounds);
         drop(reader);
-        for mut caller in [before, call(&rounds)] {
+        for mut caller in [before, call(&verify_rounds)] {
             assert_eq!(caller.try_recv(), Err(oneshot::error::TryRecvError::Closed));
         }
     }
@@ -205,10 +211,10 @@ mod tests {
     #[test]
     fn a_round_that_nobody_answers_does_not_block_the_next_for_ever() {
         let (inbox, _reader) = Inbox::new();
-        let mut rounds = Rounds::new(inbox);
-        let _first = call(&rounds);
-        assert_eq!(rounds.begin(Moment::default(), MAX_DURATION), Some(1));
-        let _second = call(&rounds);
-        assert_eq!(rounds.begin(Moment::default().plus(MAX_DURATION * 2), MAX_DURATION), Some(2));
+        let mut verify_rounds = VerifyRounds::new(inbox);
+        let _first = call(&verify_rounds);
+        assert_eq!(verify_rounds.begin(Moment::default(), MAX_DURATION), Some(1));
+        let _second = call(&verify_rounds);
+        assert_eq!(verify_rounds.begin(Moment::default().plus(MAX_DURATION * 2), MAX_DURATION), Some(2));
     }
 }

@@ -61,24 +61,24 @@ pub fn voter_change(lists: &VoterLists) -> Option<VoterChangeStatus> {
 
 /// A message with cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new
 /// voters.
-pub(crate) fn new_list_obstacle(lists: &VoterLists, observations: &Observations) -> Option<String> {
+pub(crate) fn new_voters_problem(lists: &VoterLists, observations: &Observations) -> Option<String> {
     let list = lists.list();
-    let usable = observations.voters_usable(list);
+    let usable = observations.usable_voters(list);
     if list.former().is_empty() || list.is_present_majority(usable) {
         return None;
     }
     let names = |voters: VoterSet| lists.sorted(voters).join(",");
     let present = list.present();
-    let answering = observations.voters_answering();
-    let cause = if list.is_present_majority(answering) {
+    let responding = observations.responding_voters();
+    let cause = if list.is_present_majority(responding) {
         format!(
             "waiting for {} to join, which takes up to a TTL",
-            names(present.among(answering).without(usable))
+            names(present.intersection(responding).without(usable))
         )
     } else {
         format!(
             "no answer from {}; run `quorate check` with this configuration",
-            names(present.without(answering))
+            names(present.without(responding))
         )
     };
     let needed = quorum_of(present.len());

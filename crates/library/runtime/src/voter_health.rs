@@ -27,7 +27,7 @@ pub(super) const HIDDEN_SENTINELS: &str =
     "one Sentinel decides which server is this voter's primary, so a partition may make two leaders";
 const CAUSES_OF_DATA_LOSS: &str =
     "a restart, a flush, a failover, or a backup, which changes the replication id";
-const UNREADABLE: &str = "using the last password that could be read";
+const PASSWORD_UNREADABLE: &str = "using the last password that could be read";
 
 #[allow(clippy::struct_excessive_bools, reason = "each is what was last seen or told of one thing")]
 #[derive(Debug, Default)]
@@ -44,8 +44,7 @@ struct VoterEntry {
     foreign_format: Option<String>,
     clock_offset: Option<f64>,
     is_duplicate: bool,
-    /// Whether at least one request to the voter has succeeded or failed.
-    is_heard: bool,
+    has_completed_request: bool,
     /// The warnings that were last logged.
     warnings: Warnings,
     /// Whether another client's key without a TTL blocks the voter, as last logged.
@@ -175,9 +174,8 @@ impl VoterHealth {
         self.voters.get(voter)?.foreign_format.as_deref()
     }
 
-    /// Whether each of these voters has responded or failed once.
-    pub(super) fn is_complete(&self, voters: VoterSet) -> bool {
-        voters.iter().all(|voter| self.voters[voter].is_heard)
+    pub(super) fn all_responded_or_failed(&self, voters: VoterSet) -> bool {
+        voters.iter().all(|voter| self.voters[voter].has_completed_request)
     }
 
     /// Whether the request went unanswered by a former voter that may have been retired. A former voter
@@ -185,7 +183,8 @@ impl VoterHealth {
     /// down would lead operators to restart it.
     pub(super) fn may_be_retired(&self, completed: &CompletedRequest, list: VoterList) -> bool {
         let voter = completed.sent.voter;
-        let is_denied = || list.asked().contains(voter) && self.is_complete(list.present());
+        let is_denied =
+            || list.active_voters().contains(voter) && self.all_responded_or_failed(list.present());
         completed.reply.response == VoterResponse::Silent && !list.present().contains(voter) && !is_denied()
     }
 
@@ -194,17 +193,17 @@ impl VoterHealth {
         &mut self,
         now: Now,
         completed: &CompletedRequest,
-        report: &dyn MetricsSink,
+        metrics_sink: &dyn MetricsSink,
     ) -> bool {
         let CompletedRequest { sent, reply } = completed;
         let texts = reply.details.as_ref().map(|details| {
-            let version = self.stored(&details.server_version, |entry| entry.version.as_ref());
-            let who = self.stored(&details.who, |entry| entry.who.as_ref());
+            let version = self.intern(&details.server_version, |entry| entry.version.as_ref());
+            let who = self.intern(&details.who, |entry| entry.who.as_ref());
             let electorate = details.electorate.as_ref();
-            (version, who, electorate.map(|text| self.stored(text, |entry| entry.electorate.as_ref())))
+            (version, who, electorate.map(|text| self.intern(text, |entry| entry.electorate.as_ref())))
         });
         let Some(entry) = self.voters.get_mut(sent.voter) else { return false };
-        entry.is_heard = true;
+        entry.has_completed_request = true;
         if let (Some(details), Some((version, who, electorate))) = (&reply.details, texts) {
             (entry.version, entry.who, entry.electorate) = (Some(version), Some(who), electorate);
             entry.foreign_format.clone_from(&details.foreign_format);
@@ -214,33 +213,37 @@ impl VoterHealth {
         }
         if reply.response != VoterResponse::Silent {
             let took = reply.received.leader_elapsed(sent.at);
-            report.record(MetricEvent::VoterResponse { voter: sent.voter, operation: sent.operation, took });
+            metrics_sink.record(MetricEvent::VoterResponse {
+                voter: sent.voter,
+                operation: sent.operation,
+                took,
+            });
         }
         match &reply.error {
             Some(error) => {
-                report.record(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
+                metrics_sink.record(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
                 entry.record_error(&self.log_source, error, sent.operation, reply.received);
             }
             None if reply.response != VoterResponse::Silent => {
-                entry.recover(&self.log_source, sent.operation, reply.received);
+                entry.record_success(&self.log_source, sent.operation, reply.received);
             }
             None => {}
         }
         // Only read-only polls get the response `Amnesia` (the voter has no data). A candidate's poll would
         // have initialized the empty voter.
         if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
-            entry.record_empty(&self.log_source, (sent.voter, reply.received), report);
+            entry.record_empty(&self.log_source, (sent.voter, reply.received), metrics_sink);
         }
         let VoterResponse::Observed(observation) = &reply.response else { return false };
         let took = reply.received.leader_elapsed(sent.at);
-        entry.clock_offset = Some(offset(now, reply.received, took, observation));
+        entry.clock_offset = Some(clock_offset_seconds(now, reply.received, took, observation));
         entry.record_key_state(&self.log_source.election, observation.key);
-        entry.remember(&self.log_source, observation, (sent.voter, reply.received), report)
+        entry.record_observation(&self.log_source, observation, (sent.voter, reply.received), metrics_sink)
     }
 
     /// Interns a string from a voter's response. Most voters send identical strings, which share one
     /// allocation.
-    fn stored(&self, text: &str, of: fn(&VoterEntry) -> Option<&Arc<str>>) -> Arc<str> {
+    fn intern(&self, text: &str, of: fn(&VoterEntry) -> Option<&Arc<str>>) -> Arc<str> {
         let mut stored = self.voters.iter().filter_map(of);
         stored.find(|stored| ***stored == *text).map_or_else(|| Arc::from(text), Arc::clone)
     }
@@ -251,16 +254,16 @@ impl VoterHealth {
         now: Now,
         voter: VoterIndex,
         warnings: Warnings,
-        report: &dyn MetricsSink,
+        metrics_sink: &dyn MetricsSink,
     ) {
         let election = &self.log_source.election;
         let Some(entry) = self.voters.get_mut(voter) else { return };
         let before = std::mem::replace(&mut entry.warnings, warnings);
         let are_hidden = entry.warnings.hidden_sentinels.is_some();
         if are_hidden != before.hidden_sentinels.is_some() {
-            report.record(MetricEvent::HiddenSentinels { voter, are_hidden });
+            metrics_sink.record(MetricEvent::HiddenSentinels { voter, are_hidden });
         }
-        for (topic, before, flaw, begins, ends) in [
+        for (topic, before, warning, onset_message, recovery_message) in [
             (
                 "subscription",
                 before.subscription,
@@ -272,7 +275,7 @@ impl VoterHealth {
                 "password",
                 before.password,
                 &entry.warnings.password,
-                UNREADABLE,
+                PASSWORD_UNREADABLE,
                 "the password can be read again",
             ),
             (
@@ -283,18 +286,18 @@ impl VoterHealth {
                 "a majority of this voter's Sentinels is asked now",
             ),
         ] {
-            let kind = |flaw: &Option<Box<VoterError>>| flaw.as_ref().map(|error| error.kind);
-            match flaw {
-                _ if kind(&before) == kind(flaw) => {}
+            let kind = |warning: &Option<Box<VoterError>>| warning.as_ref().map(|error| error.kind);
+            match warning {
+                _ if kind(&before) == kind(warning) => {}
                 Some(error) => {
-                    report.record(MetricEvent::VoterError { voter, kind: error.kind });
-                    if self.log_source.is_first(&entry.log, (topic, begins), now.at) {
+                    metrics_sink.record(MetricEvent::VoterError { voter, kind: error.kind });
+                    if self.log_source.is_first(&entry.log, (topic, onset_message), now.at) {
                         let kind = error.kind.word();
-                        tracing::warn!(%election, voter = %entry.name, kind, "{begins}: {error}");
+                        tracing::warn!(%election, voter = %entry.name, kind, "{onset_message}: {error}");
                     }
                 }
                 None if self.log_source.is_first(&entry.log, (topic, ""), now.at) => {
-                    tracing::info!(%election, voter = %entry.name, "{ends}");
+                    tracing::info!(%election, voter = %entry.name, "{recovery_message}");
                 }
                 None => {}
             }
@@ -340,8 +343,9 @@ impl VoterEntry {
         if before.is_none_or(|known| known.kind != error.kind) {
             errors.text = Some(Arc::from(error.to_string()));
         }
-        let is_quiet = errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < MIN_LOG_INTERVAL);
-        let is_due = logged_kind != Some(error.kind) && !is_quiet;
+        let is_rate_limited =
+            errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < MIN_LOG_INTERVAL);
+        let is_due = logged_kind != Some(error.kind) && !is_rate_limited;
         let logged_kind = if is_due { Some(error.kind) } else { logged_kind };
         errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, logged_kind });
         if is_due {
@@ -359,7 +363,7 @@ impl VoterEntry {
         }
     }
 
-    fn recover(&mut self, source: &LogSource, operation: OperationKind, at: Moment) {
+    fn record_success(&mut self, source: &LogSource, operation: OperationKind, at: Moment) {
         let Some(errors) = &mut self.errors else { return };
         let Some(known) = errors.ongoing.take_if(|known| known.is_over(operation, at)) else { return };
         errors.text = None;
@@ -387,11 +391,11 @@ impl VoterEntry {
         &mut self,
         source: &LogSource,
         (voter, at): (VoterIndex, Moment),
-        report: &dyn MetricsSink,
+        metrics_sink: &dyn MetricsSink,
     ) {
         if self.last.is_some() && !self.is_empty {
             self.is_empty = true;
-            self.report_data_loss(source, (voter, at), report);
+            self.report_data_loss(source, (voter, at), metrics_sink);
         }
     }
 
@@ -399,36 +403,36 @@ impl VoterEntry {
         &self,
         source: &LogSource,
         (voter, at): (VoterIndex, Moment),
-        report: &dyn MetricsSink,
+        metrics_sink: &dyn MetricsSink,
     ) {
         if source.is_first(&self.log, ("data", "lost"), at) {
             tracing::warn!(election = %source.election, voter = %self.name,
                 possible_causes = CAUSES_OF_DATA_LOSS,
                 "voter lost its data; it cannot vote until it has rejoined");
         }
-        report.record(MetricEvent::Amnesia { voter });
+        metrics_sink.record(MetricEvent::Amnesia { voter });
     }
 
-    fn remember(
+    fn record_observation(
         &mut self,
         source: &LogSource,
         observation: &Observation,
         (voter, at): (VoterIndex, Moment),
-        report: &dyn MetricsSink,
+        metrics_sink: &dyn MetricsSink,
     ) -> bool {
         let shown = (observation.seen.instance, observation.seen.version);
         let last = self.last.replace(shown);
-        let is_another_memory = last.is_some_and(|(instance, _)| instance != shown.0);
+        let has_lost_data = last.is_some_and(|(instance, _)| instance != shown.0);
         let is_reported = std::mem::take(&mut self.is_empty);
-        if is_another_memory && !is_reported {
-            self.report_data_loss(source, (voter, at), report);
+        if has_lost_data && !is_reported {
+            self.report_data_loss(source, (voter, at), metrics_sink);
         }
         let memory = &observation.memory;
         let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();
-        if last.is_none() || is_another_memory {
+        if last.is_none() || has_lost_data {
             // Track rejoining only after a data loss. At the first start all voters join together, which the
             // log lines `waiting` and `elected` already show.
-            self.is_joining = is_young && is_another_memory;
+            self.is_joining = is_young && has_lost_data;
         } else if self.is_joining && !is_young {
             self.is_joining = false;
             if source.is_first(&self.log, ("data", ""), at) {
@@ -440,7 +444,7 @@ impl VoterEntry {
 }
 
 /// A voter's wall clock minus this host's at the middle of the round trip, in seconds.
-fn offset(now: Now, received: Moment, took: Duration, observation: &Observation) -> f64 {
+fn clock_offset_seconds(now: Now, received: Moment, took: Duration, observation: &Observation) -> f64 {
     let ago = now.at.leader_elapsed(received) + took / 2;
     let ours_us = now.wall_us.saturating_sub(u64::try_from(ago.as_micros()).unwrap_or(u64::MAX));
     let theirs_us = observation.time_us;

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
+use quorate_proto::balance::{BalanceAction, Balancer, MemberId, Members, ObservedLeader};
 use quorate_proto::{Moment, whole_ms};
 use quorate_redis::Note;
 
 use crate::notes::store::Responses;
 use crate::pacing::NOTE_TTL_INTERVALS;
-use crate::placement::retries::Retries;
+use crate::placement::retries::Backoff;
 use crate::placement::{SteeringEntries, SteeringEntry};
 use crate::roster::store::RosterStore;
 use crate::roster::{Roster, member_id, note_name};
@@ -18,13 +18,13 @@ use crate::roster::{Roster, member_id, note_name};
 /// How often per TTL a member of a set writes its weight to the voters. The entry lasts for
 /// [`NOTE_TTL_INTERVALS`] intervals, which is less than a TTL. So when the lease of a crashed member ends, the
 /// others know already which of them takes over.
-const NOTES_PER_TTL: u32 = 4;
+const WEIGHT_WRITES_PER_TTL: u32 = 4;
 /// The shortest interval between two writes of a process's weight is this value times the number of processes
 /// in the set. A voter then gets at most a hundred such writes a second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
 
 /// Work counts as healthy once another process has led its election for the TTL divided by this value.
-const LASTING_PART_OF_TTL: u32 = 2;
+const HEALTHY_AFTER_TTL_DIVISOR: u32 = 2;
 
 /// The processes that share the set of elections, as each voter lists them.
 pub(crate) struct MembersRead {
@@ -42,12 +42,11 @@ pub(crate) struct Rebalancer {
     members: Members,
     /// Assigns elections to processes. `None` until the set's members have been read for the current election names.
     balancer: Option<Balancer>,
-    /// No voter responded to the last request.
-    is_cut_off: bool,
+    no_voter_responded: bool,
     /// When a process whose work only fails may ask for a share of the elections again.
-    retries: Retries,
-    has_sound_work: bool,
-    checked: Moment,
+    backoff: Backoff,
+    has_healthy_work: bool,
+    last_check: Moment,
 }
 
 impl Rebalancer {
@@ -59,10 +58,10 @@ impl Rebalancer {
             elections,
             members: Members::from([(member, weight)]),
             balancer: None,
-            is_cut_off: false,
-            retries: Retries::default(),
-            has_sound_work: false,
-            checked: clock::now().at,
+            no_voter_responded: false,
+            backoff: Backoff::default(),
+            has_healthy_work: false,
+            last_check: clock::now().at,
         }
     }
 
@@ -72,12 +71,12 @@ impl Rebalancer {
 
     /// The time between two writes of this process's weight to the voters.
     pub(crate) fn interval(&self) -> Duration {
-        (self.ttl / NOTES_PER_TTL).max(self.shortest_interval())
+        (self.ttl / WEIGHT_WRITES_PER_TTL).max(self.min_interval())
     }
 
     /// The shortest time between two writes of this process's weight, so that the whole set writes at most 100
     /// times a second.
-    pub(crate) fn shortest_interval(&self) -> Duration {
+    pub(crate) fn min_interval(&self) -> Duration {
         INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
     }
 
@@ -95,14 +94,14 @@ impl Rebalancer {
     /// Updates the set's members from the voters that responded. If none did, nothing changes.
     pub(crate) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
-        let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.lists().is_empty());
-        if self.is_cut_off {
+        let was_cut_off = std::mem::replace(&mut self.no_voter_responded, responses.lists().is_empty());
+        if self.no_voter_responded {
             if !was_cut_off && let Some((_, error)) = responses.errors.first() {
                 tracing::warn!(%error, "no voter returned the list of processes; elections are not redistributed");
             }
             return;
         }
-        let listed = responses.notes().filter_map(member).collect();
+        let listed = responses.notes().filter_map(parse_member).collect();
         let before = std::mem::replace(&mut self.members, listed);
         if wants_share {
             self.members.insert(self.member, self.weight);
@@ -128,26 +127,28 @@ impl Rebalancer {
     /// the work of other processes runs. Otherwise they would keep stopping healthy work to hand it over. If
     /// work fails everywhere, all processes keep their shares.
     pub(crate) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
-        let checked = std::mem::replace(&mut self.checked, now);
-        let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
-        let has_sound_work = entries.iter().any(is_sound);
-        if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
-            self.retries.record_success(now, has_sound_work);
+        let last_check = std::mem::replace(&mut self.last_check, now);
+        let is_healthy =
+            |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
+        let has_healthy_work = entries.iter().any(is_healthy);
+        if std::mem::replace(&mut self.has_healthy_work, has_healthy_work) != has_healthy_work {
+            self.backoff.record_running(now, has_healthy_work);
         }
-        let is_waiting = !self.retries.may_begin(now);
-        if has_sound_work
-            || !is_waiting && !entries.iter().any(|entry| entry.handle.work().has_failed_since(checked))
+        let is_waiting = !self.backoff.may_begin(now);
+        if has_healthy_work
+            || !is_waiting && !entries.iter().any(|entry| entry.handle.work().has_failed_since(last_check))
         {
             return false;
         }
-        let lasts_elsewhere =
-            |entry: &SteeringEntry| entry.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
-        if !entries.iter().any(lasts_elsewhere) {
-            self.retries = Retries::default();
+        let is_healthy_elsewhere = |entry: &SteeringEntry| {
+            entry.handle.other_leader_observed_for(now) >= self.ttl / HEALTHY_AFTER_TTL_DIVISOR
+        };
+        if !entries.iter().any(is_healthy_elsewhere) {
+            self.backoff = Backoff::default();
             return false;
         }
         if !is_waiting {
-            let pause_ms = whole_ms(self.retries.begin(now, self.ttl));
+            let pause_ms = whole_ms(self.backoff.begin(now, self.ttl));
             tracing::warn!(
                 pause_ms,
                 "all work of this process has failed: leaving its share to the others for a while"
@@ -161,7 +162,7 @@ impl Rebalancer {
     }
 
     /// Whether another member of the set is missing from `roster`, the list of candidates.
-    pub(crate) fn has_unlisted(&self, roster: &Roster, now: Moment) -> bool {
+    pub(crate) fn has_unlisted_members(&self, roster: &Roster, now: Moment) -> bool {
         let listed = roster.priorities(now);
         self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))
     }
@@ -185,21 +186,25 @@ impl Rebalancer {
         let priorities = roster.priorities(now);
         let mut peers = self.members.clone();
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
-        let seen: Vec<_> = entries.iter().map(|entry| seen(entry, me, now)).collect();
+        let seen: Vec<_> = entries.iter().map(|entry| observed_state(entry, me, now)).collect();
         let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
         let mut elections = 0;
         let processes = peers.len();
         let interval = self.interval();
         for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
-            entry.leaderless_since =
-                if matches!(seen, Seen::Led(_)) { None } else { entry.leaderless_since.or(Some(now)) };
+            entry.leaderless_since = if matches!(seen, ObservedLeader::Led(_)) {
+                None
+            } else {
+                entry.leaderless_since.or(Some(now))
+            };
             // The balancer would return a free election to the member that has just released it, so the
             // intended successor keeps campaigning.
-            let is_succeeding = entry.order == Order::Campaign
+            let is_succeeding = entry.order == BalanceAction::Campaign
                 && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
                 && !entry.handle.is_paused();
             if !is_succeeding && std::mem::replace(&mut entry.order, order) != order {
-                elections += usize::from(order == Order::HandOver && !entry.is_chosen(now));
+                elections +=
+                    usize::from(order == BalanceAction::HandOver && !entry.is_switchover_target(now));
             }
         }
         if elections > 0 {
@@ -212,19 +217,19 @@ impl Rebalancer {
     }
 }
 
-fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
+fn observed_state(entry: &SteeringEntry, me: MemberId, now: Moment) -> ObservedLeader {
     if entry.handle.holds(now) {
-        return Seen::Led(me);
+        return ObservedLeader::Led(me);
     }
     match entry.handle.leading_member(now) {
-        Some(leader) => Seen::Led(leader),
+        Some(leader) => ObservedLeader::Led(leader),
         // A paused election must not count as one that its assigned process has failed to take.
-        None if entry.handle.is_free(now) && !entry.handle.is_paused() => Seen::Free,
-        None => Seen::Unclear,
+        None if entry.handle.is_free(now) && !entry.handle.is_paused() => ObservedLeader::Free,
+        None => ObservedLeader::Unclear,
     }
 }
 
 /// Parses an entry of the list of a set's members into the member's ID and weight. `None` if the entry is invalid.
-fn member(note: &Note) -> Option<(MemberId, u16)> {
+fn parse_member(note: &Note) -> Option<(MemberId, u16)> {
     Some((member_id(&note.name)?, note.text.parse().ok()?))
 }

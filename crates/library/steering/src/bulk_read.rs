@@ -16,12 +16,12 @@ use crate::notes::store::{NoteStore, Responses};
 use crate::operator_requests::OperatorRequests;
 use crate::operator_requests::store::requests_key;
 use crate::roster::store::{election_key, set_id, set_key, set_list_key};
-use crate::roster::{CandidateStatus, note_name, ranked};
+use crate::roster::{CandidateStatus, candidates_by_priority, note_name};
 
 /// How many candidate lists of single elections one request reads: a few milliseconds of a voter's time.
-const SHORT_LISTS_PER_REQUEST: usize = 200;
+const ELECTION_ROSTERS_PER_REQUEST: usize = 200;
 /// How many candidate lists of sets one request reads. Each may have a hundred entries.
-const LONG_LISTS_PER_REQUEST: usize = 8;
+const SET_ROSTERS_PER_REQUEST: usize = 8;
 
 /// Reads the candidates, operator requests and history of many elections from the same voters.
 pub struct BulkReader<'a> {
@@ -72,18 +72,25 @@ impl<'a> BulkReader<'a> {
         let listed = self.read(set_list_key).await;
         let ids = Vec::from_iter(listed.notes().map(|note| note.name.as_str()).collect::<BTreeSet<_>>());
         let key = |scope: &Scope, id: &&str| set_key(scope, id);
-        let lists = self.store.read_many(&mut self.voters, &ids, key, LONG_LISTS_PER_REQUEST).await;
+        let lists = self.store.read_many(&mut self.voters, &ids, key, SET_ROSTERS_PER_REQUEST).await;
         let sets = ids.into_iter().zip(lists);
-        sets.map(|(id, read)| ListedSet { id: id.to_owned(), candidates: ranked(read.lists()) })
-            .filter(|set| !set.candidates.is_empty())
-            .collect()
+        sets.map(|(id, read)| ListedSet {
+            id: id.to_owned(),
+            candidates: candidates_by_priority(read.lists()),
+        })
+        .filter(|set| !set.candidates.is_empty())
+        .collect()
     }
 
     /// Reads the candidates that run one of `elections` outside a set. Omits elections without candidates.
     pub async fn candidates(&mut self, elections: &[&str]) -> BTreeMap<String, Vec<CandidateStatus>> {
         let key = |scope: &Scope, election: &&str| election_key(scope, election);
-        let lists = self.store.read_many(&mut self.voters, elections, key, SHORT_LISTS_PER_REQUEST).await;
-        let named = elections.iter().zip(lists).map(|(election, notes)| (*election, ranked(notes.lists())));
+        let lists =
+            self.store.read_many(&mut self.voters, elections, key, ELECTION_ROSTERS_PER_REQUEST).await;
+        let named = elections
+            .iter()
+            .zip(lists)
+            .map(|(election, notes)| (*election, candidates_by_priority(notes.lists())));
         named.filter(|(_, list)| !list.is_empty()).map(|(name, list)| (name.to_owned(), list)).collect()
     }
 
@@ -111,7 +118,7 @@ impl ListedSet {
 /// The name and error of each voter at which the operator requests, the candidates or the history cannot be read.
 pub async fn unreadable_voters(store: &NoteStore) -> Vec<(String, VoterError)> {
     let read = store.read(|scope| {
-        let history = Bucket::Earlier.key(scope, &Selection::All);
+        let history = Bucket::Legacy.key(scope, &Selection::All);
         vec![requests_key(scope), election_key(scope, scope.election()), history]
     });
     read.await.errors.into_iter().map(|(voter, error)| (store.voter_name(voter), error)).collect()

@@ -23,21 +23,21 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::clusters::ClusterWatch;
 use self::local_candidate::{LocalCandidate, Preference};
-use self::view::VoterView;
-use self::work_steering::{Notes, WorkSteering};
+use self::view::RosterView;
+use self::work_steering::{VoterData, WorkSteering};
 use crate::balance::{MembersRead, Rebalancer};
 use crate::churn::pods::PodNote;
 use crate::directory::{Directory, Mode};
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{
-    self, DEBOUNCE, NOTE_TTL_INTERVALS, NextRead, TICK, all_have_read_after, first_read_limit, interval,
+    self, DEBOUNCE, NOTE_TTL_INTERVALS, NextRead, TICK, first_read_timeout, interval, max_propagation_time,
 };
 use crate::placement::change_log::ChangeLog;
 use crate::placement::propagation::MIN_PROPAGATION;
 use crate::placement::rule::Contenders;
 use crate::placement::{DecisionInputs, EntryId, PendingActions, SteeringEntries};
 use crate::revision::RevisionNote;
-use crate::rollout::{Move, Rollout};
+use crate::rollout::{PlannedSwitchover, Rollout};
 use crate::roster::Roster;
 use crate::roster::reading::{Announcement, NotesRead};
 use crate::roster::store::RosterStore;
@@ -72,7 +72,7 @@ pub(crate) struct Steering {
     /// list's key depends on them.
     roster_store: RosterStore,
     /// The list of candidates for the previous election names, from which this candidate has yet to remove itself.
-    left_store: Option<Box<RosterStore>>,
+    previous_roster_store: Option<Box<RosterStore>>,
     switchovers: SwitchoverQueue,
     directory: Directory,
     admission: Admission,
@@ -83,14 +83,13 @@ pub(crate) struct Steering {
     /// `None` unless the process runs a command.
     work: Option<Box<WorkSteering>>,
     /// The switchover to request once the current read from the voters has ended.
-    wanted_move: Option<Box<Move>>,
-    view: VoterView,
+    pending_switchover: Option<Box<PlannedSwitchover>>,
+    view: RosterView,
     clusters: ClusterWatch,
     pending_actions: PendingActions,
     /// When `decide` last ran, if that was for a set without pauses or switchovers. Limits such decisions under load.
-    routine_decision: Option<Moment>,
-    /// The status of this candidate has changed since it was last written to the voters.
-    is_note_outdated: bool,
+    last_routine_decision: Option<Moment>,
+    has_unpublished_status: bool,
     /// Cancelled when the candidacy removes its status from the voters.
     unlisted: CancellationToken,
     /// When dropped, tells the elections that nobody steers them any more.
@@ -99,7 +98,7 @@ pub(crate) struct Steering {
 
 /// What the scheduler has to do after a [`Change`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Need {
+pub(crate) enum FollowUp {
     /// Check whether the status of the candidate has changed.
     Check,
     Decision,
@@ -122,7 +121,7 @@ pub(crate) struct PendingRead {
 }
 
 /// A read that waits for the voters beyond the quorum. [`Steering::end_read`] consumes it.
-pub(crate) struct EndingRead {
+pub(crate) struct ReadAfterQuorum {
     pending: PendingRead,
     members: Option<MembersRead>,
 }
@@ -149,14 +148,14 @@ impl Steering {
             work: directory
                 .work_policy()
                 .map(|policy| Box::new(WorkSteering::new(policy, directory.clone()))),
-            wanted_move: None,
-            left_store: None,
+            pending_switchover: None,
+            previous_roster_store: None,
             entries: SteeringEntries::default(),
-            view: VoterView::default(),
+            view: RosterView::default(),
             clusters: ClusterWatch::default(),
             pending_actions: PendingActions::default(),
-            routine_decision: None,
-            is_note_outdated: false,
+            last_routine_decision: None,
+            has_unpublished_status: false,
             unlisted: CancellationToken::new(),
             roster_store,
             switchovers,
@@ -189,35 +188,37 @@ impl Steering {
     }
 
     /// Applies `change` in constant or logarithmic time, unless the names change.
-    pub(crate) fn apply(&mut self, change: Change, requests: &KnownRequests) -> Need {
-        let is_spread = self.rebalancer.is_some();
+    pub(crate) fn apply(&mut self, change: Change, requests: &KnownRequests) -> FollowUp {
+        let is_balanced = self.rebalancer.is_some();
         match change {
             Change::Names(names) => {
                 self.set_names(&names);
-                Need::Read
+                FollowUp::Read
             }
             Change::Join(entry, handle, control) => {
-                self.entries.add(entry, handle, control, is_spread);
-                Need::Decision
+                self.entries.add(entry, handle, control, is_balanced);
+                FollowUp::Decision
             }
-            Change::Event(handle, event) if self.entries.on_event(&handle, &event, requests) => Need::Read,
+            Change::Event(handle, event) if self.entries.on_event(&handle, &event, requests) => {
+                FollowUp::Read
+            }
             // Decide again when an election of a balanced set has a new leader, to choose which process would succeed it.
             Change::Event(_, event)
-                if self.pending_actions.may_change || is_spread && event.leader.is_some() =>
+                if self.pending_actions.may_change || is_balanced && event.leader.is_some() =>
             {
-                Need::Decision
+                FollowUp::Decision
             }
-            Change::Event(..) => Need::Check,
+            Change::Event(..) => FollowUp::Check,
             Change::Leave(entry, _) => {
                 let left = self.entries.remove(&entry);
                 if let Some((work, left)) = self.work.as_mut().zip(left) {
                     work.collect_results(&left);
                 }
-                Need::Check
+                FollowUp::Check
             }
             Change::Withdraw => {
                 self.local.withdraw();
-                if is_spread { Need::Read } else { Need::Check }
+                if is_balanced { FollowUp::Read } else { FollowUp::Check }
             }
         }
     }
@@ -227,7 +228,7 @@ impl Steering {
         self.switchovers.set_roster_store(roster_store.clone());
         let former = std::mem::replace(&mut self.roster_store, roster_store);
         if self.local.candidate.heartbeat > 0 {
-            self.left_store.get_or_insert_with(|| Box::new(former));
+            self.previous_roster_store.get_or_insert_with(|| Box::new(former));
         }
         let now = clock::now().at;
         let has_preferred =
@@ -242,21 +243,22 @@ impl Steering {
     /// Returns whether the `new` operator requests, which another candidacy has read, concern this candidacy.
     /// If so, marks its list of candidates as outdated.
     pub(crate) fn on_requests(&mut self, new: &Topics) -> bool {
-        let is_concerned = self.entries.are_concerned_by(new);
+        let is_concerned = self.entries.any_matches_topics(new);
         if is_concerned {
-            self.view.outdate_roster();
+            self.view.invalidate_roster();
         }
         is_concerned
     }
 
-    /// Whether the Pub/Sub notifications in `hinted` name this candidacy's set or one of its elections.
-    pub(crate) fn is_called_by(&self, hinted: &Topics) -> bool {
-        hinted.names(self.roster_store.topic()) || self.entries.are_concerned_by(hinted)
+    /// Whether the Pub/Sub notifications in `notified_topics` name this candidacy's set or one of its elections.
+    pub(crate) fn matches_topics(&self, notified_topics: &Topics) -> bool {
+        notified_topics.concerns(self.roster_store.topic())
+            || self.entries.any_matches_topics(notified_topics)
     }
 
     /// Whether another candidate may run Quorate 0.2.0 or earlier.
-    pub(crate) fn has_earlier_rival(&self) -> bool {
-        self.view.roster.may_have_earlier_version()
+    pub(crate) fn has_legacy_peer(&self) -> bool {
+        self.view.roster.may_have_legacy_peer()
     }
 
     /// Whether another candidate is running for the same elections.
@@ -266,14 +268,14 @@ impl Steering {
 
     /// The list of candidates, if the last read has reached a quorum, and any candidate runs in a pod.
     pub(crate) fn pods(&self, now: Moment) -> Option<Roster> {
-        let VoterView { roster, has_quorum, .. } = &self.view;
+        let RosterView { roster, has_quorum, .. } = &self.view;
         let has_pods = self.local.candidate.pod.is_some() || roster.present(now).any(|one| one.pod.is_some());
         (*has_quorum && has_pods).then(|| roster.clone())
     }
 
     /// The narrowest Pub/Sub channel on which a notification reaches all other candidates.
     pub(crate) fn audience(&self) -> Audience {
-        if self.is_election_set() || self.has_earlier_rival() { Audience::Prefix } else { Audience::Election }
+        if self.is_election_set() || self.has_legacy_peer() { Audience::Prefix } else { Audience::Election }
     }
 
     /// Updates the status that this candidate shares with the others. Returns whether it has changed.
@@ -281,34 +283,34 @@ impl Steering {
         let is_away = self.directory.is_election_set() && self.directory.is_away(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
-        let is_news = self.local.refresh(&self.entries, is_away, is_failing, now);
-        if is_news {
+        let has_changed = self.local.refresh(&self.entries, is_away, is_failing, now);
+        if has_changed {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
                 wants_back = me.wants_back, "steering: the status of this candidate has changed");
         }
-        self.refresh_work(requests, now) || is_news
+        self.refresh_work(requests, now) || has_changed
     }
 
     /// Updates the published work and revision, unless a switchover is pending. Returns whether they changed.
     fn refresh_work(&mut self, requests: &KnownRequests, now: Moment) -> bool {
-        let (Some(work), None) = (&mut self.work, &self.wanted_move) else { return false };
-        let VoterView { roster, has_quorum, .. } = &self.view;
-        let notes = Notes { roster, requests: requests.all(), is_informed: *has_quorum };
-        let is_news = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
-        self.local.hold_back(work.rollout().holds_back());
-        is_news
+        let (Some(work), None) = (&mut self.work, &self.pending_switchover) else { return false };
+        let RosterView { roster, has_quorum, .. } = &self.view;
+        let notes = VoterData { roster, requests: requests.all(), is_informed: *has_quorum };
+        let has_changed = work.refresh(&mut self.local.candidate, &self.entries, notes, now);
+        self.local.set_yields_to_proven(work.rollout().yields_to_proven());
+        has_changed
     }
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, requests: &KnownRequests, now: Moment, log: &mut ChangeLog) {
         let is_routine = self.is_election_set() && !self.entries.have_requests(requests, now);
         let is_recent = |last| now.observer_elapsed(last) < pacing::decision_gap(self.admission.load());
-        if is_routine && self.routine_decision.is_some_and(is_recent) {
+        if is_routine && self.last_routine_decision.is_some_and(is_recent) {
             self.pending_actions.may_change = true;
             return;
         }
-        self.routine_decision = is_routine.then_some(now);
+        self.last_routine_decision = is_routine.then_some(now);
         let ttl = self.directory.candidate_info().ttl;
         let is_informed = self.view.is_informed(now);
         let me = &self.local.candidate;
@@ -318,9 +320,9 @@ impl Steering {
         }
         // A member of the set that is missing from the list of candidates may run Quorate 0.1.0-pre2. That
         // version caches its reads for half an interval, so it needs that much longer to notice a pause.
-        let has_unlisted =
-            self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(roster, now));
-        let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
+        let has_unlisted_members =
+            self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted_members(roster, now));
+        let slower = if has_unlisted_members { interval(ttl) / 2 } else { Duration::ZERO };
         let rollout = self.work.as_ref().map(|work| work.rollout());
         let inputs = DecisionInputs {
             now,
@@ -336,30 +338,32 @@ impl Steering {
             min_defer: if self.view.has_read() {
                 Duration::ZERO
             } else {
-                first_read_limit(self.voter_timeout())
+                first_read_timeout(self.voter_timeout())
             },
-            has_unlisted,
-            max_propagation: all_have_read_after(ttl, self.voter_timeout()) + slower,
-            holds_back: rollout.is_some_and(Rollout::holds_back),
+            has_unlisted_members,
+            max_propagation: max_propagation_time(ttl, self.voter_timeout()) + slower,
+            yields_to_proven: rollout.is_some_and(Rollout::yields_to_proven),
             keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
         };
         let pending_actions = self.entries.decide(&inputs, log);
-        self.pending_actions =
-            PendingActions { calls: self.pending_actions.calls || pending_actions.calls, ..pending_actions };
+        self.pending_actions = PendingActions {
+            must_notify_peers: self.pending_actions.must_notify_peers || pending_actions.must_notify_peers,
+            ..pending_actions
+        };
     }
 
     pub(crate) fn next_read(&mut self, now: Moment) -> NextRead {
         let regular = self.interval();
         let waiting = |after| NextRead::Waiting { after, regular };
-        let VoterView { roster, has_quorum, .. } = &self.view;
+        let RosterView { roster, has_quorum, .. } = &self.view;
         let awaits_work =
             self.work.as_mut().is_some_and(|work| work.awaits_leader(&self.entries, roster, regular, now));
         match (*has_quorum, self.pending_actions) {
-            (_, PendingActions { calls: true, .. }) => NextRead::News(Duration::ZERO),
-            (true, _) if self.is_note_outdated => NextRead::News(DEBOUNCE),
+            (_, PendingActions { must_notify_peers: true, .. }) => NextRead::Update(Duration::ZERO),
+            (true, _) if self.has_unpublished_status => NextRead::Update(DEBOUNCE),
             (_, PendingActions { awaits_propagation: true, .. }) => waiting(
                 MIN_PROPAGATION
-                    .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::shortest_interval)),
+                    .max(self.rebalancer.as_deref().map_or(MIN_PROPAGATION, Rebalancer::min_interval)),
             ),
             (false, _) => waiting(self.voter_timeout()),
             (true, PendingActions { awaits_others, .. }) if awaits_others || awaits_work => {
@@ -372,9 +376,9 @@ impl Steering {
     /// The usual interval between two reads of the candidates and operator requests.
     fn interval(&self) -> Duration {
         let longest = interval(self.directory.candidate_info().ttl);
-        self.rebalancer.as_ref().map_or(longest, |rebalancer| {
-            rebalancer.interval().min(longest.max(rebalancer.shortest_interval()))
-        })
+        self.rebalancer
+            .as_ref()
+            .map_or(longest, |rebalancer| rebalancer.interval().min(longest.max(rebalancer.min_interval())))
     }
 
     fn note_ttl(&self) -> Duration {
@@ -386,9 +390,9 @@ impl Steering {
     fn prepare_read(&mut self, requests: &KnownRequests, now: Moment) -> Option<BoxFuture<'static, ()>> {
         self.clusters.refresh(&mut self.local.candidate, &self.directory, &self.entries, now);
         self.refresh(requests, now);
-        if let Some(left_store) = self.left_store.take() {
-            let mut unlisting = left_store.announce(Some(self.local.candidate.tombstone()), None);
-            let leaving = self.leave_members(*left_store);
+        if let Some(previous_roster_store) = self.previous_roster_store.take() {
+            let mut unlisting = previous_roster_store.announce(Some(self.local.candidate.tombstone()), None);
+            let leaving = self.leave_members(*previous_roster_store);
             let removing = async move {
                 tokio::join!(unlisting.all(), leaving);
             };
@@ -410,16 +414,16 @@ impl Steering {
             return ReadStart::After(job);
         }
         if let Some(work) = &mut self.work {
-            self.pending_actions.calls |= work.take_update();
-            self.wanted_move = work.take_move().map(Box::new);
+            self.pending_actions.must_notify_peers |= work.take_update();
+            self.pending_switchover = work.take_switchover().map(Box::new);
         }
-        self.is_note_outdated = false;
-        self.view.begin_read(now, first_read_limit(self.voter_timeout()));
+        self.has_unpublished_status = false;
+        self.view.begin_read(now, first_read_timeout(self.voter_timeout()));
         self.local.candidate.is_overloaded =
             self.is_election_set() && self.admission.load().renewal_delay.is_some();
         let note = self.local.note(self.note_ttl());
-        let notified = std::mem::take(&mut self.pending_actions.calls).then(|| self.audience());
-        let switchover = requests.all().stored_apart(self.roster_store.topic(), now);
+        let notified = std::mem::take(&mut self.pending_actions.must_notify_peers).then(|| self.audience());
+        let switchover = requests.all().per_election_note(self.roster_store.topic(), now);
         let index = batch.len();
         if let Some(announcement) = self.roster_store.announcement(Some(note), notified) {
             batch.push(Announcement { switchover, withdrawn: Some(self.unlisted.clone()), ..announcement });
@@ -435,27 +439,27 @@ impl Steering {
         read: &NotesRead,
         requests: &KnownRequests,
         log: &mut ChangeLog,
-    ) -> BoxFuture<'static, EndingRead> {
+    ) -> BoxFuture<'static, ReadAfterQuorum> {
         let now = clock::now().at;
         self.view.learn(now, read, pending.index, &self.directory);
-        self.is_note_outdated = self.refresh_work(requests, now);
+        self.has_unpublished_status = self.refresh_work(requests, now);
         self.decide(requests, now, log);
-        if !self.is_election_set() || self.left_store.is_some() {
-            return ready(EndingRead { pending, members: None }).boxed();
+        if !self.is_election_set() || self.previous_roster_store.is_some() {
+            return ready(ReadAfterQuorum { pending, members: None }).boxed();
         }
         let roster_store = self.roster_store.clone();
         let lasts = self.note_ttl();
         let renew =
             |rebalancer: &Rebalancer| rebalancer.renew(roster_store.clone(), self.local.wants_share());
         let sharing = OptionFuture::from(self.rebalancer.as_deref().map(renew));
-        let members = async move { tokio::join!(sharing, roster_store.list_set(lasts)).0 };
-        members.map(|members| EndingRead { pending, members }).boxed()
+        let members = async move { tokio::join!(sharing, roster_store.register_set(lasts)).0 };
+        members.map(|members| ReadAfterQuorum { pending, members }).boxed()
     }
 
     /// Decides from the responses of all voters. Returns the operator requests to write.
     pub(crate) fn end_read(
         &mut self,
-        EndingRead { pending: PendingRead { index, notified }, members }: EndingRead,
+        ReadAfterQuorum { pending: PendingRead { index, notified }, members }: ReadAfterQuorum,
         read: &NotesRead,
         requests: &KnownRequests,
         log: &mut ChangeLog,
@@ -463,7 +467,9 @@ impl Steering {
         let now = clock::now();
         let election = &self.directory.candidate_info().election;
         // If the names have changed meanwhile, `members` belongs to the previous set.
-        if let (Some(rebalancer), Some(members), None) = (&mut self.rebalancer, members, &self.left_store) {
+        if let (Some(rebalancer), Some(members), None) =
+            (&mut self.rebalancer, members, &self.previous_roster_store)
+        {
             rebalancer.learn(election, members);
         }
         self.view.learn(now.at, read, index, &self.directory);
@@ -471,28 +477,29 @@ impl Steering {
         self.clusters.report(election, &self.local.candidate, &self.view.roster, &self.entries, now.at);
         // Repeat the notification on the key prefix's channel, because Quorate up to 0.2.0 ignores it on the
         // election's channel.
-        self.pending_actions.calls |= notified == Some(Audience::Election) && self.has_earlier_rival();
+        self.pending_actions.must_notify_peers |=
+            notified == Some(Audience::Election) && self.has_legacy_peer();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
         if !self.view.awaits_roster() {
             let mut finished = self.entries.finished_switchovers(requests, read.is_informed);
-            if self.has_earlier_rival() {
+            if self.has_legacy_peer() {
                 // A leader that runs Quorate 0.2.0 cannot see switchovers in the election's own key, so end
                 // them on its behalf.
-                finished.extend(self.entries.outlived_switchovers(requests, now.at));
+                finished.extend(self.entries.superseded_switchovers(requests, now.at));
             }
-            notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
+            notes.extend(finished.iter().map(|election| requests.all().switchover_tombstone(now, election)));
         }
-        if let Some((work, wanted)) = self.work.as_ref().zip(self.wanted_move.take()) {
-            notes.extend(work.request(*wanted, requests.all(), self.audience()));
+        if let Some((work, planned)) = self.work.as_ref().zip(self.pending_switchover.take()) {
+            notes.extend(work.request(*planned, requests.all(), self.audience()));
         }
         notes
     }
 
     /// Prepares the candidacy's end. Returns a job that saves the results of rollout trials, if they have changed.
     pub(crate) fn prepare_end(&mut self, requests: &KnownRequests) -> Option<BoxFuture<'static, ()>> {
-        self.wanted_move = None;
+        self.pending_switchover = None;
         // Refresh first: if the work has just failed, its revision may no longer count as proven.
         self.refresh_work(requests, clock::now().at);
         Some(self.work.as_mut()?.save()?.boxed())

@@ -17,7 +17,8 @@ use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::check_election;
 use quorate_runtime::{
     CandidateControl, CandidateInfo, CooldownCause, ElectionHandle, ElectionProgress, ElectionTask,
-    MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState, end_word,
+    MetricEvent, MetricsSink, Resigner, SteeringHandle, Verifier, WorkEvent, WorkHandle, WorkState,
+    end_reason_str,
 };
 use tokio::sync::watch;
 
@@ -29,7 +30,7 @@ use crate::switchover::queue::SwitchoverQueue;
 
 /// A candidate that resigns one election of a set stays out for the TTL divided by this value. That is enough
 /// to elect a successor, and less than the TTL that other members wait before handing an election back.
-const AWAY_PART_OF_TTL: u32 = 4;
+const RESIGN_COOLDOWN_TTL_DIVISOR: u32 = 4;
 
 /// The handles through which the rest of the process observes and controls one election.
 pub struct ElectionEntry {
@@ -75,16 +76,16 @@ impl ElectionEntry {
 
     /// Makes the history show `term` as lapsed, although the lease will be released: the program that held it is gone.
     pub fn record_lapse(&self, term: Term) {
-        self.steering.set_cause(term, end_word(EndReason::Lapsed), None);
+        self.steering.set_cause(term, end_reason_str(EndReason::Lapsed), None);
     }
 
     fn name(&self) -> &str {
         &self.handle.candidate_info().election
     }
 
-    fn resign(&self, away: Duration) {
-        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(clock::now().at.plus(away))));
-        self.resigner.resign_for_operator(away);
+    fn resign(&self, cooldown: Duration) {
+        self.work.report(WorkEvent::Cooldown(CooldownCause::Request(clock::now().at.plus(cooldown))));
+        self.resigner.resign_for_operator(cooldown);
     }
 
     fn set_worker_healthy(&self, is_healthy: bool) {
@@ -201,8 +202,8 @@ impl Directory {
         }
         let name = &entry.handle.candidate_info().election;
         self.shared.entries.send_if_modified(|entries| {
-            let is_it = entries.get(name).is_some_and(|present| Arc::ptr_eq(present, entry));
-            is_it && entries.remove(name).is_some()
+            let is_match = entries.get(name).is_some_and(|present| Arc::ptr_eq(present, entry));
+            is_match && entries.remove(name).is_some()
         });
     }
 
@@ -285,24 +286,25 @@ impl Directory {
 
     /// For a name with several holders, the elections of all slots but slot 0.
     #[must_use]
-    pub fn further_slots(&self, checked_name: &str) -> Vec<Arc<ElectionEntry>> {
+    pub fn extra_slots(&self, checked_name: &str) -> Vec<Arc<ElectionEntry>> {
         let entries = self.shared.entries.borrow();
         let slot = |slot| entries.get(&quorate_redis::slot_name(checked_name, slot)).cloned();
         (1..quorate_redis::MAX_SLOTS).map_while(slot).collect()
     }
 
-    /// Merges the streams that `of` returns for each election, also for those that join later.
-    pub fn follow<T, F>(&self, of: F) -> impl Stream<Item = T> + Send + use<T, F>
+    /// Merges the streams that `make_stream` returns for each election, also for those that join later.
+    pub fn follow<T, F>(&self, make_stream: F) -> impl Stream<Item = T> + Send + use<T, F>
     where
         T: Send + 'static,
         F: Fn(&ElectionEntry) -> BoxStream<'static, T> + Send + 'static,
     {
         let mut entries = self.shared.entries.subscribe();
         entries.mark_changed();
-        let following = Following { entries, known: ElectionEntries::new(), of, streams: SelectAll::new() };
-        stream::unfold(following, |mut following| async move {
-            let next = following.next().await?;
-            Some((next, following))
+        let merged =
+            MergedStreams { entries, known: ElectionEntries::new(), make_stream, streams: SelectAll::new() };
+        stream::unfold(merged, |mut merged| async move {
+            let next = merged.next().await?;
+            Some((next, merged))
         })
     }
 
@@ -310,18 +312,18 @@ impl Directory {
     /// `all`, the candidate has no share of the set meanwhile. Otherwise a balanced set caps the cooldown,
     /// because other members would hand over elections that this candidate does not take.
     #[must_use]
-    pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, wanted: Duration) -> Duration {
+    pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, requested: Duration) -> Duration {
         let is_balanced = matches!(self.shared.mode, Mode::Set { weight: Some(_) });
-        let away = if is_balanced && !all {
-            wanted.min(self.shared.candidate_info.ttl / AWAY_PART_OF_TTL)
+        let cooldown = if is_balanced && !all {
+            requested.min(self.shared.candidate_info.ttl / RESIGN_COOLDOWN_TTL_DIVISOR)
         } else {
-            wanted
+            requested
         };
-        self.shared.cooldowns.extend((!all).then(|| entries.iter().map(|entry| entry.name())), away);
+        self.shared.cooldowns.extend((!all).then(|| entries.iter().map(|entry| entry.name())), cooldown);
         for entry in entries {
-            entry.resign(away);
+            entry.resign(cooldown);
         }
-        away
+        cooldown
     }
 
     /// Ends the cooldown that [`Self::resign`] has begun for `entries`. With `all`, also that of the whole set.
@@ -340,8 +342,8 @@ impl Directory {
     }
 
     /// Waits for the end of an election's cooldown from [`Self::resign`], for callers that start campaigns themselves.
-    pub async fn cooldown_over(&self, entry: &ElectionEntry) {
-        self.shared.cooldowns.over(entry.name(), || entry.set_repeats_campaigns(false)).await;
+    pub async fn wait_for_cooldown(&self, entry: &ElectionEntry) {
+        self.shared.cooldowns.wait_until_over(entry.name(), || entry.set_repeats_campaigns(false)).await;
     }
 
     /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
@@ -349,7 +351,7 @@ impl Directory {
     pub fn is_away(&self, now: Moment) -> bool {
         self.has_resigned_all(now)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
-            || WorkHandle::has_any_been_stuck()
+            || WorkHandle::was_any_work_stuck()
                 && self.shared.entries.borrow().values().any(|entry| entry.handle.work().is_stuck())
     }
 }
@@ -361,14 +363,14 @@ impl fmt::Debug for Directory {
     }
 }
 
-struct Following<T, F> {
+struct MergedStreams<T, F> {
     entries: watch::Receiver<ElectionEntries>,
     known: ElectionEntries,
-    of: F,
+    make_stream: F,
     streams: SelectAll<BoxStream<'static, T>>,
 }
 
-impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> Following<T, F> {
+impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> MergedStreams<T, F> {
     /// `None` once the directory is dropped and the streams of its elections have ended.
     async fn next(&mut self) -> Option<T> {
         loop {
@@ -390,7 +392,7 @@ impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> Following<T, F> {
         let entries = self.entries.borrow_and_update().clone();
         for (name, entry) in &entries {
             if !self.known.get(name).is_some_and(|known| Arc::ptr_eq(known, entry)) {
-                self.streams.push((self.of)(entry));
+                self.streams.push((self.make_stream)(entry));
             }
         }
         self.known = entries;

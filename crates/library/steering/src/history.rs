@@ -21,9 +21,9 @@ use crate::notes::shorten_to_fit;
 /// The end reason of a leadership that has a successor, but no recorded end.
 const EXPIRED: &str = "expired";
 /// How long a leader may take to record why its term ended: twice the delay before candidates read the history.
-const SETTLES_AFTER_US: u64 = 2_000_000;
+const END_REASON_TIMEOUT_US: u64 = 2_000_000;
 /// How many characters of a leader's identity are kept if its history entry is too long to store.
-const SHORTENED: usize = 60;
+const TRUNCATED_IDENTITY_CHARS: usize = 60;
 /// How far a measured time without a leader may differ from the leaders' timestamps, due to release latency and clock skew.
 const GAP_TOLERANCE_MS: f64 = 50.0;
 
@@ -37,16 +37,15 @@ pub(crate) trait StoredTenure: Sized {
     fn read(note: &Note) -> Option<Self>;
 
     /// Whether the leadership counts as expired, but so recently that its leader may still record a reason.
-    fn is_unsettled(&self, wall_us: u64) -> bool;
+    fn awaits_end_reason(&self, wall_us: u64) -> bool;
 
     /// Whether the leadership has ended without its leader recording why.
     fn is_expired(&self) -> bool;
 
-    /// Removes the end that was inferred from the next leadership.
-    fn reopen(&mut self);
+    fn clear_inferred_end(&mut self);
 
     /// Infers the missing end of this leadership from the next one of the election.
-    fn end_before(&mut self, next: &Self);
+    fn infer_end_from(&mut self, next: &Self);
 }
 
 impl StoredTenure for Tenure {
@@ -54,7 +53,10 @@ impl StoredTenure for Tenure {
         let shorten: [fn(&mut Self); 4] = [
             |tenure| tenure.cluster = None,
             |tenure| tenure.by = None,
-            |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
+            |tenure| {
+                tenure.identity =
+                    tenure.identity.chars().take(TRUNCATED_IDENTITY_CHARS).chain(['…']).collect();
+            },
             |tenure| tenure.revision = None,
         ];
         let text = shorten_to_fit(self, &shorten);
@@ -72,22 +74,22 @@ impl StoredTenure for Tenure {
         Some(tenure)
     }
 
-    fn is_unsettled(&self, wall_us: u64) -> bool {
-        let lately = rfc3339(wall_us.saturating_sub(SETTLES_AFTER_US));
-        self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&lately)
+    fn awaits_end_reason(&self, wall_us: u64) -> bool {
+        let recent_cutoff = rfc3339(wall_us.saturating_sub(END_REASON_TIMEOUT_US));
+        self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&recent_cutoff)
     }
 
     fn is_expired(&self) -> bool {
         self.ended.as_deref() == Some(EXPIRED)
     }
 
-    fn reopen(&mut self) {
+    fn clear_inferred_end(&mut self) {
         if self.is_expired() {
             (self.to, self.ended_before, self.ended) = (None, None, None);
         }
     }
 
-    fn end_before(&mut self, next: &Self) {
+    fn infer_end_from(&mut self, next: &Self) {
         if self.to.is_some() {
             return;
         }
@@ -102,12 +104,12 @@ impl StoredTenure for Tenure {
 
 /// Merges the voters' history notes into leaderships, oldest first.
 #[must_use]
-pub(crate) fn merged(responses: &[Vec<Note>]) -> Vec<Tenure> {
-    concluded(gathered(responses.iter().flatten()))
+pub(crate) fn merge_history(responses: &[Vec<Note>]) -> Vec<Tenure> {
+    with_inferred_ends(parse_tenures(responses.iter().flatten()))
 }
 
 /// Parses history notes into one entry per leadership, sorted by election and term.
-pub(crate) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
+pub(crate) fn parse_tenures<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
     let mut known: BTreeMap<(String, Term), Tenure> = BTreeMap::new();
     for tenure in notes.filter_map(Tenure::read) {
         let key = (tenure.election.clone(), tenure.term);
@@ -151,18 +153,18 @@ pub(crate) fn reconcile_gaps(all: &mut [Tenure]) {
 
 /// Formats a leaderless gap in milliseconds or seconds.
 #[must_use]
-pub fn gap_text(ms: f64) -> String {
+pub fn format_gap(ms: f64) -> String {
     if ms < 1000.0 { format!("{ms} ms") } else { format!("{:.1} s", ms / 1e3) }
 }
 
 /// Infers each missing end from the following leadership, and sorts the oldest first.
-pub(crate) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
+pub(crate) fn with_inferred_ends(mut all: Vec<Tenure>) -> Vec<Tenure> {
     for index in 1..all.len() {
         let (before, from) = all.split_at_mut(index);
         if let (Some(before), Some(next)) = (before.last_mut(), from.first())
             && before.election == next.election
         {
-            before.end_before(next);
+            before.infer_end_from(next);
         }
     }
     all.sort_by(|a, b| (&a.from, a.term).cmp(&(&b.from, b.term)));
@@ -214,8 +216,8 @@ mod tests {
             vec![tenure("a", 40, None).note()],
             vec![tenure("b", 15, None).note(), ended.note()],
         ];
-        let shown = merged(&responses);
-        let told: Vec<_> = shown
+        let shown = merge_history(&responses);
+        let actual: Vec<_> = shown
             .iter()
             .map(|one| (one.term, one.to.as_deref(), one.ended_before.as_deref(), one.ended.as_deref()))
             .collect();
@@ -226,7 +228,7 @@ mod tests {
             (30, None, Some("2026-01-02T03:04:40.000Z"), Some("expired")),
             (40, None, None, None),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(actual, expected);
     }
 
     #[test]
@@ -248,8 +250,11 @@ mod tests {
         };
         let note = longest.note();
         assert!(note.text.len() <= MAX_NOTE_BYTES, "{}", note.text.len());
-        let shown = merged(&[vec![note]]);
-        assert_eq!((shown[0].election.len(), shown[0].identity.chars().count()), (200, SHORTENED + 1));
+        let shown = merge_history(&[vec![note]]);
+        assert_eq!(
+            (shown[0].election.len(), shown[0].identity.chars().count()),
+            (200, TRUNCATED_IDENTITY_CHARS + 1)
+        );
     }
 
     #[test]
@@ -257,7 +262,7 @@ mod tests {
         let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: MAX_NOTE_TTL };
         let odd = tenure! { nobody_led_ms: Some(-1e300), from: "soon".to_owned(), ..tenure("a", 9, None) };
         let responses = [vec![note("{}"), note("x"), odd.note(), tenure("a", 8, None).note()]];
-        let shown = merged(&responses);
+        let shown = merge_history(&responses);
         assert_eq!(shown.len(), 2, "{shown:?}");
         let before = shown.iter().find(|one| one.term == 8);
         assert_eq!(before.and_then(|one| one.ended_before.as_deref()), Some("soon"));

@@ -32,7 +32,7 @@ mod switchover;
 pub use self::bulk_read::{BulkReader, ListedSet, unreadable_voters};
 pub use self::candidacy::local_candidate::Preference;
 pub use self::directory::{Directory, ElectionEntries, ElectionEntry, Mode};
-pub use self::history::gap_text;
+pub use self::history::format_gap;
 pub use self::history::query::{
     read as read_history, read_last_failure, read_settled as read_settled_history,
     replicate as replicate_history,
@@ -45,7 +45,7 @@ pub use self::pause::PauseRules;
 pub use self::placement::rule::HandoverReason;
 pub use self::revision::{MAX_TRIALS, RevisionStanding, RevisionStatus};
 pub use self::rollout::{Revision, TrialTimeout, WorkPolicy};
-pub use self::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark, InCluster};
+pub use self::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterFingerprint, InCluster};
 pub use self::roster::store::RosterStore;
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::set_status::SetStatus;

@@ -73,10 +73,11 @@ impl Node {
     pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
         let voters = &self.shared.voters;
         let list = self.lists().list().for_leases();
-        let failure = |index: usize| voters[index].failure().filter(|error| !error.may_concern_one_name());
-        let responding = list.asked().iter().filter(|&index| failure(index).is_none()).collect();
+        let failure =
+            |index: usize| voters[index].failure().filter(|error| !error.may_affect_only_one_election());
+        let responding = list.active_voters().iter().filter(|&index| failure(index).is_none()).collect();
         let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?.to_string()));
-        (!list.is_quorum(responding)).then(|| list.asked().iter().filter_map(cause).collect())
+        (!list.is_quorum(responding)).then(|| list.active_voters().iter().filter_map(cause).collect())
     }
 
     /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
@@ -110,7 +111,7 @@ impl Node {
         preference: Preference,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<JoinedElection, ElectionError> {
-        Ok(self.join_listed(settings, preference, metrics_sink)?.0)
+        Ok(self.join_with_entry(settings, preference, metrics_sink)?.0)
     }
 
     /// As [`join`](Self::join), and returns the election's entry, for [`Directory::list`].
@@ -118,7 +119,7 @@ impl Node {
     /// # Errors
     ///
     /// If the operating system gives no random bits.
-    pub fn join_listed(
+    pub fn join_with_entry(
         &self,
         settings: ElectionSettings,
         preference: Preference,

@@ -60,20 +60,20 @@ struct RequestDocument<T> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Storage {
     Shared,
-    Apart,
+    PerElection,
 }
 
 impl Storage {
     pub(crate) fn of(text: &str) -> Self {
         match serde_json::from_str(text) {
-            Ok(RequestDocument::<IgnoredAny> { apart: true, .. }) => Self::Apart,
+            Ok(RequestDocument::<IgnoredAny> { apart: true, .. }) => Self::PerElection,
             _ => Self::Shared,
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Written {
+struct StoredRequest {
     number: u64,
     text: String,
     first_read: Moment,
@@ -84,7 +84,7 @@ struct Written {
     storage: Storage,
 }
 
-impl Written {
+impl StoredRequest {
     /// Adopts the later expiry that another voter shows for a pause: the first voter's clock may have stepped forward.
     /// A clock that has stepped back cannot extend the pause beyond its whole duration. Returns whether the end has moved.
     fn extend_pause(&mut self, expires: Moment, now: Moment) -> bool {
@@ -114,14 +114,14 @@ impl Written {
 
 /// All known operator requests for the elections of a key prefix.
 #[derive(Clone, Debug, Default)]
-pub struct OperatorRequests(BTreeMap<String, Written>);
+pub struct OperatorRequests(BTreeMap<String, StoredRequest>);
 
 /// The name under which voters store the pause of one election, or of all elections.
-fn pause_of(election: Option<&str>) -> String {
+fn pause_note_name(election: Option<&str>) -> String {
     election.map_or_else(|| "pause".to_owned(), |election| format!("pause {election}"))
 }
 
-fn switchover_of(election: &str) -> String {
+fn switchover_note_name(election: &str) -> String {
     format!("switchover {election}")
 }
 
@@ -153,7 +153,7 @@ impl OperatorRequests {
                 let request_ends = wish.map(|_| ends.minus(Duration::from_millis(outlives_ms)));
                 let storage = Storage::of(text);
                 let text = text.clone();
-                let new = Written { number, text, first_read: now, ends, request_ends, storage };
+                let new = StoredRequest { number, text, first_read: now, ends, request_ends, storage };
                 self.0.insert(name.clone(), new);
                 elections.push(election);
             }
@@ -163,27 +163,27 @@ impl OperatorRequests {
 
     /// Forgets the switchovers that are in none of these responses, except those of elections for which
     /// `is_own` returns true.
-    pub(crate) fn forget_vanished(
+    pub(crate) fn drop_vanished_switchovers(
         &mut self,
         now: Moment,
         responses: &Responses,
         is_own: impl Fn(&str) -> bool,
     ) {
         let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
-        let before_election = switchover_of("");
+        let switchover_prefix = switchover_note_name("");
         self.0.retain(|name, known| {
             !known.is_in_force(now)
                 || stored.contains(name)
-                || name.strip_prefix(&before_election).is_none_or(&is_own)
+                || name.strip_prefix(&switchover_prefix).is_none_or(&is_own)
         });
     }
 
     /// The requests to write to a voter whose shared list has `notes`. Requests that the voter may have
     /// evicted are included only while it has room, or they would be rewritten after every read.
-    pub(crate) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
+    pub(crate) fn missing_notes(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
         let stored: BTreeMap<&String, &String> = notes.iter().map(|note| (&note.name, &note.text)).collect();
         let all_fit = self.shared_in_force(now) <= MAX_NOTES;
-        let mut lacking = Vec::new();
+        let mut missing_notes = Vec::new();
         let mut optional = Vec::new();
         for (name, known) in self.0.iter().filter(|(_, known)| now.is_before(known.ends)) {
             match stored.get(name) {
@@ -191,26 +191,26 @@ impl OperatorRequests {
                 // The shared list still has an older request. Overwrite it with the ended request, even if that
                 // is stored in the election's own key.
                 Some(text) if !known.is_in_force(now) && Storage::of(text) == Storage::Shared => {
-                    lacking.push((name, known));
+                    missing_notes.push((name, known));
                 }
-                _ if known.storage == Storage::Apart => {}
+                _ if known.storage == Storage::PerElection => {}
                 None if !(all_fit && known.is_in_force(now)) => optional.push((name, known)),
-                _ => lacking.push((name, known)),
+                _ => missing_notes.push((name, known)),
             }
         }
-        let room = MAX_NOTES.saturating_sub(notes.len() + lacking.len());
+        let room = MAX_NOTES.saturating_sub(notes.len() + missing_notes.len());
         if room > 0 {
             optional.sort_by_key(|(_, known)| Reverse((known.is_in_force(now), known.number)));
-            lacking.extend(optional.into_iter().take(room));
+            missing_notes.extend(optional.into_iter().take(room));
         }
-        lacking.into_iter().map(|(name, known)| known.note(name, now)).collect()
+        missing_notes.into_iter().map(|(name, known)| known.note(name, now)).collect()
     }
 
     /// The entry to write to the election's own key: a switchover that belongs there instead of in the shared
     /// list, or the end of any switchover.
-    pub(crate) fn stored_apart(&self, election: &str, now: Moment) -> Option<Note> {
-        let (name, known) = self.0.get_key_value(&switchover_of(election))?;
-        let belongs_there = known.storage == Storage::Apart || !known.is_in_force(now);
+    pub(crate) fn per_election_note(&self, election: &str, now: Moment) -> Option<Note> {
+        let (name, known) = self.0.get_key_value(&switchover_note_name(election))?;
+        let belongs_there = known.storage == Storage::PerElection || !known.is_in_force(now);
         (belongs_there && now.is_before(known.ends)).then(|| known.note(name, now))
     }
 
@@ -247,7 +247,7 @@ impl OperatorRequests {
 
     /// Whether the election would be paused once the requests in `notes` are merged with the known requests.
     pub(crate) fn is_paused_with(&self, notes: &[Note], election: &str, now: Moment) -> bool {
-        let names = [pause_of(None), pause_of(Some(election))];
+        let names = [pause_note_name(None), pause_note_name(Some(election))];
         let known = names.iter().filter_map(|name| Some((name.clone(), self.0.get(name)?.clone())));
         let mut pauses = Self(known.collect());
         pauses.learn(now, notes.iter().filter(|note| names.contains(&note.name)));
@@ -257,7 +257,7 @@ impl OperatorRequests {
     /// Whether the voters can keep a pause of this election. A pause that replaces another needs no room.
     #[must_use]
     pub fn has_room_for_pause(&self, election: &str, now: Moment) -> bool {
-        self.shared_in_force(now) < MAX_PAUSES || self.pause_of_one(election, now).is_some()
+        self.shared_in_force(now) < MAX_PAUSES || self.election_pause(election, now).is_some()
     }
 
     /// Whether the voters can keep another switchover without losing a pause.
@@ -268,9 +268,9 @@ impl OperatorRequests {
     /// The pause of this election, and when it ends.
     #[must_use]
     pub fn pause(&self, election: &str, now: Moment) -> Option<(Pause, Moment)> {
-        let of_it = self.shown_pause(Some(election), now);
-        let of_all = self.pause_of_all(now);
-        match (of_it, of_all) {
+        let own_pause = self.pause_with_end(Some(election), now);
+        let prefix_pause = self.global_pause(now);
+        match (own_pause, prefix_pause) {
             (Some(one), Some(other)) => Some(if one.1.is_before(other.1) { other } else { one }),
             (one, other) => one.or(other),
         }
@@ -278,15 +278,15 @@ impl OperatorRequests {
 
     /// The election's own pause, ignoring any pause of all elections.
     #[must_use]
-    pub fn pause_of_one(&self, election: &str, now: Moment) -> Option<Pause> {
-        self.shown_pause(Some(election), now).map(|(pause, _)| pause)
+    pub fn election_pause(&self, election: &str, now: Moment) -> Option<Pause> {
+        self.pause_with_end(Some(election), now).map(|(pause, _)| pause)
     }
 
     /// The elections that have a pause of their own.
     #[must_use]
     pub fn paused_elections(&self, now: Moment) -> Vec<String> {
-        let names = self.0.keys().filter_map(|name| name.strip_prefix(&pause_of(Some(""))));
-        names.filter(|name| self.pause_of_one(name, now).is_some()).map(printable).collect()
+        let names = self.0.keys().filter_map(|name| name.strip_prefix(&pause_note_name(Some(""))));
+        names.filter(|name| self.election_pause(name, now).is_some()).map(printable).collect()
     }
 
     /// The elections that a request in force names.
@@ -303,18 +303,18 @@ impl OperatorRequests {
 
     /// The pause of all elections of the key prefix, and when it ends.
     #[must_use]
-    pub fn pause_of_all(&self, now: Moment) -> Option<(Pause, Moment)> {
-        self.shown_pause(None, now)
+    pub fn global_pause(&self, now: Moment) -> Option<(Pause, Moment)> {
+        self.pause_with_end(None, now)
     }
 
-    fn shown_pause(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
+    fn pause_with_end(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
         self.pause_request(election, now).map(|request| (request.pause, request.ends))
     }
 
     /// The request that a further pause of this election, or of all, has to [merge](PauseRequest::merge) with.
     #[must_use]
     pub fn pause_request(&self, election: Option<&str>, now: Moment) -> Option<PauseRequest> {
-        let (mut request, ends) = self.present::<PauseRequest>(&pause_of(election), now)?;
+        let (mut request, ends) = self.active_request::<PauseRequest>(&pause_note_name(election), now)?;
         request.pause = kinds::printable_pause(request.pause);
         request.ends = ends;
         Some(request)
@@ -323,10 +323,10 @@ impl OperatorRequests {
     /// The requested switchover of this election.
     #[must_use]
     pub fn switchover(&self, election: &str, now: Moment) -> Option<Switchover> {
-        self.present(&switchover_of(election), now).map(|(switchover, _)| switchover)
+        self.active_request(&switchover_note_name(election), now).map(|(switchover, _)| switchover)
     }
 
-    fn present<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
+    fn active_request<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
         let known = self.0.get(name).filter(|known| known.is_in_force(now))?;
         let RequestDocument { wish, .. } = serde_json::from_str(&known.text).ok()?;
         wish.zip(known.request_ends)
@@ -334,55 +334,55 @@ impl OperatorRequests {
 
     /// The entry to write to the voters to pause an election, or all of them.
     #[must_use]
-    pub fn to_pause(&self, now: Now, election: Option<&str>, request: &PauseRequest) -> Note {
-        let lasts = request.ends.observer_elapsed(now.at);
-        self.note(now, pause_of(election), Some(request), lasts, Storage::Shared)
+    pub fn pause_note(&self, now: Now, election: Option<&str>, request: &PauseRequest) -> Note {
+        let ttl = request.ends.observer_elapsed(now.at);
+        self.note(now, pause_note_name(election), Some(request), ttl, Storage::Shared)
     }
 
     /// The entry to write to the voters to end the pause of an election, or the pause of all elections.
     #[must_use]
-    pub fn to_resume(&self, now: Now, election: Option<&str>) -> Note {
-        self.to_end(now, pause_of(election))
+    pub fn resume_note(&self, now: Now, election: Option<&str>) -> Note {
+        self.tombstone(now, pause_note_name(election))
     }
 
     /// The entry to write to the voters to request a switchover.
     #[must_use]
-    pub fn to_switch(&self, now: Now, election: &str, switchover: &Switchover, lasts: Duration) -> Note {
-        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Shared)
+    pub fn switchover_note(&self, now: Now, election: &str, switchover: &Switchover, ttl: Duration) -> Note {
+        self.note(now, switchover_note_name(election), Some(switchover), ttl, Storage::Shared)
     }
 
-    /// Like [`Self::to_switch`], but for the election's own key. Only that election's candidates read the key,
+    /// Like [`Self::switchover_note`], but for the election's own key. Only that election's candidates read the key,
     /// and only if their Quorate is newer than 0.2.0.
-    pub(crate) fn to_switch_apart(
+    pub(crate) fn per_election_switchover_note(
         &self,
         now: Now,
         election: &str,
         switchover: &Switchover,
-        lasts: Duration,
+        ttl: Duration,
     ) -> Note {
-        self.note(now, switchover_of(election), Some(switchover), lasts, Storage::Apart)
+        self.note(now, switchover_note_name(election), Some(switchover), ttl, Storage::PerElection)
     }
 
     /// The entry to write to the voters to end a switchover.
     #[must_use]
-    pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
+    pub fn switchover_tombstone(&self, now: Now, election: &str) -> Note {
         // Use the next sequence number instead of the clock, so that an operator's concurrent request wins.
         let now = Now { wall_us: 0, ..now };
-        Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.to_end(now, switchover_of(election)) }
+        Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.tombstone(now, switchover_note_name(election)) }
     }
 
-    fn to_end(&self, now: Now, name: String) -> Note {
+    fn tombstone(&self, now: Now, name: String) -> Note {
         let storage = self.0.get(&name).map_or(Storage::Shared, |known| known.storage);
         let note = self.note(now, name, None::<&()>, Duration::ZERO, storage);
         Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
     }
 
-    /// The entry to write to the voters to withdraw the request in `wish`.
+    /// The entry to write to the voters to withdraw the request in `request`.
     #[must_use]
-    pub(crate) fn to_undo(wish: &Note) -> Note {
+    pub(crate) fn undo_note(request: &Note) -> Note {
         let mut requests = Self::default();
-        requests.learn(Moment::default(), std::slice::from_ref(wish));
-        requests.to_end(Now::default(), wish.name.clone())
+        requests.learn(Moment::default(), std::slice::from_ref(request));
+        requests.tombstone(Now::default(), request.name.clone())
     }
 
     fn note<T: Serialize>(
@@ -390,16 +390,16 @@ impl OperatorRequests {
         now: Now,
         name: String,
         wish: Option<&T>,
-        lasts: Duration,
+        ttl: Duration,
         storage: Storage,
     ) -> Note {
         let before = self.0.get(&name);
         // The sequence number must exceed that of any request that a candidate remembers. Voters may have
         // forgotten such a request, so use at least the wall clock.
         let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
-        let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
-        let outlives_ms = whole_ms(left.saturating_sub(lasts));
-        let apart = storage == Storage::Apart;
+        let left = before.map_or(ttl, |known| known.ends.observer_elapsed(now.at).max(ttl));
+        let outlives_ms = whole_ms(left.saturating_sub(ttl));
+        let apart = storage == Storage::PerElection;
         let text =
             serde_json::to_string(&RequestDocument { number, wish, outlives_ms, apart }).unwrap_or_default();
         Note { name, text, left }

@@ -32,13 +32,13 @@ const READ_GAP_PER_CANDIDACY: Duration = Duration::from_micros(200);
 const IDLE_CHECKS_PER_TICK: usize = 2500;
 /// Regular reads are aligned to this many instants per interval, so that candidacies that began at different
 /// times share requests.
-const INSTANTS_PER_INTERVAL: u32 = 10;
+const READ_SLOTS_PER_INTERVAL: u32 = 10;
 
 /// When a candidacy next writes its status and reads from the voters, counted from the end of the last read.
 #[derive(Clone, Copy)]
 pub(crate) enum NextRead {
     /// The candidacy has a changed status or a notification for other candidates to publish.
-    News(Duration),
+    Update(Duration),
     /// The candidacy polls for voters or other candidates, at least as often as its `regular` interval.
     Waiting {
         after: Duration,
@@ -51,11 +51,11 @@ impl NextRead {
     /// The time of the next read, given the end of the `last` read and the scheduler's number of candidacies.
     pub(crate) fn instant(self, last: Duration, candidacies: usize) -> Duration {
         match self {
-            Self::News(after) => last + after,
+            Self::Update(after) => last + after,
             Self::Waiting { after, regular } => last + after.max(read_gap(candidacies).min(regular)),
             Self::Regular(interval) => {
                 let latest = last + interval;
-                let surplus = latest.as_nanos() % (interval / INSTANTS_PER_INTERVAL).as_nanos().max(1);
+                let surplus = latest.as_nanos() % (interval / READ_SLOTS_PER_INTERVAL).as_nanos().max(1);
                 latest.saturating_sub(Duration::from_nanos(u64::try_from(surplus).unwrap_or_default()))
             }
         }
@@ -68,17 +68,17 @@ pub(crate) fn interval(ttl: Duration) -> Duration {
 }
 
 /// After this time every running candidate has read a new operator request, even if it gets no notifications.
-pub(crate) fn all_have_read_after(ttl: Duration, voter_timeout: Duration) -> Duration {
-    interval(ttl) + slow_read(voter_timeout)
+pub(crate) fn max_propagation_time(ttl: Duration, voter_timeout: Duration) -> Duration {
+    interval(ttl) + max_read_time(voter_timeout)
 }
 
 /// After this time a candidate that was notified has read from the voters, even if some of them are silent.
-pub(crate) fn slow_read(voter_timeout: Duration) -> Duration {
+pub(crate) fn max_read_time(voter_timeout: Duration) -> Duration {
     voter_timeout * SLOW_READ_TIMEOUTS
 }
 
 /// How long a new candidate waits to read the pauses, from its first request on.
-pub(crate) fn first_read_limit(voter_timeout: Duration) -> Duration {
+pub(crate) fn first_read_timeout(voter_timeout: Duration) -> Duration {
     voter_timeout * FIRST_READ_TIMEOUTS
 }
 

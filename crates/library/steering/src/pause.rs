@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_host::task;
 use quorate_proto::VoterIndex;
 use quorate_redis::Reply;
-use quorate_runtime::{BoxFuture, CopyPlan, Pauses, ScopedVoter};
+use quorate_runtime::{BoxFuture, PauseCopyPlan, Pauses, ScopedVoter};
 
 use self::check::PauseCheck;
 use crate::notes::store::NoteStore;
@@ -41,16 +41,16 @@ impl Pauses for PauseRules {
         }
     }
 
-    fn copy_before(
+    fn copy_before_join(
         &self,
-        plan: CopyPlan,
+        plan: PauseCopyPlan,
         voters: &[ScopedVoter],
         timeout: Duration,
         join: BoxFuture<Reply>,
     ) -> BoxFuture<Reply> {
         let store = NoteStore::new(voters.to_vec(), timeout);
         // Spawn a task, because copying the pauses may take longer than a short lock lives.
-        let joining = task::spawn(copy::before(plan, join, voters[plan.target].voter.clone(), store));
+        let joining = task::spawn(copy::copy_then_join(plan, join, voters[plan.target].voter.clone(), store));
         Box::pin(async { joining.await.unwrap_or_else(|_| Reply::unsent()) })
     }
 }

@@ -26,7 +26,7 @@ use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::roster::Roster;
 
 /// A standby sees a renewal within the TTL divided by this value, even with thousands of elections.
-const POLL_LAG_OF_TTL: u32 = 5;
+const POLL_LAG_TTL_DIVISOR: u32 = 5;
 
 /// Identifies an election within a candidacy. `number` distinguishes two elections with the same name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,7 +42,7 @@ pub(crate) struct SteeringEntries {
     all: BTreeMap<EntryId, Box<SteeringEntry>>,
     /// The candidates' statuses when this leader first wanted to fail back, plus those of later arrivals. A
     /// candidate whose heartbeat has grown since then is alive.
-    failback_requested: Option<Roster>,
+    roster_at_failback: Option<Roster>,
     /// When the list of candidates last had a higher-priority candidate that could lead.
     preferred_seen: Option<Moment>,
     /// The value of `preferred_seen` at the last change of the election names. The higher-priority candidate is
@@ -107,7 +107,7 @@ impl SteeringEntries {
             &roster.priorities(now),
             me.priority,
             leaders,
-            ttl / POLL_LAG_OF_TTL,
+            ttl / POLL_LAG_TTL_DIVISOR,
             now,
         );
         let Some(since) = differed else { return };
@@ -120,18 +120,18 @@ impl SteeringEntries {
 
     /// Whether any pause or switchover is about one of the elections.
     pub(crate) fn have_requests(&self, requests: &KnownRequests, now: Moment) -> bool {
-        requests.pause_of_all(now).is_some() || self.all.keys().any(|id| requests.names(&id.election))
+        requests.global_pause(now).is_some() || self.all.keys().any(|id| requests.concerns(&id.election))
     }
 
     /// Whether the `new` topics include one of the candidacy's elections.
-    pub(crate) fn are_concerned_by(&self, new: &Topics) -> bool {
-        new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))
+    pub(crate) fn any_matches_topics(&self, new: &Topics) -> bool {
+        new.is_for_all() || self.all.keys().any(|id| new.concerns(&id.election))
     }
 
     /// Tells each election when to ask for the lease, and whether to hand over.
     pub(crate) fn decide(&mut self, inputs: &DecisionInputs<'_>, log: &mut ChangeLog) -> PendingActions {
         let DecisionInputs { now, me, requests, roster, is_informed, .. } = *inputs;
-        let pause_of_all = requests.pause_of_all(now);
+        let global_pause = requests.global_pause(now);
         let contenders = Contenders::new(me, roster.present(now));
         if contenders.has_preferred() {
             self.preferred_seen = Some(now);
@@ -140,39 +140,39 @@ impl SteeringEntries {
             self.reserve_for_unlisted(inputs);
         }
         let has_preferred = contenders.has_preferred() || self.unlisted_preferred.is_suspected();
-        let may_change = !is_informed || pause_of_all.is_some() || has_preferred || inputs.keeps_trial;
+        let may_change = !is_informed || global_pause.is_some() || has_preferred || inputs.keeps_trial;
         let handovers_under_way = self.iter().filter(|entry| entry.is_handing_over(now)).count();
-        let spares_overloaded = !me.is_overloaded
+        let has_overloaded_peer = !me.is_overloaded
             && me.unable.is_none()
-            && !inputs.holds_back
+            && !inputs.yields_to_proven
             && roster
                 .present(now)
-                .any(|one| one.is_overloaded && one.id != me.id && one.priority == me.priority);
+                .any(|peer| peer.is_overloaded && peer.id != me.id && peer.priority == me.priority);
         let mut decision = Decision {
             inputs,
             contenders,
             propagation: None,
             responsive: None,
-            failback_requested: &mut self.failback_requested,
-            spares_overloaded,
+            roster_at_failback: &mut self.roster_at_failback,
+            has_overloaded_peer,
             handovers_under_way,
             pending_actions: PendingActions { may_change, ..PendingActions::default() },
             log,
         };
         for (EntryId { election, .. }, entry) in &mut self.all {
-            if requests.names(election) {
+            if requests.concerns(election) {
                 decision.pending_actions.may_change = true;
                 // The pause of a name applies to all its slots.
                 let pause = requests.all().pause(quorate_redis::without_slot(election), now);
                 let switchover = requests.all().switchover(election, now);
                 decision.apply(election, entry, pause.as_ref(), switchover);
             } else {
-                decision.apply(election, entry, pause_of_all, None);
+                decision.apply(election, entry, global_pause, None);
             }
         }
         let Decision { responsive, mut pending_actions, .. } = decision;
-        self.failback_requested.take_if(|_| responsive.is_none());
-        pending_actions.awaits_others |= self.failback_requested.is_some();
+        self.roster_at_failback.take_if(|_| responsive.is_none());
+        pending_actions.awaits_others |= self.roster_at_failback.is_some();
         pending_actions
     }
 
@@ -190,11 +190,11 @@ impl SteeringEntries {
         let Some(entry) = entries.find(|entry| entry.handle.is(handle)) else { return false };
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, term) => {
-                entry.failbacks.record_success(now, false);
-                requests.all().switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
+                entry.failback_backoff.record_running(now, false);
+                requests.all().switchover(election, now).is_some_and(|request| Some(request.term) < term)
             }
             (ElectionEventKind::LeaderChanged, term) => {
-                entry.failbacks.record_success(now, term.is_some());
+                entry.failback_backoff.record_running(now, term.is_some());
                 // Reread the candidates: the leader that has just gone may be the candidate for which this one
                 // delays its campaign.
                 term.is_none() && entry.defers
@@ -210,24 +210,24 @@ impl SteeringEntries {
         let requests = known.all();
         let is_finished = |election: &str, entry: &SteeringEntry| {
             let term = entry.handle.term(now)?;
-            let wanted = requests.switchover(election, now)?;
+            let request = requests.switchover(election, now)?;
             let stays = !entry.has_handed_over(term) && entry.propagation.is_none();
-            Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
+            Some(request.term < term || is_informed && stays && requests.pause(election, now).is_none())
         };
-        let entries = self.all.iter().filter(|(id, _)| known.names(&id.election));
+        let entries = self.all.iter().filter(|(id, _)| known.concerns(&id.election));
         let finished = entries.filter(|(id, entry)| is_finished(&id.election, entry) == Some(true));
         finished.map(|(id, _)| id.election.clone()).collect()
     }
 
     /// The elections whose switchover is stored in the election's own key, and in which another candidate leads
     /// a later term.
-    pub(crate) fn outlived_switchovers(&self, known: &KnownRequests, now: Moment) -> Vec<String> {
+    pub(crate) fn superseded_switchovers(&self, known: &KnownRequests, now: Moment) -> Vec<String> {
         let is_outlived = |election: &str, entry: &SteeringEntry| {
-            known.all().stored_apart(election, now)?;
-            let wanted = known.all().switchover(election, now)?;
-            Some(wanted.term < entry.handle.leader(now)?.term && !entry.handle.holds(now))
+            known.all().per_election_note(election, now)?;
+            let request = known.all().switchover(election, now)?;
+            Some(request.term < entry.handle.leader(now)?.term && !entry.handle.holds(now))
         };
-        let entries = self.all.iter().filter(|(id, _)| known.names(&id.election));
+        let entries = self.all.iter().filter(|(id, _)| known.concerns(&id.election));
         let outlived = entries.filter(|(id, entry)| is_outlived(&id.election, entry) == Some(true));
         outlived.map(|(id, _)| id.election.clone()).collect()
     }

@@ -106,7 +106,7 @@ pub(crate) struct Facts<'a> {
 
 /// A switchover that this candidate asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Move {
+pub(crate) struct PlannedSwitchover {
     pub(crate) election: String,
     /// The leadership that is to end.
     pub(crate) term: Term,
@@ -151,8 +151,8 @@ impl Rollout {
     }
 
     /// Whether this candidate yields to candidates of a proven revision, and takes no share of a set.
-    pub(crate) fn holds_back(&self) -> bool {
-        self.trials.as_ref().is_some_and(Trials::holds_back)
+    pub(crate) fn yields_to_proven(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::yields_to_proven)
     }
 
     /// Whether a leadership that began as a trial still has to stay with this candidate.
@@ -166,8 +166,8 @@ impl Rollout {
     }
 
     /// Why the last step has asked for no trial, for the debug log.
-    pub(crate) fn trial_hindrance(&self) -> Option<&'static str> {
-        self.trials.as_ref()?.hindrance()
+    pub(crate) fn no_trial_reason(&self) -> Option<&'static str> {
+        self.trials.as_ref()?.no_trial_reason()
     }
 
     pub(crate) fn is_unproven(&self) -> bool {
@@ -175,7 +175,7 @@ impl Rollout {
     }
 
     /// Returns the switchover to request, if any. A trial counts from now, so publish [`Self::note`] first.
-    pub(crate) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+    pub(crate) fn step(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
         let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
         trial.or_else(|| self.hand_over_unready_work(facts))
     }
@@ -186,16 +186,16 @@ impl Rollout {
     }
 
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
-    fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<Move> {
+    fn hand_over_unready_work(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
         let trial_timeout = self.trial_timeout();
         let WorkPolicy { has_readiness, has_health_check, has_slots, .. } = self.policy;
         let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
         // After a failover, allow the work at least as much time to start as in a trial.
         let start_timeout = unready_timeout
-            .max(self.policy.trial_timeout.of_attempt(MAX_TRIALS))
+            .max(self.policy.trial_timeout.for_attempt(MAX_TRIALS))
             .max(self.trials.as_ref().map_or(Duration::ZERO, |trials| trials.timeouts().for_failover()));
         let is_exhausted = self.trials.as_ref().is_some_and(Trials::is_exhausted);
-        let growth = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
+        let backoff_factor = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
         let has_lasted = |work: &OwnWork<'_>| work.is_ready() && work.state_for >= unready_timeout;
         if !facts.own_work.is_empty() && facts.own_work.iter().all(has_lasted) {
             self.unready_handovers = 0;
@@ -206,14 +206,14 @@ impl Rollout {
             let timeout = match work.state {
                 Some(WorkState::Starting | WorkState::Unready) if is_on_trial => {
                     // A failed revision that has won an election only stands in until a proven candidate is back.
-                    return work.led_for >= trial_timeout || is_exhausted && !work.is_chosen;
+                    return work.led_for >= trial_timeout || is_exhausted && !work.is_switchover_target;
                 }
                 Some(WorkState::Starting) if has_readiness || has_health_check => start_timeout,
                 Some(WorkState::Unready) => unready_timeout,
                 _ => return false,
             };
             // Counting from the last handover moves the elections of a set one at a time.
-            work.state_for.min(since_handover) >= timeout.saturating_mul(growth)
+            work.state_for.min(since_handover) >= timeout.saturating_mul(backoff_factor)
         };
         let work = facts.own_work.iter().filter(|work| !work.has_request).find(is_overdue)?;
         let peers = self.trials.as_ref().map(Trials::peers);
@@ -226,7 +226,7 @@ impl Rollout {
         {
             trials.record_cause(facts, FailureCause::Timeout { seconds: seconds_rounded_up(trial_timeout) });
         }
-        Some(Move {
+        Some(PlannedSwitchover {
             election: work.election.to_owned(),
             term: work.term,
             to,

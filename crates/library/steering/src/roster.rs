@@ -15,7 +15,7 @@ use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::{Leader, WorkState, printable};
 use serde::{Deserialize, Serialize};
 
-use self::cluster_mark::ClusterMark;
+use self::cluster_mark::ClusterFingerprint;
 use self::work::{Listing, WorkNote};
 use crate::churn::pods::PodNote;
 use crate::notes::shorten_to_fit;
@@ -44,8 +44,8 @@ pub struct CandidateStatus {
     pub owner: Option<String>,
     /// The fingerprint of the candidate's cluster. `None` if unknown, or if the candidate runs Quorate 0.2.0 or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
-    pub cluster: Option<Box<ClusterMark>>,
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
+    pub cluster: Option<Box<ClusterFingerprint>>,
     /// A candidate with a higher priority leads if it is able to.
     #[serde(default)]
     pub priority: u16,
@@ -77,15 +77,15 @@ pub struct CandidateStatus {
     pub notes_version: u8,
     /// The state of the candidate's work. `None`: it has no command, or runs an earlier version of Quorate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) work: Option<WorkNote>,
     /// The candidate's revision; `None` if rollout trials are off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) revision: Option<RevisionNote>,
     /// The revision and start of the candidate's pod. `None` on hosts, and up to Quorate 0.4.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub(crate) pod: Option<PodNote>,
 }
 
@@ -109,14 +109,14 @@ impl CandidateStatus {
         election: &str,
         leader: &Leader,
     ) -> Option<&'a Self> {
-        let is_it = |one: &&Self| match leader.member() {
+        let is_match = |one: &&Self| match leader.member() {
             Some(number) => member_id(&one.id) == Some(number),
             None => leader.identity.as_ref() == Some(&one.identity),
         };
         let is_silent = |one: &&Self| {
             one.work.as_ref().is_none_or(|work| work.listing(election, leader.term) == Listing::Missing)
         };
-        candidates.filter(is_it).min_by_key(is_silent)
+        candidates.filter(is_match).min_by_key(is_silent)
     }
 
     /// Whether the candidate could lead now, or as soon as its current handover has ended.
@@ -127,7 +127,7 @@ impl CandidateStatus {
     }
 
     /// Serializes the status, dropping the least important fields until it fits the voters' size limit.
-    pub(crate) fn note(&self, lasts: Duration) -> Note {
+    pub(crate) fn note(&self, ttl: Duration) -> Note {
         let shorten: [fn(&mut Self); 10] = [
             |status| status.leads = None,
             |status| status.pod = None,
@@ -140,7 +140,7 @@ impl CandidateStatus {
             |status| status.work = None,
             |status| status.revision = None,
         ];
-        Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: lasts }
+        Note { name: self.id.clone(), text: shorten_to_fit(self, &shorten), left: ttl }
     }
 
     /// Whether the candidate reads the pauses in each attempt to be elected, as Quorate does from 0.3.0 on.
@@ -206,7 +206,7 @@ impl Roster {
     }
 
     /// Whether a candidate may run Quorate 0.2.0 or earlier.
-    pub(crate) fn may_have_earlier_version(&self) -> bool {
+    pub(crate) fn may_have_legacy_peer(&self) -> bool {
         self.is_full() || self.0.iter().any(|(candidate, _)| candidate.notes_version == 0)
     }
 
@@ -250,7 +250,7 @@ pub(crate) fn member_id(id: &str) -> Option<MemberId> {
 }
 
 /// The candidates in these responses of voters, the highest priority first.
-pub(crate) fn ranked(responses: &[Vec<Note>]) -> Vec<CandidateStatus> {
+pub(crate) fn candidates_by_priority(responses: &[Vec<Note>]) -> Vec<CandidateStatus> {
     let now = Moment::default();
     let mut roster = Roster::default();
     roster.learn(now, responses);

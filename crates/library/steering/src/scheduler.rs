@@ -22,14 +22,14 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
-use crate::candidacy::{Change, EndingRead, PendingRead, ReadStart, Steering};
-use crate::history::recorder::{Recorded, Recorder};
+use crate::candidacy::{Change, PendingRead, ReadAfterQuorum, ReadStart, Steering};
+use crate::history::recorder::{Recorder, RecorderEvent};
 use crate::notes::store::NoteStore;
 use crate::operator_requests::known::Topics;
 use crate::operator_requests::store::RequestStore;
 use crate::pacing::{self, DEBOUNCE, LAST_NOTES_TIMEOUT, TICK};
 use crate::pause::check::PauseCheck;
-use crate::roster::reading::{NotesRead, Reading};
+use crate::roster::reading::{NotesRead, ReadInFlight};
 
 /// How many candidacies share one request to a voter. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
@@ -43,7 +43,7 @@ const MAX_TOMBSTONE_WAIT: Duration = Duration::from_secs(1);
 const MAX_COMMANDS: usize = 1024;
 /// How many Pub/Sub notifications may be queued. A full queue may have lost some, so all candidacies then read
 /// from the voters.
-const MAX_HINTS: usize = 4096;
+const MAX_NOTIFICATIONS: usize = 4096;
 
 /// The number of a candidacy in its scheduler.
 pub(crate) type CandidacyId = u64;
@@ -56,14 +56,13 @@ pub(crate) enum Command {
     Stop,
 }
 
-/// The result of a job.
-enum Done {
+enum JobResult {
     /// This candidacy can write its next status to the voters.
     Prepared(CandidacyId),
     /// A quorum of voters has responded to these candidacies, or all requests have ended without one.
-    Quorum(Vec<(CandidacyId, PendingRead)>, Reading),
+    Quorum(Vec<(CandidacyId, PendingRead)>, ReadInFlight),
     /// All voters have responded or timed out.
-    Read(Vec<(CandidacyId, EndingRead)>, Reading),
+    Read(Vec<(CandidacyId, ReadAfterQuorum)>, ReadInFlight),
     /// Operator requests were written. Voters that failed are repaired after the next read.
     Written,
 }
@@ -72,21 +71,21 @@ struct Scheduler {
     note_store: NoteStore,
     pause_check: Arc<PauseCheck>,
     candidacies: Candidacies,
-    jobs: FuturesUnordered<BoxFuture<'static, Done>>,
+    jobs: FuturesUnordered<BoxFuture<'static, JobResult>>,
     /// The jobs that write the final status and history of ended candidacies. The task does not end before them.
     tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
     /// Limits `tombstones` to [`MAX_BATCHES`] at a time. The limit is separate, so they delay no read of a
     /// pause.
-    tombstone_window: Arc<Semaphore>,
+    tombstone_permits: Arc<Semaphore>,
     /// How many batches wait for a quorum.
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
     requests_due: Option<Duration>,
     /// When the notified candidacies must write a new status, and the elections and sets that the notifications named.
-    hinted: Option<(Duration, Topics)>,
+    notified_topics: Option<(Duration, Topics)>,
     /// When all candidacies must write a new status, after a notification that named no election or set.
-    round_due: Option<Duration>,
-    last_round: Duration,
+    full_update_due: Option<Duration>,
+    last_full_update: Duration,
     next_tick: Duration,
 }
 
@@ -98,7 +97,7 @@ pub(crate) async fn run(
     commands: mpsc::UnboundedReceiver<Command>,
 ) {
     let (recorder, recording) = Recorder::new(note_store.clone(), admission);
-    let (listener, notifications) = mpsc::channel(MAX_HINTS);
+    let (listener, notifications) = mpsc::channel(MAX_NOTIFICATIONS);
     note_store.listen(&listener);
     let scheduler = Scheduler {
         note_store: note_store.clone(),
@@ -106,12 +105,12 @@ pub(crate) async fn run(
         candidacies: Candidacies::new(recorder),
         jobs: FuturesUnordered::new(),
         tombstones: FuturesUnordered::new(),
-        tombstone_window: Arc::new(Semaphore::new(MAX_BATCHES)),
+        tombstone_permits: Arc::new(Semaphore::new(MAX_BATCHES)),
         batches: 0,
         requests_due: None,
-        hinted: None,
-        round_due: None,
-        last_round: Duration::ZERO,
+        notified_topics: None,
+        full_update_due: None,
+        last_full_update: Duration::ZERO,
         next_tick: uptime(clock::now().at) + TICK,
     };
     tokio::select! {
@@ -136,12 +135,12 @@ impl Scheduler {
             let idle = self.next_due().saturating_sub(uptime(clock::now().at));
             tokio::select! {
                 biased;
-                Some(hint) = notifications.recv() => {
-                    let may_have_missed = notifications.len() + 1 >= MAX_HINTS;
-                    self.on_hint(if may_have_missed { None } else { hint.topic.as_deref() });
+                Some(notification) = notifications.recv() => {
+                    let may_have_missed = notifications.len() + 1 >= MAX_NOTIFICATIONS;
+                    self.on_notification(if may_have_missed { None } else { notification.topic.as_deref() });
                 }
-                () = self.pause_check.found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
-                Some(done) = self.jobs.next() => self.on_done(done),
+                () = self.pause_check.pause_found() => self.read_requests_at(uptime(clock::now().at) + DEBOUNCE),
+                Some(result) = self.jobs.next() => self.on_done(result),
                 Some(()) = self.tombstones.next() => {}
                 first = commands.recv() => {
                     let further = from_fn(|| commands.try_recv().ok()).take(MAX_COMMANDS);
@@ -162,9 +161,11 @@ impl Scheduler {
     fn next_due(&self) -> Duration {
         let reads = [self.candidacies.next_read(), self.requests_due];
         let reads = if self.batches < MAX_BATCHES { reads } else { [None; 2] };
-        let answers_due = self.hinted.as_ref().map(|(due, _)| *due);
-        let all =
-            reads.into_iter().chain([self.candidacies.next_check(), answers_due, self.round_due]).flatten();
+        let updates_due = self.notified_topics.as_ref().map(|(due, _)| *due);
+        let all = reads
+            .into_iter()
+            .chain([self.candidacies.next_check(), updates_due, self.full_update_due])
+            .flatten();
         all.fold(self.next_tick, Duration::min)
     }
 
@@ -176,12 +177,12 @@ impl Scheduler {
             self.candidacies.tick(now);
         }
         self.candidacies.run_checks(now);
-        if self.round_due.take_if(|due| *due <= instant).is_some() {
-            self.last_round = instant;
-            self.candidacies.answer(&Topics::ALL, instant);
+        if self.full_update_due.take_if(|due| *due <= instant).is_some() {
+            self.last_full_update = instant;
+            self.candidacies.schedule_status_updates(&Topics::ALL, instant);
         }
-        if let Some((_, topics)) = self.hinted.take_if(|(due, _)| *due <= instant)
-            && self.candidacies.answer(&topics, instant)
+        if let Some((_, topics)) = self.notified_topics.take_if(|(due, _)| *due <= instant)
+            && self.candidacies.schedule_status_updates(&topics, instant)
         {
             // Also read the operator requests separately: the notified candidacies' reads may have to wait for
             // a silent voter, or behind other batches.
@@ -198,30 +199,31 @@ impl Scheduler {
     /// Applies the commands. Returns `false` after [`Command::Stop`].
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) -> bool {
         let mut ended = Vec::new();
-        let mut goes_on = true;
+        let mut keep_running = true;
         for command in commands {
             match command {
                 Command::Start(id, steering) => self.candidacies.add(id, steering),
                 Command::Change(id, change) => self.candidacies.apply(id, change),
                 Command::End(id) => ended.extend(self.candidacies.remove(id)),
-                Command::Stop => goes_on = false,
+                Command::Stop => keep_running = false,
             }
         }
         while !ended.is_empty() {
             self.write_tombstones(ended.split_off(ended.len().saturating_sub(MAX_BATCH)));
         }
-        goes_on
+        keep_running
     }
 
-    fn on_hint(&mut self, topic: Option<&str>) {
+    fn on_notification(&mut self, topic: Option<&str>) {
         let settled = uptime(clock::now().at) + DEBOUNCE;
         if topic.is_some() {
-            let (_, topics) = self.hinted.get_or_insert_with(|| (settled, Topics::default()));
+            let (_, topics) = self.notified_topics.get_or_insert_with(|| (settled, Topics::default()));
             return topics.add(topic);
         }
         // Read the operator requests at once, but rate-limit the round in which all candidacies write their status.
         self.read_requests_at(settled);
-        self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
+        self.full_update_due
+            .get_or_insert(settled.max(self.last_full_update + pacing::read_gap(self.candidacies.len())));
     }
 
     fn read_requests_at(&mut self, instant: Duration) {
@@ -238,7 +240,9 @@ impl Scheduler {
         {
             self.candidacies.with(id, |steering, requests, _| {
                 match steering.begin_read(requests, now, &mut announcements) {
-                    ReadStart::After(job) => self.jobs.push(job.map(move |()| Done::Prepared(id)).boxed()),
+                    ReadStart::After(job) => {
+                        self.jobs.push(job.map(move |()| JobResult::Prepared(id)).boxed());
+                    }
                     ReadStart::Announced(pending) => {
                         readers.push((id, pending));
                         voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
@@ -250,28 +254,29 @@ impl Scheduler {
             return;
         }
         let voter_timeout = voter_timeout.unwrap_or(self.note_store.timeout());
-        let mut reading = Reading::start(&self.note_store.clone().with_timeout(voter_timeout), announcements);
+        let mut reading =
+            ReadInFlight::start(&self.note_store.clone().with_timeout(voter_timeout), announcements);
         self.batches += 1;
         self.jobs.push(Box::pin(async move {
             reading.quorum().await;
-            Done::Quorum(readers, reading)
+            JobResult::Quorum(readers, reading)
         }));
     }
 
-    fn on_done(&mut self, done: Done) {
-        match done {
-            Done::Prepared(id) => {
+    fn on_done(&mut self, result: JobResult) {
+        match result {
+            JobResult::Prepared(id) => {
                 let now = clock::now().at;
                 self.candidacies.read_at(id, uptime(now));
                 self.candidacies.read_ended(id, now);
             }
-            Done::Quorum(readers, reading) => self.on_quorum(readers, reading),
-            Done::Read(readers, reading) => self.on_read(readers, reading.notes()),
-            Done::Written => {}
+            JobResult::Quorum(readers, reading) => self.on_quorum(readers, reading),
+            JobResult::Read(readers, reading) => self.on_read(readers, reading.notes()),
+            JobResult::Written => {}
         }
     }
 
-    fn on_quorum(&mut self, readers: Vec<(CandidacyId, PendingRead)>, mut reading: Reading) {
+    fn on_quorum(&mut self, readers: Vec<(CandidacyId, PendingRead)>, mut reading: ReadInFlight) {
         self.batches -= 1;
         let read = reading.notes();
         self.learn(read, &readers);
@@ -287,14 +292,14 @@ impl Scheduler {
         }
         self.jobs.push(Box::pin(async move {
             let (_, readers) = tokio::join!(reading.all(), join_all(ending));
-            Done::Read(readers, reading)
+            JobResult::Read(readers, reading)
         }));
     }
 
-    fn on_read(&mut self, readers: Vec<(CandidacyId, EndingRead)>, read: &NotesRead) {
+    fn on_read(&mut self, readers: Vec<(CandidacyId, ReadAfterQuorum)>, read: &NotesRead) {
         // Merge again: an operator request may have been written after the first voters responded.
         self.learn(read, &readers);
-        self.candidacies.forget_vanished(&read.requests);
+        self.candidacies.drop_vanished_switchovers(&read.requests);
         self.replicate(read);
         for (id, ending) in readers {
             let notes = self
@@ -318,7 +323,7 @@ impl Scheduler {
     fn replicate(&mut self, read: &NotesRead) {
         let requests = self.candidacies.requests.all();
         let now = clock::now().at;
-        if read.requests.iter().all(|(_, notes)| requests.lacking(now, notes).is_empty()) {
+        if read.requests.iter().all(|(_, notes)| requests.missing_notes(now, notes).is_empty()) {
             return;
         }
         let note_store = self.note_store.clone();
@@ -326,7 +331,7 @@ impl Scheduler {
         let responses = read.requests.clone();
         self.jobs.push(Box::pin(async move {
             RequestStore(&note_store).repair(&requests, &responses).await;
-            Done::Written
+            JobResult::Written
         }));
     }
 
@@ -340,7 +345,7 @@ impl Scheduler {
             let note_store = self.note_store.clone();
             self.jobs.push(Box::pin(async move {
                 RequestStore(&note_store).replace(&note, audience).await;
-                Done::Written
+                JobResult::Written
             }));
         }
     }
@@ -351,9 +356,9 @@ impl Scheduler {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
         let mut unlisting =
-            Reading::start(&self.note_store, ended.iter_mut().filter_map(Steering::tombstone).collect());
+            ReadInFlight::start(&self.note_store, ended.iter_mut().filter_map(Steering::tombstone).collect());
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
-        let window = Arc::clone(&self.tombstone_window);
+        let window = Arc::clone(&self.tombstone_permits);
         let removing = async move {
             join_all(saving).await;
             let turn = timeout(MAX_TOMBSTONE_WAIT, window.acquire_owned()).await;
@@ -366,7 +371,7 @@ impl Scheduler {
             let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         if ended.iter().any(Steering::has_rival) {
-            self.candidacies.recorder.record(Recorded::LeftToRivals);
+            self.candidacies.recorder.record(RecorderEvent::SuccessorExpected);
         }
         let recording = self.candidacies.recorder.flush();
         self.tombstones.push(Box::pin(async move {

@@ -50,7 +50,7 @@ impl SetStatus {
             node: info.node.clone(),
             ttl_ms: whole_ms(info.ttl),
             quorum: info.quorum(),
-            voters: info.voters.list().asked().len(),
+            voters: info.voters.list().active_voters().len(),
             voter_change: voter_change(&info.voters),
             elections: directory
                 .all()

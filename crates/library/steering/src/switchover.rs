@@ -13,7 +13,7 @@ use quorate_runtime::{Leader, Tenure};
 
 use self::refusal::SwitchoverError;
 use self::work_wait::WorkOutcome;
-use crate::history::gap_text;
+use crate::history::format_gap;
 use crate::notes::store::NoteStore;
 use crate::operator_requests::store::RequestStore;
 use crate::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
@@ -104,10 +104,10 @@ impl Succession<'_> {
         let SwitchoverPlan { from, to } = plan;
         let name = |leader: &Leader| leader.identity.clone().unwrap_or_else(|| "unknown".to_owned());
         let nobody_led_ms = gap_before(self.history, self.election, self.next.term);
-        let gap = nobody_led_ms.map_or_else(String::new, |ms| format!("; nobody led for {}", gap_text(ms)));
+        let gap = nobody_led_ms.map_or_else(String::new, |ms| format!("; nobody led for {}", format_gap(ms)));
         let leads = |leader: &Leader| format!("{} leads term {}", name(leader), leader.term);
         let took_over = format!("{}, after {} with term {}{gap}", leads(self.next), name(from), from.term);
-        let is_chosen = |leader: &Leader| leader.identity.as_ref() == Some(&to.identity);
+        let is_switchover_target = |leader: &Leader| leader.identity.as_ref() == Some(&to.identity);
         let brief = self.history.iter().find(|one| {
             one.election == self.election
                 && one.identity == to.identity
@@ -116,9 +116,11 @@ impl Succession<'_> {
         });
         let is_current = |leader: &&Leader| self.work != WorkOutcome::Ended || leader.term != self.next.term;
         let present = self.present.filter(is_current);
-        let (is_done, message) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
+        let (is_done, message) = if present.is_some_and(is_switchover_target)
+            && self.work != WorkOutcome::Ended
+        {
             (self.work == WorkOutcome::Ready, self.work.qualify(&took_over))
-        } else if is_chosen(self.next) || brief.is_some() {
+        } else if is_switchover_target(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_deref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));
             let now = present.map_or_else(|| "nobody leads now".to_owned(), leads);
@@ -141,11 +143,11 @@ pub async fn begin(
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
-    order: &SwitchoverRequest,
+    request: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
     let roster_store = &RosterStore::for_leader(note_store, leader.as_ref()).await;
-    let (plan, requests) = prepare(roster_store, election, ttl, leader, order).await?;
-    publish(roster_store, election, plan, &requests, order).await
+    let (plan, requests) = prepare(roster_store, election, ttl, leader, request).await?;
+    publish(roster_store, election, plan, &requests, request).await
 }
 
 /// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
@@ -154,7 +156,7 @@ pub(crate) async fn prepare(
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
-    order: &SwitchoverRequest,
+    request: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let mut requests = OperatorRequests::default();
     let mut roster = Roster::default();
@@ -178,9 +180,9 @@ pub(crate) async fn prepare(
     }
     let candidates: Vec<_> = roster.present(now).collect();
     let from = leader.ok_or(SwitchoverError::NoLeader)?;
-    target::check_names(&candidates, &from, &order.to)?;
-    let namesakes = target::call(roster_store, roster, &order.to, ttl).await;
-    let to = namesakes.choose(&from, &order.to)?;
+    target::check_names(&candidates, &from, &request.to)?;
+    let matching = target::probe_candidates(roster_store, roster, &request.to, ttl).await;
+    let to = matching.choose(&from, &request.to)?;
     Ok((SwitchoverPlan { from, to }, requests))
 }
 
@@ -190,20 +192,20 @@ pub(crate) async fn publish(
     election: &str,
     plan: SwitchoverPlan,
     requests: &OperatorRequests,
-    order: &SwitchoverRequest,
+    switchover_request: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
-    if !order.is_dry_run {
+    if !switchover_request.is_dry_run {
         let SwitchoverPlan { from, to } = &plan;
         let identity = to.identity.clone();
         let to = to.id.clone();
-        let by = order.by.clone();
+        let by = switchover_request.by.clone();
         let switchover = Switchover { to, identity, term: from.term, by, cause: None };
-        let request = requests.to_switch(clock::now(), election, &switchover, REQUEST_TTL);
+        let request = requests.switchover_note(clock::now(), election, &switchover, REQUEST_TTL);
         let unwritten = RequestStore(&roster_store.notes).publish(&request).await;
         if !roster_store.notes.is_written(&unwritten) {
-            RequestStore(&roster_store.notes).publish(&OperatorRequests::to_undo(&request)).await;
+            RequestStore(&roster_store.notes).publish(&OperatorRequests::undo_note(&request)).await;
             let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
-            return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
+            return Err(SwitchoverError::Withdrawn(why.unwrap_or_default()));
         }
     }
     Ok(plan)

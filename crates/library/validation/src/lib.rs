@@ -17,7 +17,7 @@ use quorate_proto::{ResetPolicy, TrustServers};
 pub use self::credentials::{CredentialsError, lacks_password, merge_credentials};
 pub use self::former_voters::with_former_voters;
 pub use self::voters::{
-    Duplicate, LONE_VOTER, RISK_OF_ONE_VOTER, VoterCountError, check_voter_count, duplicates,
+    Duplicate, SINGLE_VOTER_NAME, SINGLE_VOTER_WARNING, VoterCountError, check_voter_count, duplicates,
 };
 
 /// The allowed range of a candidate's priority.

@@ -4,10 +4,10 @@ use quorate_proto::MAX_VOTERS;
 use quorate_redis::VoterSettings;
 
 /// The name of a voter that is alone in its list, and was given no name. The Python package uses this name, too.
-pub const LONE_VOTER: &str = "a";
+pub const SINGLE_VOTER_NAME: &str = "a";
 
 /// The warning text that describes the risk of using a single voter.
-pub const RISK_OF_ONE_VOTER: &str = "there is one voter, so nobody leads while it is down, and a failover or a slow restart ends the leadership";
+pub const SINGLE_VOTER_WARNING: &str = "there is one voter, so nobody leads while it is down, and a failover or a slow restart ends the leadership";
 
 /// Why a list cannot have this number of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

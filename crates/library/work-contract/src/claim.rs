@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::{EndReason, Moment, Term};
 
 /// Every reason for which an election's leadership can end.
-pub const ENDS: [EndReason; 5] = [
+pub const END_REASONS: [EndReason; 5] = [
     EndReason::Resigned,
     EndReason::Lapsed,
     EndReason::Lost,
@@ -88,7 +88,7 @@ impl Claim {
 
     /// Whether work may begin and go on.
     #[must_use]
-    pub fn leads_before_soft(&self, now: Moment) -> bool {
+    pub fn is_before_soft_deadline(&self, now: Moment) -> bool {
         now.is_before(self.soft)
     }
 
@@ -98,7 +98,7 @@ impl Claim {
     pub fn stop_decision(&self, now: Moment) -> StopDecision {
         if self.sealed {
             StopDecision::GivenUp
-        } else if self.leads_before_soft(now) {
+        } else if self.is_before_soft_deadline(now) {
             StopDecision::Leads
         } else {
             StopDecision::RanOut
@@ -107,7 +107,7 @@ impl Claim {
 
     /// Whether work must not run any more, by the clock that reaches `hard` first.
     #[must_use]
-    pub fn is_past_hard(&self, now: Moment) -> bool {
+    pub fn is_past_hard_deadline(&self, now: Moment) -> bool {
         !now.is_before(self.hard)
     }
 
@@ -132,8 +132,8 @@ mod tests {
     #[test]
     fn soft_hard_and_until_follow_each_other_by_grace_and_margin() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
-        assert!(claim.leads_before_soft(at(6)) && !claim.leads_before_soft(at(7)));
-        assert!(!claim.is_past_hard(at(9)) && claim.is_past_hard(at(10)));
+        assert!(claim.is_before_soft_deadline(at(6)) && !claim.is_before_soft_deadline(at(7)));
+        assert!(!claim.is_past_hard_deadline(at(9)) && claim.is_past_hard_deadline(at(10)));
         assert!(claim.holds(at(9)) && !claim.holds(at(10)));
         assert_eq!(claim.remaining(at(8)), Duration::from_secs(2));
         assert_eq!(claim.remaining(at(11)), Duration::ZERO);
@@ -143,7 +143,7 @@ mod tests {
     fn a_leadership_ends_by_whichever_clock_says_so_first() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
         let raw_ran_ahead = Moment::from_nanos(5_000_000_000, 10_000_000_000);
-        assert!(!claim.holds(raw_ran_ahead) && claim.is_past_hard(raw_ran_ahead));
+        assert!(!claim.holds(raw_ran_ahead) && claim.is_past_hard_deadline(raw_ran_ahead));
         assert_eq!(claim.remaining(raw_ran_ahead), Duration::ZERO);
     }
 
@@ -151,16 +151,16 @@ mod tests {
     fn a_renewal_before_hard_restores_and_one_after_hard_does_not() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
         let restored = claim.extended(at(8), at(17), MARGINS);
-        assert!(restored.leads_before_soft(at(13)) && !restored.sealed);
+        assert!(restored.is_before_soft_deadline(at(13)) && !restored.sealed);
         let late = Moment::default().plus(Duration::from_millis(9_600));
         let sealed = claim.extended(late, at(18), MARGINS);
-        assert!(sealed.sealed && sealed.holds(at(17)) && !sealed.leads_before_soft(late));
+        assert!(sealed.sealed && sealed.holds(at(17)) && !sealed.is_before_soft_deadline(late));
     }
 
     #[test]
     fn what_is_being_given_up_is_not_restored_by_a_renewal() {
         let given_up = Claim::new(7, at(0), 0, at(10), MARGINS).given_up(at(1));
-        assert!(!given_up.leads_before_soft(at(1)) && given_up.holds(at(9)));
-        assert!(!given_up.extended(at(2), at(12), MARGINS).leads_before_soft(at(2)));
+        assert!(!given_up.is_before_soft_deadline(at(1)) && given_up.holds(at(9)));
+        assert!(!given_up.extended(at(2), at(12), MARGINS).is_before_soft_deadline(at(2)));
     }
 }

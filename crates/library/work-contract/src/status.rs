@@ -114,9 +114,9 @@ impl WorkStatus {
     /// publishes the leader, such as a pod label, has to be updated.
     pub fn apply(&mut self, event: WorkEvent, now: Moment) -> bool {
         match (event, &mut self.command) {
-            (WorkEvent::Preparing(is_so), _) => self.is_preparing = is_so,
-            (WorkEvent::WorkerUnhealthy(is_so), _) => self.is_worker_unhealthy = is_so,
-            (WorkEvent::Stuck(is_so), _) => self.is_stuck = is_so,
+            (WorkEvent::Preparing(value), _) => self.is_preparing = value,
+            (WorkEvent::WorkerUnhealthy(value), _) => self.is_worker_unhealthy = value,
+            (WorkEvent::Stuck(value), _) => self.is_stuck = value,
             (WorkEvent::CommandExpected, command) => *command = Some(Command::default()),
             (_, None) => {}
             (WorkEvent::StartAllowance(time), Some(command)) => command.start_allowance = time,
@@ -208,7 +208,7 @@ impl WorkStatus {
             Some(work) => (work.state, work.since),
         };
         let is_running = matches!(state, WorkState::Starting | WorkState::Ready | WorkState::Unready);
-        if is_running && !claim.leads_before_soft(now) {
+        if is_running && !claim.is_before_soft_deadline(now) {
             return Some((WorkState::Stopping, Duration::ZERO));
         }
         Some((state, now.observer_elapsed(since)))

@@ -18,9 +18,9 @@ use quorate_config::Config;
 use quorate_proto::{ChangeStep, ListStage, observer_wait};
 use quorate_runtime::printable;
 
-use self::client::{ChangeClient, SeenVoter};
+use self::client::{ChangeClient, VoterSnapshot};
 pub use self::event::{AssumedTtl, ChangeEvent, ChangeSummary, Operator, Wait};
-use self::holders::Holders;
+use self::holders::HolderTracker;
 use self::progress::Progress;
 pub use self::refusal::ChangeError;
 
@@ -47,7 +47,7 @@ pub enum ChangeOutcome {
     /// This run completed the change: the new list of voters now decides elections.
     Done,
     /// The change was already complete before this run.
-    DoneBefore,
+    AlreadyDone,
     /// A dry run found nothing that forbids the change, and wrote nothing.
     DryRun,
 }
@@ -86,9 +86,9 @@ impl<'a> Change<'a> {
         let mut progress =
             Progress::new(operator, if mode == ChangeMode::DryRun { Duration::ZERO } else { timeout });
         client.connect().await;
-        reach_all(&mut client, &mut progress).await?;
+        wait_for_voters(&mut client, &mut progress).await?;
         if client.is_done() {
-            return Ok(ChangeOutcome::DoneBefore);
+            return Ok(ChangeOutcome::AlreadyDone);
         }
         report_risks(config, &client, &mut progress).await?;
         if mode == ChangeMode::DryRun {
@@ -102,8 +102,8 @@ impl<'a> Change<'a> {
         }
         let companion = companion::run(config, client.voters().to_vec());
         let changing = async {
-            until_ready(config, &mut client, &mut progress).await?;
-            carry_out(&mut client, &mut progress).await
+            wait_until_ready(config, &mut client, &mut progress).await?;
+            apply_change(&mut client, &mut progress).await
         };
         tokio::select! {
             changed = changing => changed.map(|()| ChangeOutcome::Done),
@@ -119,13 +119,13 @@ async fn report_risks(
     client: &ChangeClient,
     progress: &mut Progress<'_>,
 ) -> Result<(), ChangeError> {
-    let hiding_names = client.former_voters_where(SeenVoter::hides_names);
-    if !hiding_names.is_empty() {
-        progress.notify(ChangeEvent::HoldersUnchecked(&hiding_names))?;
+    let names_unlisted_at = client.former_voters_where(VoterSnapshot::lacks_hscan_permission);
+    if !names_unlisted_at.is_empty() {
+        progress.notify(ChangeEvent::HoldersUnchecked(&names_unlisted_at))?;
     }
-    let hiding_keys = client.former_voters_where(|seen| seen.hides_keys);
-    if !hiding_keys.is_empty() {
-        progress.notify(ChangeEvent::LegacyRecordsUnchecked(&hiding_keys))?;
+    let keys_unlisted_at = client.former_voters_where(|seen| seen.lacks_scan_permission);
+    if !keys_unlisted_at.is_empty() {
+        progress.notify(ChangeEvent::LegacyRecordsUnchecked(&keys_unlisted_at))?;
     }
     let candidates = crate::check::candidates(config, client.note_store()).await;
     let outdated = candidates.iter().filter(|candidate| !candidate.has_former_voters);
@@ -136,14 +136,14 @@ async fn report_risks(
     Ok(())
 }
 
-/// Reports what [`until_ready`] would wait for.
+/// Reports what [`wait_until_ready`] would wait for.
 async fn report_waits(
     config: &Config,
     client: &ChangeClient,
     progress: &mut Progress<'_>,
 ) -> Result<(), ChangeError> {
     if client.stage() == ListStage::Former {
-        let holders = Holders::new(config).waits(client).await;
+        let holders = HolderTracker::new(config).waits(client).await;
         for wait in text::obstacles(client).iter().chain(&holders) {
             progress.notify(ChangeEvent::WouldWait(wait))?;
         }
@@ -160,9 +160,9 @@ fn report_plan(client: &ChangeClient, progress: &mut Progress<'_>) -> Result<(),
 }
 
 /// Polls until every required voter has responded. Fails if a response forbids the change.
-async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
+async fn wait_for_voters(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
     loop {
-        client.look().await?;
+        client.poll().await?;
         let silent = text::silent_voters(client);
         if silent.is_empty() {
             return Ok(());
@@ -172,32 +172,32 @@ async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Re
 }
 
 /// Waits until the change would cost no holder its lease. Returns at once if the change has already begun.
-async fn until_ready(
+async fn wait_until_ready(
     config: &Config,
     client: &mut ChangeClient,
     progress: &mut Progress<'_>,
 ) -> Result<(), ChangeError> {
-    let mut holders = Holders::new(config);
+    let mut holders = HolderTracker::new(config);
     while client.stage() == ListStage::Former {
         let waits = [text::obstacles(client), holders.waits(client).await].concat();
         // Poll again first: data read before the confirmation prompt may be stale.
-        if waits.is_empty() && holders.has_polled_twice() {
+        if waits.is_empty() && holders.were_voters_ready_twice() {
             let joined = client.names(client.list().present().without(client.list().former()));
             return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });
         }
         progress.wait_for(&waits, client).await?;
-        client.look().await?;
+        client.poll().await?;
         progress.explain_assumed_ttl(client)?;
     }
     Ok(())
 }
 
-async fn carry_out(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
+async fn apply_change(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
     client.begin();
     loop {
         let before = client.step();
-        client.round().await;
-        refusal::of_round(client)?;
+        client.run_round().await;
+        refusal::check_obstacles(client)?;
         match client.step() {
             ChangeStep::Done => return Ok(()),
             ChangeStep::Looking => return Err(ChangeError::ChangedBack),

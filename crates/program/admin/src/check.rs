@@ -15,7 +15,7 @@ mod server;
 mod trust;
 mod witnesses;
 
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 use quorate_redis::Listed;
 
 pub(crate) use self::change::candidates;
@@ -24,7 +24,7 @@ pub use self::report::{CheckReport, RecordedHolder, VoterFacts};
 use crate::voters::VoterClients;
 
 /// Examines all voters of a configuration. Errors of voters and warnings about the configuration become findings.
-pub async fn check(loaded: &Loaded) -> CheckReport {
+pub async fn check(loaded: &LoadedConfig) -> CheckReport {
     let voters = VoterClients::new(&loaded.config);
     let notes = voters.note_store();
     let examined = examine::examine(voters).await;

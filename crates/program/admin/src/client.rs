@@ -12,7 +12,7 @@ use quorate_steering::{NoteStore, OperatorRequests, RequestStore, unreadable_vot
 use rustix::process::geteuid;
 
 use crate::status::report::{Report, State};
-use crate::status::voter::Condition;
+use crate::status::voter::VoterCondition;
 use crate::voters::VoterClients;
 
 /// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
@@ -38,7 +38,7 @@ pub struct VoterFailure {
 #[derive(Debug, thiserror::Error)]
 pub enum QuorumError {
     /// Too few voters can be read.
-    #[error("{}fewer than a quorum of voters answer", lines(.0))]
+    #[error("{}fewer than a quorum of voters answer", format_failures(.0))]
     Unreadable(Vec<VoterFailure>),
     /// The servers belong to another list of voters, so the candidates would not see a request stored there. Holds
     /// one message per server.
@@ -48,7 +48,7 @@ pub enum QuorumError {
     )]
     OtherVoters(Vec<String>),
     /// Fewer than a quorum of voters have stored the operator's request. The successful writes are not rolled back.
-    #[error("{}fewer than a quorum of voters have stored the request: it may still take effect, but some candidates may not see it; try again", lines(.0))]
+    #[error("{}fewer than a quorum of voters have stored the request: it may still take effect, but some candidates may not see it; try again", format_failures(.0))]
     PartlyWritten(Vec<VoterFailure>),
 }
 
@@ -58,7 +58,7 @@ impl fmt::Display for VoterFailure {
     }
 }
 
-fn lines(failures: &[VoterFailure]) -> String {
+fn format_failures(failures: &[VoterFailure]) -> String {
     failures.iter().map(|failure| failure.to_string() + "\n").collect()
 }
 
@@ -98,14 +98,16 @@ impl AdminClient {
     /// If some servers belong to another list of voters or are duplicates, and fewer than a quorum of the rest can vote.
     pub(crate) async fn verify_voters(&self) -> Result<Report, QuorumError> {
         let report = self.poll().await;
-        let wrong =
-            report.voter.iter().filter(|one| matches!(one.state, Condition::Mismatch | Condition::Duplicate));
+        let wrong = report
+            .voter
+            .iter()
+            .filter(|one| matches!(one.state, VoterCondition::Mismatch | VoterCondition::Duplicate));
         let prefixes: Vec<_> = wrong.map(|voter| format!("{}: ", voter.name)).collect();
         if prefixes.is_empty() || report.list.is_quorum(report.members) {
             return Ok(report);
         }
-        let is_about_one = |note: &String| prefixes.iter().any(|prefix| note.starts_with(prefix));
-        Err(QuorumError::OtherVoters(report.notes.into_iter().filter(is_about_one).collect()))
+        let concerns_wrong_voter = |note: &String| prefixes.iter().any(|prefix| note.starts_with(prefix));
+        Err(QuorumError::OtherVoters(report.notes.into_iter().filter(concerns_wrong_voter).collect()))
     }
 
     /// The election names of all slots that `exec --limit` could use, because the voters do not know the actual limit.
@@ -153,13 +155,13 @@ pub(crate) fn leader(report: &Report) -> Option<Leader> {
 }
 
 /// Whether the report shows a leader, or cannot rule one out.
-pub(crate) fn may_be_led(report: &Report) -> bool {
+pub(crate) fn may_have_leader(report: &Report) -> bool {
     matches!(report.state, State::Leading | State::Unclear | State::NoQuorum)
 }
 
 /// `user@host` of the operator who runs this command, taken from the environment. Stored as the author of the
 /// operator's requests.
-pub(crate) fn myself() -> String {
+pub(crate) fn operator_identity() -> String {
     let user = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| env::var(name).ok());
     let user = user.filter(|user| !user.is_empty()).unwrap_or_else(|| format!("uid {}", geteuid().as_raw()));
     let host = gethostname().ok().and_then(|name| name.into_string().ok()).unwrap_or_default();

@@ -8,9 +8,9 @@ use quorate_proto::{FORMAT, FORMAT_1};
 use quorate_redis::{Scope, Survey, Voter, VoterError};
 use quorate_runtime::printable;
 
-use crate::check::examine::Examined;
+use crate::check::examine::ExaminedVoter;
 use crate::check::finding::{Findings, Topic};
-use crate::wording::some_of;
+use crate::wording::abbreviate_names;
 
 /// The elections that one voter still stores in format 1 (Quorate 0.1.0-pre1). Each has its own key, which has to
 /// be read in addition to the voter's main hash.
@@ -49,8 +49,8 @@ pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) ->
 }
 
 /// Findings about the records of format 1 that have the configured list of voters.
-pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
-    let Some(survey) = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref()) else { return };
+pub(crate) fn check_records(voter: &ExaminedVoter, electorate: &str, findings: &mut Findings<'_>) {
+    let Some(survey) = voter.survey.as_ref().ok().or(voter.election_only_survey.as_ref()) else { return };
     let ours =
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);
     let elections = ours.flat_map(|(_, elections)| elections).map(String::as_str);
@@ -59,7 +59,7 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
     if !led.is_empty() {
         findings.failure(
             Topic::Format,
-            format!("a program of record format 1 (version 0.1.0-pre1) holds {}", some_of(&led)),
+            format!("a program of record format 1 (version 0.1.0-pre1) holds {}", abbreviate_names(&led)),
             "this version converts the records, and that program cannot read them afterwards: while it runs there may be two leaders",
             "stop all such programs before a candidate of this version starts, or upgrade them to 0.1.0-pre2 first \
              (docs/operate/upgrading.md)",
@@ -68,7 +68,7 @@ pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut F
     if !others.is_empty() {
         findings.note(
             Topic::Format,
-            format!("records of format 1 are left of {}", some_of(&others)),
+            format!("records of format 1 are left of {}", abbreviate_names(&others)),
             "a candidate of this version converts them, and programs of version 0.1.0-pre1 cannot read them afterwards",
             "nothing, if no program of version 0.1.0-pre1 runs any more; else stop those first (docs/operate/upgrading.md)",
         );
@@ -90,7 +90,7 @@ pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, fi
                 format!(
                     "elections with this key prefix have other voters, {}: {}",
                     owner.voters,
-                    some_of(&held)
+                    abbreviate_names(&held)
                 ),
                 why,
                 "stop all candidates of one list, give them a `keyPrefix` of their own, start them",
@@ -102,7 +102,7 @@ pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, fi
                 format!(
                     "an earlier version left records of elections with other voters, {}, that nobody holds: {}",
                     owner.voters,
-                    some_of(&unused)
+                    abbreviate_names(&unused)
                 ),
                 why,
                 "if candidates still run for them, give these a `keyPrefix` of their own; else nothing, or delete the records \

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::client::{AdminClient, QuorumError, leader};
 use crate::status::Report;
-use crate::voters::AT_ONCE;
+use crate::voters::POLL_BATCH_SIZE;
 
 /// The leaderships that the voters have recorded.
 pub struct History {
@@ -85,9 +85,9 @@ impl History {
     pub async fn leading_terms(&self) -> Vec<Term> {
         let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
         let polling = self.tenures.iter().filter(is_open).map(async |tenure| {
-            let voters = self.client.voters.of(&tenure.election);
+            let voters = self.client.voters.for_election(&tenure.election);
             leader(&Report::new(&tenure.election, &voters.poll().await)).map(|leader| leader.term)
         });
-        stream::iter(polling).buffered(AT_ONCE).filter_map(std::future::ready).collect().await
+        stream::iter(polling).buffered(POLL_BATCH_SIZE).filter_map(std::future::ready).collect().await
     }
 }

@@ -7,21 +7,22 @@ use quorate_steering::{RosterStore, read_settled_history};
 use crate::client::AdminClient;
 
 /// The minimum similarity, from 0 to 1, for a name to be suggested.
-const MIN_LIKENESS: f64 = 0.6;
+const MIN_SIMILARITY: f64 = 0.6;
 
 /// An election name without candidates and without history.
 pub(crate) struct UnknownName {
     /// The most similar name that has had a leader.
-    pub(crate) likely: Option<String>,
+    pub(crate) suggestion: Option<String>,
 }
 
-pub(crate) async fn find_unknown(client: &AdminClient) -> Option<UnknownName> {
+pub(crate) async fn detect_unknown_name(client: &AdminClient) -> Option<UnknownName> {
     if may_have_candidates(client).await {
         return None;
     }
     let history = read_settled_history(&client.note_store, None).await?;
-    let likely = most_similar(&client.election, history.iter().map(|tenure| without_slot(&tenure.election)));
-    (likely != Some(&client.election)).then(|| UnknownName { likely: likely.map(str::to_owned) })
+    let suggestion =
+        most_similar(&client.election, history.iter().map(|tenure| without_slot(&tenure.election)));
+    (suggestion != Some(&client.election)).then(|| UnknownName { suggestion: suggestion.map(str::to_owned) })
 }
 
 /// Whether the election may have candidates. Candidates for a set of elections are not listed per election, so
@@ -32,13 +33,13 @@ pub(crate) async fn may_have_candidates(client: &AdminClient) -> bool {
     if !listed.is_empty() {
         return true;
     }
-    let places = client.voters.all().iter();
-    let counting = places.map(|one| {
+    let voters = client.voters.all().iter();
+    let counting = voters.map(|one| {
         (one, one.voter.admin(&one.scope, client.voters.timeout).listeners([client.election.as_str()]))
     });
     let counts: Vec<_> =
         ask_all(counting.collect(), Result::is_ok).await.into_iter().flatten().flatten().collect();
-    counts.iter().any(|listeners| listeners.own > 0 || !listeners.maybe_of.is_empty())
+    counts.iter().any(|listeners| listeners.own > 0 || !listeners.other_databases.is_empty())
         || counts.is_empty() && !sets.is_empty()
 }
 
@@ -49,7 +50,7 @@ fn most_similar<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> Option
     let rate = |name: &'a str| {
         let whole = strsim::normalized_damerau_levenshtein(given, name);
         let last = strsim::normalized_damerau_levenshtein(&last_part(given), &last_part(name));
-        (last >= MIN_LIKENESS).then_some((last + whole / 10.0, name))
+        (last >= MIN_SIMILARITY).then_some((last + whole / 10.0, name))
     };
     names.filter_map(rate).max_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, name)| name)
 }

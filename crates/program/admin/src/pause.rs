@@ -16,14 +16,16 @@ use quorate_runtime::{Leader, Pause};
 use quorate_steering::{MAX_PAUSES, OperatorRequests, PauseRequest, Replaced, RequestStore, RosterStore};
 use serde::Serialize;
 
-use crate::client::{AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_be_led, myself};
+use crate::client::{
+    AdminClient, QuorumError, REPORT_WAIT_AFTER, VoterFailure, leader, may_have_leader, operator_identity,
+};
 use crate::known_name;
 use crate::status::all::namespaces;
-use crate::status::voter::Condition;
+use crate::status::voter::VoterCondition;
 
 /// Extra wait for candidates that miss the notification of a pause. They read the pause within 15 s, and
 /// their work stops up to 15 s later. A TTL of 10 s plus this constant covers those 30 s.
-const UNHEARD: Duration = Duration::from_secs(20);
+const MISSED_NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The options shared by [`pause`] and [`resume`].
 #[derive(Clone, Copy, Debug)]
@@ -42,16 +44,16 @@ pub enum PauseEvent<'a> {
     /// The election has no leader, no candidates and no history.
     UnknownName {
         /// A similar name that has had a leader.
-        likely: Option<&'a str>,
+        suggestion: Option<&'a str>,
     },
     /// No candidate has used these voters, so they may be the wrong ones.
     EmptyVoters,
     /// A voter has not stored the request. A quorum has, and candidates copy it from there.
-    VoterMissed(&'a VoterFailure),
+    VoterWriteFailed(&'a VoterFailure),
     /// All elections are paused already. The pause of a single election is independent of that pause.
     AllPaused(&'a Pause),
     /// An earlier pause is already in force.
-    Found {
+    AlreadyPaused {
         /// The earlier pause.
         pause: &'a Pause,
         /// Whether the earlier pause is kept because it ends later. A new pause cannot shorten it.
@@ -108,57 +110,57 @@ pub enum PauseError {
     #[error(
         "too many elections are paused individually, and the limit is {MAX_PAUSES}: give --all, or resume some of them"
     )]
-    TooMany,
+    TooManyPauses,
     /// One election cannot be resumed while all are paused.
     #[error("all elections of this key prefix are {}; give --all", .0.sentence())]
     AllPaused(Box<Pause>),
     /// The pause expired before all leaders had stopped.
     #[error(
-        "the pause was over before the work had stopped: {led}. Give a `--for` that is longer than the work takes to stop. If the leader runs an \
+        "the pause was over before the work had stopped: {remaining_leaders}. Give a `--for` that is longer than the work takes to stop. If the leader runs an \
          earlier version, which does not support pauses, stop it there"
     )]
-    TimeUp {
+    Expired {
         /// The elections that still have a leader, and those leaders, as text.
-        led: String,
+        remaining_leaders: String,
     },
     /// Another operator ended the pause before all leaders had stopped.
-    #[error("somebody has ended the pause before the work had stopped: {led}")]
+    #[error("somebody has ended the pause before the work had stopped: {remaining_leaders}")]
     Resumed {
         /// The elections that still have a leader, and those leaders, as text.
-        led: String,
+        remaining_leaders: String,
     },
     /// The pause is in force, but a leader has not stopped within the time allowed for stopping work.
     #[error(
-        "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which does not support pauses: \
+        "still led: {remaining_leaders}. The work does not stop, or it is a lock, or the leader runs an earlier version, which does not support pauses: \
          stop it there. For all others the pause has begun"
     )]
-    StillLed {
+    LeaderNotStopped {
         /// The elections that still have a leader, and those leaders, as text.
-        led: String,
+        remaining_leaders: String,
     },
     /// The pause is stored, but the voters do not show who leads.
     #[error(
         "the pause has begun, but fewer than a quorum of voters show who leads, so work may still run: `quorate status` says why"
     )]
-    Unseen,
+    LeaderUnknown,
     /// The pause expired before new or emptied voters were old enough to prove that there is no leader.
     #[error(
         "the pause was over before it was certain that no work runs: voters that are new or have lost their data prove that \
          only after a TTL. Give a longer `--for`"
     )]
-    Unproven,
+    VacancyUnproven,
     /// The pause is stored, but the Redis user may not list the elections.
     #[error(
         "the pause has begun, but work may still be stopping: the voters do not list the elections. Give the user +hscan, \
          and repeat the command"
     )]
-    Unlisted,
+    ListingForbidden,
     /// The caller's progress callback has failed.
     #[error(transparent)]
     Progress(#[from] io::Error),
 }
 
-/// Begins a pause of the duration `lasts`, and waits until nobody leads.
+/// Begins a pause of the duration `duration`, and waits until nobody leads.
 ///
 /// # Errors
 ///
@@ -166,13 +168,13 @@ pub enum PauseError {
 pub async fn pause(
     config: &Config,
     PauseOptions { all, is_dry_run }: PauseOptions,
-    lasts: Duration,
+    duration: Duration,
     reason: Option<String>,
     mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
 ) -> Result<PauseReport, PauseError> {
     let client = AdminClient::new(config).await;
     let voters = client.verify_voters().await?;
-    if all && voters.voter.iter().all(|voter| voter.state == Condition::Amnesia) {
+    if all && voters.voter.iter().all(|voter| voter.state == VoterCondition::Amnesia) {
         progress(PauseEvent::EmptyVoters)?;
     }
     let namespaces = if all { namespaces(&client, &voters).await } else { Vec::new() };
@@ -181,22 +183,26 @@ pub async fn pause(
     let now = clock::now();
     let election = (!all).then_some(client.election.as_str());
     if !all && !requests.has_room_for_pause(&client.election, now.at) {
-        return Err(PauseError::TooMany);
+        return Err(PauseError::TooManyPauses);
     }
-    if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
+    if !all && !before.iter().any(may_have_leader) && requests.pause(&client.election, now.at).is_none() {
         progress(PauseEvent::NobodyLeads)?;
-        if let Some(unknown) = known_name::find_unknown(&client).await {
-            progress(PauseEvent::UnknownName { likely: unknown.likely.as_deref() })?;
+        if let Some(unknown) = known_name::detect_unknown_name(&client).await {
+            progress(PauseEvent::UnknownName { suggestion: unknown.suggestion.as_deref() })?;
         }
     }
-    if !all && let Some((of_all, _)) = requests.pause_of_all(now.at) {
-        progress(PauseEvent::AllPaused(&of_all))?;
+    if !all && let Some((global_pause, _)) = requests.global_pause(now.at) {
+        progress(PauseEvent::AllPaused(&global_pause))?;
     }
-    let wanted = PauseRequest::new(Pause::new(myself(), reason, now.wall_us, lasts), now.at.plus(lasts));
+    let requested = PauseRequest::new(
+        Pause::new(operator_identity(), reason, now.wall_us, duration),
+        now.at.plus(duration),
+    );
     let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
     let (PauseRequest { pause, ends, .. }, note) =
-        store(&client, requests, wanted, PauseOptions { all, is_dry_run }, &mut progress).await?;
-    let lasts = ends.observer_elapsed(now.at);
+        merge_and_store(&client, requests, requested, PauseOptions { all, is_dry_run }, &mut progress)
+            .await?;
+    let duration = ends.observer_elapsed(now.at);
     progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
     if !namespaces.is_empty() {
         progress(PauseEvent::Namespaces(&namespaces))?;
@@ -204,8 +210,9 @@ pub async fn pause(
     let mut took = None;
     if !is_dry_run {
         let ttl = config.timing.core.ttl;
-        let timeout = config.timing.drain_timeout.max(ttl) + ttl + UNHEARD;
-        let mut waiting = pin!(waiting::nobody_leads(&client, all, &note, now.at, lasts, timeout));
+        let timeout = config.timing.drain_timeout.max(ttl) + ttl + MISSED_NOTIFICATION_TIMEOUT;
+        let mut waiting =
+            pin!(waiting::wait_until_leaderless(&client, all, &note, now.at, duration, timeout));
         took = Some(if let Ok(took) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut waiting).await {
             took?
         } else {
@@ -226,31 +233,34 @@ pub async fn pause(
     })
 }
 
-/// Merges the `wanted` pause with the pause in force, and stores the result unless this is a dry run. Repeats that
+/// Merges the `requested` pause with the pause in force, and stores the result unless this is a dry run. Repeats that
 /// if another pause has arrived since `requests` were read. Returns the merged pause, and the form in which voters
 /// store it.
-async fn store(
+async fn merge_and_store(
     client: &AdminClient,
     mut requests: OperatorRequests,
-    mut wanted: PauseRequest,
+    mut requested: PauseRequest,
     PauseOptions { all, is_dry_run }: PauseOptions,
     progress: &mut impl FnMut(PauseEvent<'_>) -> io::Result<()>,
 ) -> Result<(PauseRequest, Note), PauseError> {
     let election = (!all).then_some(client.election.as_str());
     let mut found = Vec::from_iter(requests.pause_request(election, clock::now().at));
-    let mut merged = vec![wanted.clone()];
+    let mut merged = vec![requested.clone()];
     let first_read = requests.clone();
     loop {
         for other in found.drain(..) {
-            wanted = wanted.merge(other.clone());
+            requested = requested.merge(other.clone());
             if merged.iter().all(|known| known.pause != other.pause) {
-                progress(PauseEvent::Found { pause: &other.pause, is_kept: wanted.pause == other.pause })?;
+                progress(PauseEvent::AlreadyPaused {
+                    pause: &other.pause,
+                    is_kept: requested.pause == other.pause,
+                })?;
             }
-            merged.extend([other, wanted.clone()]);
+            merged.extend([other, requested.clone()]);
         }
-        let note = requests.to_pause(clock::now(), election, &wanted);
+        let note = requests.pause_note(clock::now(), election, &requested);
         if is_dry_run {
-            return Ok((wanted, note));
+            return Ok((requested, note));
         }
         let Replaced { before, failed } =
             RequestStore(&client.note_store).replace(&note, Audience::Prefix).await;
@@ -267,9 +277,9 @@ async fn store(
         }
         if found.is_empty() {
             for missed in client.require_quorum(failed)? {
-                progress(PauseEvent::VoterMissed(&missed))?;
+                progress(PauseEvent::VoterWriteFailed(&missed))?;
             }
-            return Ok((wanted, note));
+            return Ok((requested, note));
         }
         // Remember the stored requests seen so far, because the next write needs a higher sequence number than all of them.
         requests.learn(now, &[before, vec![note]].concat());
@@ -292,20 +302,20 @@ pub async fn resume(
     let requests = client.read_from_quorum().await?;
     let now = clock::now().at;
     let election = (!all).then_some(client.election.as_str());
-    let pause = match requests.pause_of_all(now).map(|(pause, _)| pause) {
-        of_all if all => of_all,
-        Some(of_all) => return Err(PauseError::AllPaused(Box::new(of_all))),
-        None => requests.pause_of_one(&client.election, now),
+    let pause = match requests.global_pause(now).map(|(pause, _)| pause) {
+        global_pause if all => global_pause,
+        Some(global_pause) => return Err(PauseError::AllPaused(Box::new(global_pause))),
+        None => requests.election_pause(&client.election, now),
     };
-    if pause.is_none() && voters.iter().all(|voter| voter.state == Condition::Amnesia) {
+    if pause.is_none() && voters.iter().all(|voter| voter.state == VoterCondition::Amnesia) {
         progress(PauseEvent::EmptyVoters)?;
     }
     let ends = pause.is_some() && !is_dry_run;
     if ends {
         let failed =
-            RequestStore(&client.note_store).publish(&requests.to_resume(clock::now(), election)).await;
+            RequestStore(&client.note_store).publish(&requests.resume_note(clock::now(), election)).await;
         for missed in client.require_quorum(failed)? {
-            progress(PauseEvent::VoterMissed(&missed))?;
+            progress(PauseEvent::VoterWriteFailed(&missed))?;
         }
     }
     if all {
@@ -315,7 +325,7 @@ pub async fn resume(
         }
     }
     let expects_leader = ends && !all && known_name::may_have_candidates(&client).await;
-    let next = if expects_leader { waiting::next_leader(&client, now).await } else { None };
+    let next = if expects_leader { waiting::wait_for_next_leader(&client, now).await } else { None };
     let (leader, took_ms) = next.map(|(leader, took)| (leader, whole_ms(took))).unzip();
     let election = election.map(str::to_owned);
     Ok(PauseReport {

@@ -4,7 +4,7 @@
 //! readable voters show; and only data is removed that stayed unchanged for long enough. Only the operator
 //! knows whether all candidates have been stopped, so a reset looks for running candidates before and after.
 //!
-//! [`Reset::prepare`] only reads. The caller shows the plan, and then calls [`Reset::carry_out`].
+//! [`Reset::prepare`] only reads. The caller shows the plan, and then calls [`Reset::execute`].
 
 mod error;
 mod lists;
@@ -22,19 +22,19 @@ pub use self::error::{Leftover, ResetError, ResetRefusal};
 pub use self::lists::StoredList;
 pub use self::plan::Plan;
 use self::survey::ResetClient;
-pub use self::survey::Surveyed;
+pub use self::survey::SurveyResponse;
 use crate::client::VoterFailure;
 use crate::voters::Response;
 
 /// A reset that is safe as far as the voters show. Nothing has been removed yet.
 pub struct Reset {
     client: ResetClient,
-    surveys: Vec<Surveyed>,
+    surveys: Vec<SurveyResponse>,
     listeners: Vec<Response<Listeners>>,
     plan: Plan,
 }
 
-/// A progress event of [`Reset::carry_out`].
+/// A progress event of [`Reset::execute`].
 #[derive(Clone, Copy, Debug)]
 pub enum ResetEvent<'a> {
     /// The remaining time for which the data must stay unchanged. Sent before each poll.
@@ -66,7 +66,11 @@ impl Reset {
         // Every subscriber to release notifications is a candidate.
         for Response { name, result, .. } in &listeners {
             if let Ok(Listeners { own: own @ 1.., .. }) = result {
-                return Err(ResetRefusal::CandidatesListen { voter: name.clone(), is_one: *own == 1 }.into());
+                return Err(ResetRefusal::CandidatesSubscribed {
+                    voter: name.clone(),
+                    is_single_candidate: *own == 1,
+                }
+                .into());
             }
         }
         Ok(Self { client, surveys, listeners, plan })
@@ -80,7 +84,7 @@ impl Reset {
 
     /// What each configured voter stores.
     #[must_use]
-    pub fn surveys(&self) -> &[Surveyed] {
+    pub fn surveys(&self) -> &[SurveyResponse] {
         &self.surveys
     }
 
@@ -104,11 +108,12 @@ impl Reset {
     /// # Errors
     ///
     /// If the data changes during the watch, or a voter stops responding. Then nothing is removed.
-    pub async fn carry_out(
+    pub async fn execute(
         self,
         mut progress: impl FnMut(ResetEvent<'_>) -> io::Result<()>,
     ) -> Result<Vec<Leftover>, ResetError> {
-        let watched = watch::stays_unchanged(&self.client, &self.plan, &self.surveys, &mut progress).await;
+        let watched =
+            watch::verify_data_unchanged(&self.client, &self.plan, &self.surveys, &mut progress).await;
         progress(ResetEvent::WatchEnded)?;
         watched?;
         let outcomes = self.client.remove(&self.plan.removable, &self.surveys).await;
@@ -128,7 +133,7 @@ impl Reset {
         let mut leftovers = Vec::from_iter((!changed.is_empty()).then_some(Leftover::Changed(changed)));
         leftovers.extend(failed.into_iter().map(Leftover::Failed));
         leftovers.extend(self.unread());
-        leftovers.extend(self.client.first_to_begin_anew(&removed).await.map(Leftover::BegunAnew));
+        leftovers.extend(self.client.find_voter_with_new_data(&removed).await.map(Leftover::Recreated));
         Ok(leftovers)
     }
 }

@@ -18,7 +18,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 pub use self::error::{ResignError, TargetError};
-use self::find::Found;
+use self::find::FoundAgent;
 pub use self::hand_over::SingleResignReport;
 pub use self::host::{AgentFailure, HostReport, HostSurvey, StillLeading, resign_all, survey};
 pub use self::several::{Handover, SetResignReport};
@@ -71,7 +71,7 @@ impl ResignReport {
     }
 }
 
-/// Asks the agent to hand over, and not to campaign for the time `stand_back`. Waits until its work has stopped, and for
+/// Asks the agent to hand over, and not to campaign for the time `campaign_delay`. Waits until its work has stopped, and for
 /// a short time until others lead. A time of zero only ends the wait of earlier requests.
 ///
 /// # Errors
@@ -79,25 +79,27 @@ impl ResignReport {
 /// If not exactly one agent fits the target, the agent refuses, or its work does not stop.
 pub async fn resign(
     target: ResignTarget,
-    stand_back: Duration,
+    campaign_delay: Duration,
     mut progress: impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
-    let named: Vec<_> = target.named.iter().cloned().collect();
+    let named_elections: Vec<_> = target.named_elections.iter().cloned().collect();
     // Read `/status` first, with a short timeout. A server that is not an agent then fails fast, not after
     // the long timeout of `/resign`.
-    let found = find::find(target, !stand_back.is_zero()).await?;
-    resign_found(&found, &named, stand_back, &mut progress).await
+    let found = find::find(target, !campaign_delay.is_zero()).await?;
+    resign_agent(&found, &named_elections, campaign_delay, &mut progress).await
 }
 
-async fn resign_found(
-    Found { agent, status }: &Found,
-    named: &[String],
-    stand_back: Duration,
+async fn resign_agent(
+    FoundAgent { agent, status }: &FoundAgent,
+    named_elections: &[String],
+    campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<ResignReport, ResignError> {
     if status.is_election_set() {
-        several::resign(agent, status, named, stand_back, progress).await.map(ResignReport::Several)
+        several::resign(agent, status, named_elections, campaign_delay, progress)
+            .await
+            .map(ResignReport::Several)
     } else {
-        hand_over::resign(agent, status, stand_back, progress).await.map(ResignReport::One)
+        hand_over::resign(agent, status, campaign_delay, progress).await.map(ResignReport::One)
     }
 }

@@ -24,11 +24,11 @@ use serde::{Serialize, Serializer};
 
 pub use self::all::{ElectionSummary, Listing, SetSummary};
 pub use self::candidate::CandidateReport;
-pub use self::change::{Part, from_to, needed};
+pub use self::change::{ChangeRole, format_quorum, format_voter_change};
 pub use self::groups::{GroupReport, MemberReport};
-pub use self::poller::{ElectionPoller, SetReport, Share, StatusReport};
+pub use self::poller::{ElectionPoller, LeaderShare, SetReport, StatusReport};
 pub use self::report::{LeaderReport, Margin, Report, SharedNode, State};
-pub use self::voter::{Condition, MemoryReport, VoterReport};
+pub use self::voter::{MemoryReport, VoterCondition, VoterReport};
 use crate::client::AdminClient;
 use crate::known_name;
 
@@ -50,10 +50,10 @@ impl Status {
 
     /// The election that was probably meant, if the configured election has neither a holder, nor candidates,
     /// nor a history.
-    pub async fn likely_name(&self, config: &Config) -> Option<String> {
+    pub async fn suggested_name(&self, config: &Config) -> Option<String> {
         match &self.elections {
             StatusReport::One(report) if report.state == State::Vacant && report.candidates.is_empty() => {
-                known_name::find_unknown(&AdminClient::new(config).await).await?.likely
+                known_name::detect_unknown_name(&AdminClient::new(config).await).await?.suggestion
             }
             _ => None,
         }
@@ -62,7 +62,8 @@ impl Status {
     /// Whether two statuses differ in more than the values that change all the time, such as round trips.
     #[must_use]
     pub fn differs_from(&self, other: &Self) -> bool {
-        self.elections.at_rest() != other.elections.at_rest() || self.groups != other.groups
+        self.elections.without_volatile_fields() != other.elections.without_volatile_fields()
+            || self.groups != other.groups
     }
 }
 

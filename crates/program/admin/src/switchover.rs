@@ -14,13 +14,15 @@ use quorate_steering::{
 };
 use serde::Serialize;
 
-use crate::client::{AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
+use crate::client::{
+    AdminClient, POLL_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_have_leader, operator_identity,
+};
 use crate::status::report::State;
 
 /// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
-const STOP_LIMIT: Duration = Duration::from_mins(70);
+const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
 /// How many TTLs without a leader to wait before concluding that no candidate will take over.
-const TTLS_WITHOUT_LEADER: u32 = 2;
+const MAX_LEADERLESS_TTLS: u32 = 2;
 /// How long to wait for the next leader to record the length of the leaderless gap.
 const GAP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -100,8 +102,8 @@ pub async fn switch_over(
 ) -> Result<SwitchoverReport, SwitchoverFailure> {
     let SwitchoverOptions { to, is_dry_run, ready_timeout } = options;
     let client = AdminClient::new(config).await;
-    let request = SwitchoverRequest { to: to.to_owned(), by: myself(), is_dry_run };
-    let before = present_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
+    let request = SwitchoverRequest { to: to.to_owned(), by: operator_identity(), is_dry_run };
+    let before = current_leader(&client).await.map_err(SwitchoverFailure::NoQuorum)?;
     refuse_slot_holder(&client, before.as_ref(), to).await?;
     let ttl = config.timing.core.ttl;
     let begun = begin_switchover(&client.note_store, &client.election, ttl, before.clone(), &request).await;
@@ -139,9 +141,9 @@ pub async fn switch_over(
 
 /// Polls for the current leader. Retries once, because one inconclusive poll does not show that there is no
 /// leader.
-async fn present_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
+async fn current_leader(client: &AdminClient) -> Result<Option<Leader>, QuorumError> {
     let mut report = client.verify_voters().await?;
-    if report.leader.is_none() && may_be_led(&report) {
+    if report.leader.is_none() && may_have_leader(&report) {
         report = client.verify_voters().await?;
     }
     if report.state == State::NoQuorum {
@@ -180,13 +182,13 @@ async fn outcome(
     let mut last_term = plan.from.term;
     let mut outcome = None;
     for _ in 0..Succession::MAX_TERMS {
-        let Some(next) = &next_leader(client, last_term, progress).await else { break };
-        let work = work_outcome(client, &plan.to, next, true, ready_timeout, progress).await;
+        let Some(next) = &wait_for_next_leader(client, last_term, progress).await else { break };
+        let work = wait_for_work(client, &plan.to, next, true, ready_timeout, progress).await;
         let history = settled_history(client, next, work).await;
         // Poll again, because the new leader's work may have failed at once. If the poll is inconclusive, assume
         // that it still leads.
         let report = client.poll().await;
-        let present = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
+        let present = leader(&report).or_else(|| may_have_leader(&report).then(|| next.clone()));
         let election = &client.election;
         let succession = Succession { election, next, present: present.as_ref(), history: &history, work };
         outcome = Some((succession.outcome(plan), present.clone()));
@@ -209,7 +211,7 @@ async fn confirm_leader(
     let roster_store = RosterStore::for_leader(&client.note_store, Some(&leader)).await;
     let work = match unready_leader(&roster_store, &client.election, &leader).await {
         Some(chosen) if !options.is_dry_run => {
-            work_outcome(client, &chosen, &leader, false, options.ready_timeout, progress).await
+            wait_for_work(client, &chosen, &leader, false, options.ready_timeout, progress).await
         }
         _ => WorkOutcome::Ready,
     };
@@ -226,13 +228,13 @@ async fn confirm_leader(
 
 /// Waits for the next leader. Returns `None` if nobody leads for too long, or the leader stays because the
 /// chosen candidate has gone.
-async fn next_leader(
+async fn wait_for_next_leader(
     client: &AdminClient,
     last_term: Term,
     progress: &mut impl FnMut(SwitchoverEvent<'_>),
 ) -> Option<Leader> {
     let begun = clock::now().at;
-    let mut led = begun;
+    let mut last_leader_seen = begun;
     let mut is_reported = false;
     let mut is_over = false;
     loop {
@@ -247,11 +249,13 @@ async fn next_leader(
             Some(_) if is_over => return None,
             _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
         }
-        if may_be_led(&report) {
-            led = now;
+        if may_have_leader(&report) {
+            last_leader_seen = now;
         }
         let waited = now.observer_elapsed(begun);
-        if now.observer_elapsed(led) >= client.voters.ttl * TTLS_WITHOUT_LEADER || waited >= STOP_LIMIT {
+        if now.observer_elapsed(last_leader_seen) >= client.voters.ttl * MAX_LEADERLESS_TTLS
+            || waited >= WORK_STOP_TIMEOUT
+        {
             return None;
         }
         if waited >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
@@ -262,7 +266,7 @@ async fn next_leader(
 }
 
 /// Waits for the work of the chosen candidate, if that is the next leader.
-async fn work_outcome(
+async fn wait_for_work(
     client: &AdminClient,
     chosen: &CandidateStatus,
     next: &Leader,
@@ -283,7 +287,7 @@ async fn work_outcome(
     };
     let still_leads = || async {
         let report = client.poll().await;
-        leader(&report).map_or_else(|| may_be_led(&report), |leader| leader.term == next.term)
+        leader(&report).map_or_else(|| may_have_leader(&report), |leader| leader.term == next.term)
     };
     let mut outcome = pin!(awaited.outcome(timeout, still_leads));
     if let Ok(outcome) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut outcome).await {

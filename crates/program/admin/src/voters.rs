@@ -18,9 +18,9 @@ use crate::status::report::Report;
 use crate::status::voter::PollResult;
 
 /// The timeout of a DNS lookup. Allows for one retry, which a resolver sends after 5 s by default.
-const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);
+const DNS_TIMEOUT: Duration = Duration::from_secs(6);
 /// How many elections are polled at a time: each voter gets them in a few requests, well within its timeout.
-pub(crate) const AT_ONCE: usize = 200;
+pub(crate) const POLL_BATCH_SIZE: usize = 200;
 
 /// The voters of an election. Their connections are kept from one request to the next.
 pub(crate) struct VoterClients {
@@ -30,7 +30,7 @@ pub(crate) struct VoterClients {
     /// The TTL of a candidate with this configuration.
     pub(crate) ttl: Duration,
     /// [`Self::connect`] has not been called yet.
-    is_fresh: Cell<bool>,
+    needs_connect: Cell<bool>,
 }
 
 /// How long it took to reach one voter, or to give up.
@@ -55,7 +55,7 @@ pub struct Response<T> {
 
 /// Pairs each configured voter with the election's scope, in the order of the configuration. Does not
 /// connect.
-fn scoped(config: &Config) -> Vec<ScopedVoter> {
+fn scoped_voters(config: &Config) -> Vec<ScopedVoter> {
     let prefix = &config.key_prefix;
     let lists = VoterLists::from_settings(&config.voters);
     let scope = Scope::with_lists(prefix, &config.election, lists, "");
@@ -67,7 +67,7 @@ fn scoped(config: &Config) -> Vec<ScopedVoter> {
 
 /// The other voters that share an identifier, such as the server's `run_id`, with the voter `name`. Such
 /// voters are two names for one server. `all` pairs each voter with its identifier, if known.
-pub(crate) fn duplicates<'a, Id: PartialEq>(
+pub(crate) fn duplicate_voters<'a, Id: PartialEq>(
     name: &str,
     all: impl Iterator<Item = (&'a str, Option<Id>)> + Clone,
 ) -> Vec<&'a str> {
@@ -79,17 +79,17 @@ impl VoterClients {
     pub(crate) fn new(config: &Config) -> Self {
         let timing = &config.timing.core;
         Self {
-            all: scoped(config),
+            all: scoped_voters(config),
             timeout: timing.voter_timeout,
             ttl: timing.ttl,
-            is_fresh: Cell::new(true),
+            needs_connect: Cell::new(true),
         }
     }
 
     /// Returns clients for another election, which share these connections.
-    pub(crate) fn of(&self, election: &str) -> Self {
+    pub(crate) fn for_election(&self, election: &str) -> Self {
         let all = self.all.iter().map(|one| one.for_election(election));
-        Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
+        Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, needs_connect: Cell::new(false) }
     }
 
     pub(crate) fn all(&self) -> &[ScopedVoter] {
@@ -109,10 +109,10 @@ impl VoterClients {
     /// Looks up the host names and connects, so that requests have their whole timeout. Candidates tolerate a slow name
     /// service or handshake, because they repeat their requests; a command that asks once has to wait.
     pub(crate) async fn connect(&self) -> Vec<ConnectTimes> {
-        self.is_fresh.set(false);
+        self.needs_connect.set(false);
         let begun = clock::now().at;
         join_all(self.all.iter().map(async |ScopedVoter { voter, .. }| {
-            voter.look_up(LOOK_UP_LIMIT).await;
+            voter.pre_resolve(DNS_TIMEOUT).await;
             let found = clock::now().at;
             voter.connect(self.timeout).await;
             ConnectTimes {
@@ -140,7 +140,7 @@ impl VoterClients {
     /// after a first request, which reveals whether an ordinary URL leads to a cluster.
     pub(crate) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
         let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, scope }| {
-            scope.lists().index_of(voter.name()).filter(|&index| scope.lists().asks(index))?;
+            scope.lists().index_of(voter.name()).filter(|&index| scope.lists().is_active(index))?;
             Some((voter.name().to_owned(), voter.survey_group(self.timeout).await?))
         }));
         surveys.await.into_iter().flatten().collect()
@@ -149,26 +149,30 @@ impl VoterClients {
     /// Polls all voters about the election, and connects first if need be. The poll requests no lease and re-admits
     /// no voter, so a voter that lost its data stays as it is.
     pub(crate) async fn poll(&self) -> Vec<PollResult> {
-        if self.is_fresh.get() {
+        if self.needs_connect.get() {
             self.connect().await;
         }
         let polling = self.all.iter().map(|one| (one, self.poll_one(one))).collect();
-        let results = ask_all(polling, is_answer).await.into_iter().zip(&self.all);
-        results.map(|(result, one)| result.unwrap_or_else(|failure| unanswered(one, failure))).collect()
+        let results = ask_all(polling, is_observation).await.into_iter().zip(&self.all);
+        results.map(|(result, one)| result.unwrap_or_else(|failure| failed_poll(one, failure))).collect()
     }
 
     /// Polls all voters about each of these elections, and reports in the same order. A `T` that is smaller than a report
     /// saves memory: only the responses to one batch exist at a time.
     pub(crate) async fn reports<T: From<Report>>(&self, elections: &[&str]) -> Vec<T> {
-        let mut silences = vec![None; self.all.len()];
+        let mut cached_failures = vec![None; self.all.len()];
         let mut reports = Vec::with_capacity(elections.len());
-        for batch in elections.chunks(AT_ONCE) {
-            let voters = self.all.iter().zip(&mut silences);
-            let polling = voters.map(|(one, silence)| (one, self.poll_batch(one, batch, silence))).collect();
-            let results =
-                ask_all(polling, |results| results.iter().all(is_answer)).await.into_iter().zip(&self.all);
+        for batch in elections.chunks(POLL_BATCH_SIZE) {
+            let voters = self.all.iter().zip(&mut cached_failures);
+            let polling = voters
+                .map(|(one, cached_failure)| (one, self.poll_batch(one, batch, cached_failure)))
+                .collect();
+            let results = ask_all(polling, |results| results.iter().all(is_observation))
+                .await
+                .into_iter()
+                .zip(&self.all);
             let filled = results.map(|(results, one)| {
-                results.unwrap_or_else(|failure| vec![unanswered(one, failure); batch.len()])
+                results.unwrap_or_else(|failure| vec![failed_poll(one, failure); batch.len()])
             });
             let mut by_voter: Vec<_> = filled.map(Vec::into_iter).collect();
             for election in batch {
@@ -179,21 +183,21 @@ impl VoterClients {
         reports
     }
 
-    /// Polls one voter about a batch of elections. If no poll gets a response, `silence` caches that result
+    /// Polls one voter about a batch of elections. If no poll gets a response, `cached_failure` caches that result
     /// for later batches. Otherwise a stopped server would cost a timeout per batch.
     async fn poll_batch(
         &self,
         one: &ScopedVoter,
         elections: &[&str],
-        silence: &mut Option<PollResult>,
+        cached_failure: &mut Option<PollResult>,
     ) -> Vec<PollResult> {
-        if let Some(silence) = silence {
-            return vec![silence.clone(); elections.len()];
+        if let Some(cached_failure) = cached_failure {
+            return vec![cached_failure.clone(); elections.len()];
         }
         let poll = async |election: &&str| self.poll_one(&one.for_election(election)).await;
         let results = join_all(elections.iter().map(poll)).await;
         if results.iter().all(|result| result.response == VoterResponse::Silent) {
-            *silence = results.last().cloned();
+            *cached_failure = results.last().cloned();
         }
         results
     }
@@ -204,24 +208,24 @@ impl VoterClients {
         let reply = voter.send_request(scope, &request, "", voter.adapted_timeout(self.timeout)).await;
         let result = poll_result(voter, scope, sent, reply);
         PollResult {
-            response: as_a_candidate_sees(result.response, self.ttl),
+            response: adjust_for_candidate_ttl(result.response, self.ttl),
             configured_ttl: self.ttl,
             ..result
         }
     }
 }
 
-fn is_answer(poll: &PollResult) -> bool {
+fn is_observation(poll: &PollResult) -> bool {
     matches!(poll.response, VoterResponse::Observed(_))
 }
 
-fn unanswered(ScopedVoter { voter, scope }: &ScopedVoter, failure: VoterError) -> PollResult {
+fn failed_poll(ScopedVoter { voter, scope }: &ScopedVoter, failure: VoterError) -> PollResult {
     poll_result(voter, scope, clock::now(), Reply { error: Some(failure), ..Reply::unsent() })
 }
 
 /// Adjusts a response to what a candidate with this `ttl` would conclude. After a voter's data loss, a candidate
 /// waits out at most twice its own TTL, because longer leases belong to other elections.
-fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse {
+fn adjust_for_candidate_ttl(response: VoterResponse, ttl: Duration) -> VoterResponse {
     let VoterResponse::Observed(observation) = response else { return response };
     let Observation { mut memory, location: place, standing, .. } = observation;
     memory.lost_ttl = memory.lost_ttl.max(ttl).min(2 * ttl);
@@ -257,7 +261,7 @@ fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollRes
         details,
         advice: failure.as_ref().map(VoterError::advice),
         dead_node_remedy: failure.as_ref().and_then(|error| dead_node_remedy(voter.address(), error.kind)),
-        is_info_hidden: failure.as_ref().is_some_and(VoterError::is_info_hidden),
+        is_info_denied: failure.as_ref().is_some_and(VoterError::is_info_denied),
         error: failure.map(|failure| failure.to_string()),
         round_trip: (response != VoterResponse::Silent).then_some(round_trip),
         clock_offset_us,

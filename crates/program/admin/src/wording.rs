@@ -6,20 +6,20 @@ use std::iter;
 use quorate_runtime::Leader;
 
 /// The remedy for a voter with wrong data. Other programs may use its server, so no remedy restarts or flushes it.
-pub(crate) const DELETE_DATA: &str =
+pub(crate) const DELETE_DATA_REMEDY: &str =
     "delete Quorate's data at this voter (docs/operate/redis.md#delete-quorates-data)";
 /// The remedy for a retired voter that still responds.
-pub(crate) const LOCK_OUT: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
+pub(crate) const LOCK_OUT_REMEDY: &str = "take away Quorate's access to it, or turn it off if nothing else uses it \
                                    (docs/operate/redis.md#lock-out-old-candidates)";
 
-/// The maximum number of names that [`some_of`] prints.
-const NAMED: usize = 5;
+/// The maximum number of names that [`abbreviate_names`] prints.
+const MAX_LISTED_NAMES: usize = 5;
 
 /// Joins the first few names with commas, and appends the number of omitted names.
 #[must_use]
-pub fn some_of(names: &[&str]) -> String {
-    let first = names.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
-    match names.len().saturating_sub(NAMED) {
+pub fn abbreviate_names(names: &[&str]) -> String {
+    let first = names.iter().take(MAX_LISTED_NAMES).copied().collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(MAX_LISTED_NAMES) {
         0 => first,
         more => format!("{first} and {more} more"),
     }
@@ -27,7 +27,7 @@ pub fn some_of(names: &[&str]) -> String {
 
 /// Joins names as `a, b and c`.
 #[must_use]
-pub fn names<T: AsRef<str>>(list: &[T]) -> String {
+pub fn join_names<T: AsRef<str>>(list: &[T]) -> String {
     match list.split_last() {
         None => String::new(),
         Some((only, [])) => only.as_ref().to_owned(),
@@ -40,10 +40,10 @@ pub fn names<T: AsRef<str>>(list: &[T]) -> String {
 
 /// Formats a holder's identity, cluster and address as `orders-1 (eu, 10.1.2.3:9797)`.
 #[must_use]
-pub fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
+pub fn holder_name(identity: Option<&str>, location: [Option<&str>; 2]) -> String {
     let name = identity.unwrap_or("(without a name)");
-    let place: Vec<&str> = place.into_iter().flatten().collect();
-    if place.is_empty() { name.to_owned() } else { format!("{name} ({})", place.join(", ")) }
+    let location: Vec<&str> = location.into_iter().flatten().collect();
+    if location.is_empty() { name.to_owned() } else { format!("{name} ({})", location.join(", ")) }
 }
 
 /// Formats a leader as `orders-1, term 7`.
@@ -52,13 +52,12 @@ pub fn leader_with_term(leader: &Leader) -> String {
     format!("{}, term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)
 }
 
-/// Copies of names, for an error or an event.
-pub(crate) fn owned<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+pub(crate) fn to_strings<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
 /// An error and its causes, in one line.
-pub(crate) fn with_causes(error: &(dyn Error + 'static)) -> String {
+pub(crate) fn format_error_chain(error: &(dyn Error + 'static)) -> String {
     let chain = iter::successors(Some(error), |&error| error.source());
     chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -15,14 +15,14 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_api::from_config::settings;
-use quorate_config::{Config, Loaded, Log};
+use quorate_config::{Config, LoadedConfig, Log};
 use quorate_proto::LeasePolicy;
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::{ElectionError, ElectionSettings};
 use quorate_steering::{Directory, ElectionSet, JoinedElection, Mode, Node, Preference, WorkPolicy};
 use quorate_supervisor::gate::Gate;
-use quorate_supervisor::guardian::Stops;
+use quorate_supervisor::guardian::StopSignalSource;
 use quorate_supervisor::processes;
 use tokio::runtime::{self, Handle};
 use tokio::task::JoinSet;
@@ -31,12 +31,12 @@ use tokio_util::sync::CancellationToken;
 use super::http_thread::{HttpServer, Port, RunningHttpServer};
 use super::name_file::NameFile;
 #[cfg(not(feature = "kubernetes"))]
-use super::no_cluster::Cluster;
+use super::no_cluster::KubernetesThread;
 use crate::Exit;
 use crate::election_adapter::LocalElection;
 use crate::gates::Gates;
 #[cfg(feature = "kubernetes")]
-use crate::kubernetes::Cluster;
+use crate::kubernetes::KubernetesThread;
 use crate::status_file_handle::StatusFileHandle;
 use crate::{planted, reduced_safety, telemetry};
 
@@ -45,20 +45,22 @@ use crate::{planted, reduced_safety, telemetry};
 /// # Errors
 ///
 /// If logging was started before.
-pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
-    let (config, written_at_the_end) = begin_log(loaded)?;
+pub fn init_logging(loaded: LoadedConfig) -> anyhow::Result<(Config, impl Drop)> {
+    let (config, log_guard) = init_logging_without_safety_warnings(loaded)?;
     reduced_safety::log_for_voters(&config, reduced_safety::warn);
-    Ok((config, written_at_the_end))
+    Ok((config, log_guard))
 }
 
-/// Like [`begin`], but leaves the warnings about settings that reduce safety to the caller.
-pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
-    let Loaded { config, file, warnings, shows_password } = loaded;
-    let written_at_the_end = telemetry::begin(config.log)?;
+/// Like [`init_logging`], but leaves the warnings about settings that reduce safety to the caller.
+pub(crate) fn init_logging_without_safety_warnings(
+    loaded: LoadedConfig,
+) -> anyhow::Result<(Config, impl Drop)> {
+    let LoadedConfig { config, file, warnings, has_password_in_argv } = loaded;
+    let log_guard = telemetry::init(config.log)?;
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    if shows_password {
+    if has_password_in_argv {
         tracing::warn!(
             "--voter has a password that everybody on this host can read; give --password-file instead"
         );
@@ -83,7 +85,7 @@ pub(crate) fn begin_log(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
         trust_servers,
         "configuration loaded"
     );
-    Ok((config, written_at_the_end))
+    Ok((config, log_guard))
 }
 
 /// The running agent's state, from which a subcommand builds its [`AgentExtension`].
@@ -103,16 +105,16 @@ pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 
 /// Creates an election's gates, on the main thread. A gate starts and stops something with the leadership, such as
 /// the command. All gates must close before the lease is released.
-pub type GateMaker<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
+pub type GateFactory<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
 /// What `run` or `exec` adds to the agent: the parts that start and stop with a leadership (gates), and a background task.
 pub struct AgentExtension<'a> {
     /// Called once per election to create the parts that start and stop with its leadership.
-    pub gates: GateMaker<'a>,
+    pub gate_factory: GateFactory<'a>,
     /// The task that runs alongside the elections.
     pub companion: CompanionTask,
     /// Whether `companion` ends by itself after the elections, and then decides the exit code.
-    pub outlasts: bool,
+    pub awaits_companion: bool,
 }
 
 /// The subcommand's options for how the agent campaigns.
@@ -132,14 +134,14 @@ pub struct CampaignOptions {
 pub(crate) fn campaign<'a>(
     config: &Config,
     port: Port,
-    stops: Stops,
+    stops: StopSignalSource,
     options: CampaignOptions,
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
     // With a set of elections, the main thread is busy starting commands. So the elections get their own thread,
     // with a higher priority.
-    let separate = config.election_set.as_ref().map(|_| {
+    let election_runtime = config.election_set.as_ref().map(|_| {
         runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("quorate-renew")
@@ -150,15 +152,15 @@ pub(crate) fn campaign<'a>(
             .enable_all()
             .build()
     });
-    let separate = separate.transpose().context("no runtime")?;
-    let elections = separate.as_ref().unwrap_or(&main).handle().clone();
+    let election_runtime = election_runtime.transpose().context("no runtime")?;
+    let elections = election_runtime.as_ref().unwrap_or(&main).handle().clone();
     let exit = main.block_on(async {
         let shutdown = CancellationToken::new();
-        end_on_signals(shutdown.clone(), stops, config.log)?;
+        shut_down_on_signals(shutdown.clone(), stops, config.log)?;
         run(config, port, elections, shutdown, options, extend).await
     });
     // A look-up of a host name that hangs must not delay the exit.
-    separate.into_iter().chain([main]).for_each(runtime::Runtime::shutdown_background);
+    election_runtime.into_iter().chain([main]).for_each(runtime::Runtime::shutdown_background);
     exit
 }
 
@@ -172,11 +174,12 @@ async fn run<'a>(
 ) -> anyhow::Result<Exit> {
     let CampaignOptions { policy, work_policy } = options;
     let address = port.address;
-    let several = config.election_set.as_ref();
+    let set_config = config.election_set.as_ref();
     let mut settings = ElectionSettings { policy, ..settings(config, address) };
-    let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
-    let mode = several.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
-    if several.is_some() {
+    let names = set_config.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
+    let mode =
+        set_config.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
+    if set_config.is_some() {
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
     }
     let admission = Admission::default();
@@ -186,7 +189,7 @@ async fn run<'a>(
         directory.set_work_policy(policy);
     }
     let mut set = {
-        let _inside = runtime.enter();
+        let _runtime_guard = runtime.enter();
         let voters: Vec<_> = config.voters.iter().cloned().map(Voter::new).collect();
         let node =
             Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix, admission);
@@ -194,31 +197,32 @@ async fn run<'a>(
         node.join_set(names.clone(), settings, preference, directory.clone())?
     };
     // Register a single election before HTTP starts, so that even the first request finds it.
-    let only = if several.is_none() { Some(set.next().await) } else { None };
-    let http = server.begin(config, port, None, None)?;
-    let cluster = Cluster::start(config, &directory).context("cannot start the thread for Kubernetes")?;
+    let single_election = if set_config.is_none() { Some(set.next().await) } else { None };
+    let http = server.start(config, port, None, None)?;
+    let cluster =
+        KubernetesThread::start(config, &directory).context("cannot start the thread for Kubernetes")?;
     let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
-    let AgentExtension { gates, companion, outlasts } = extend(context)?;
+    let AgentExtension { gate_factory, companion, awaits_companion } = extend(context)?;
     let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
     let drain_timeout = config.timing.drain_timeout;
     let running = JoinSet::new();
-    let mut agent = Agent { runtime, shutdown, gates, file, cluster, drain_timeout, running, http };
-    if let Some((joined, removed)) = only {
+    let mut agent = Agent { runtime, shutdown, gate_factory, file, cluster, drain_timeout, running, http };
+    if let Some((joined, removed)) = single_election {
         agent.start(joined, removed)?;
     } else {
         tracing::info!(elections = names.len(), "taking part in several elections");
     }
-    let name_file = NameFile::new(several.and_then(|set| set.file.clone()), names);
-    agent.run(set, name_file, companion, outlasts).await
+    let name_file = NameFile::new(set_config.and_then(|set| set.file.clone()), names);
+    agent.run(set, name_file, companion, awaits_companion).await
 }
 
 struct Agent<'a> {
     /// The runtime that runs the election tasks.
     runtime: Handle,
     shutdown: CancellationToken,
-    gates: GateMaker<'a>,
+    gate_factory: GateFactory<'a>,
     file: StatusFileHandle,
-    cluster: Option<Cluster>,
+    cluster: Option<KubernetesThread>,
     drain_timeout: Duration,
     running: JoinSet<Result<(), ElectionError>>,
     http: RunningHttpServer,
@@ -233,7 +237,7 @@ impl Agent<'_> {
             joined.metrics_sink =
                 cluster.metrics_sink(joined.task.handle.clone(), Arc::clone(&joined.metrics_sink));
         }
-        let mut all = (self.gates)(LocalElection {
+        let mut all = (self.gate_factory)(LocalElection {
             handle: handle.clone(),
             resigner: joined.task.resigner.clone(),
             control: joined.task.control.clone(),
@@ -242,7 +246,7 @@ impl Agent<'_> {
             metrics_sink: Arc::clone(&joined.metrics_sink),
         })?;
         all.extend(self.file.gate(&handle.candidate_info().election));
-        all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));
+        all.extend(self.cluster.as_mut().and_then(KubernetesThread::take_gate));
         let gates = Gates { all, handle, drain_timeout: self.drain_timeout };
         // Spawn a separate task, because each wake-up of the future that the runtime blocks on costs a system
         // call.
@@ -257,7 +261,7 @@ impl Agent<'_> {
         mut set: ElectionSet,
         mut name_file: NameFile,
         mut companion: CompanionTask,
-        outlasts: bool,
+        awaits_companion: bool,
     ) -> anyhow::Result<Exit> {
         let mut exit = None;
         let mut failure = None;
@@ -266,15 +270,15 @@ impl Agent<'_> {
                 biased;
                 ended = &mut companion => exit = Some(ended?),
                 () = self.shutdown.cancelled() => break,
-                broken = self.http.broken() => {
+                broken = self.http.wait_for_failure() => {
                     tracing::error!("the HTTP server has ended: handing over");
                     failure = Some(broken);
                 }
-                Some(()) = OptionFuture::from(self.cluster.as_mut().map(Cluster::broken)) => {
+                Some(()) = OptionFuture::from(self.cluster.as_mut().map(KubernetesThread::wait_for_failure)) => {
                     tracing::error!("the thread for Kubernetes has ended: handing over");
                     failure = Some(anyhow::anyhow!("the thread for Kubernetes failed"));
                 }
-                () = self.file.broken() => {
+                () = self.file.wait_for_failure() => {
                     tracing::error!("the thread of the status file has ended: handing over");
                     failure = Some(anyhow::anyhow!("the thread that writes the status file failed"));
                 }
@@ -288,11 +292,11 @@ impl Agent<'_> {
                 }
             }
         }
-        let Self { shutdown, gates, file, cluster, mut running, http, .. } = self;
+        let Self { shutdown, gate_factory, file, cluster, mut running, http, .. } = self;
         shutdown.cancel();
-        let has_left = set.end();
-        let file_removed = file.leave();
-        drop(gates);
+        let set_shutdown = set.end();
+        let file_removed = file.close();
+        drop(gate_factory);
         while !running.is_empty() {
             tokio::select! {
                 biased;
@@ -303,16 +307,16 @@ impl Agent<'_> {
         if let Some(failure) = failure {
             return Err(failure);
         }
-        if outlasts && exit.is_none() {
+        if awaits_companion && exit.is_none() {
             exit = Some(companion.await?);
         }
         // Wait for this candidate's last writes to the voters. The wait has its own timeout, and a failed write is
         // not an error.
-        has_left.await;
-        http.end().await?;
+        set_shutdown.await;
+        http.shut_down().await?;
         file_removed.await;
         if let Some(cluster) = cluster {
-            cluster.end().await;
+            cluster.shut_down().await;
         }
         tracing::info!("ended");
         Ok(exit.unwrap_or(Exit::Success))
@@ -327,7 +331,11 @@ fn election_failure(
 
 /// Installs the signal handler. The first signal begins a graceful shutdown. A second signal exits at once,
 /// with 128 plus the signal's number.
-pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
+pub(crate) fn shut_down_on_signals(
+    shutdown: CancellationToken,
+    stops: StopSignalSource,
+    log: Log,
+) -> anyhow::Result<()> {
     let mut stops = stops.listen().context("cannot listen for signals")?;
     tokio::spawn(async move {
         let first = stops.next().await;
@@ -337,7 +345,7 @@ pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log
         );
         shutdown.cancel();
         let second = stops.next().await;
-        telemetry::log_at_once(log, || {
+        telemetry::log_synchronously(log, || {
             tracing::warn!(
                 signal = second.as_str(),
                 "second signal: exiting without releasing the lease; it may have to expire"

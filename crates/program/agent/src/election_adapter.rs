@@ -57,7 +57,7 @@ impl LocalElection {
     /// Records that the election runs this command. To be called before the election begins.
     pub(crate) fn expect_command(&self, plan: &CommandPlan) {
         self.handle.report(WorkEvent::CommandExpected);
-        plan.first_reports().for_each(|report| self.report(report));
+        plan.initial_reports().for_each(|report| self.report(report));
     }
 }
 
@@ -117,7 +117,7 @@ impl Election for LocalElection {
         acquire: Acquire,
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
-        Box::pin(acquire::given_up(acquire, hold_at_least, vec![self.contender()]))
+        Box::pin(acquire::wait_for_acquire_failure(acquire, hold_at_least, vec![self.contender()]))
     }
 }
 

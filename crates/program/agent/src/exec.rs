@@ -16,14 +16,14 @@ mod validation;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 use quorate_proto::LeasePolicy;
 use quorate_steering::churn::revision_in_pod_name;
-use quorate_supervisor::gate::runner::FORWARDED;
+use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{isolation, processes, protections};
 
-pub use self::acquire::{Contender, given_up};
+pub use self::acquire::{Contender, wait_for_acquire_failure};
 pub use self::child::ChildArguments;
 use self::extension::SingleCommand;
 use self::settings::watchdog;
@@ -37,32 +37,32 @@ use crate::{AgentContext, CampaignOptions, Exit, Supervision, campaign, process_
 /// # Errors
 ///
 /// If a part of the agent or of the supervisor cannot start, or ends unexpectedly.
-pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
+pub fn run(loaded: LoadedConfig, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
     let is_election_set = loaded.config.election_set.is_some();
-    if supervision.is_alone() {
+    if supervision.is_unguarded() {
         let from_runtime = &container_stop_signals(settings, is_election_set);
         return process_split::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
     }
-    let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
+    let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &FORWARDED_SIGNALS)?;
     // The command must not inherit an ignored stop signal.
     processes::unignore(settings.stop_signal.unwrap_or(Signal::SIGTERM))
         .context("--stop-signal cannot be used")?;
     let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
-    let (mut config, _written_at_the_end) = campaign::begin_log(loaded)?;
+    let (mut config, _log_guard) = campaign::init_logging_without_safety_warnings(loaded)?;
     protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
     reduced_safety::log_for_exec(&config, settings);
     job::log_warnings(settings);
     if let Some(pod) = &mut config.pod {
         pod.workload.clone_from(&settings.rollout.workload);
         // The flag comes last, because it may name a version that stays the same in a rollout.
-        let of_flag = settings.rollout.revision.clone().filter(|name| !name.is_empty());
-        config.revision = config.revision.or_else(|| revision_in_pod_name(&pod.name)).or(of_flag);
+        let revision_flag = settings.rollout.revision.clone().filter(|name| !name.is_empty());
+        config.revision = config.revision.or_else(|| revision_in_pod_name(&pod.name)).or(revision_flag);
     }
     if settings.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, settings.limit));
     }
     let options = CampaignOptions {
-        policy: if settings.gives_up() { LeasePolicy::Lock } else { LeasePolicy::Election },
+        policy: if settings.has_acquire_timeout() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
     let port = job::bind_port(&mut config, settings)?;
@@ -81,7 +81,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         })
     });
     if let Some(directory) = elections {
-        termination_log::write_verdict(&directory, settings.rollout.termination_log.as_deref());
+        termination_log::write_revision_failure(&directory, settings.rollout.termination_log.as_deref());
     }
     exit
 }
@@ -98,13 +98,13 @@ fn stop_signals() -> Vec<Signal> {
 fn container_stop_signals(settings: &ExecSettings, is_election_set: bool) -> Vec<Signal> {
     /// The stop signals of common images: SIGQUIT for nginx and php-fpm, SIGUSR1 for haproxy, SIGWINCH for
     /// httpd.
-    const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
+    const IMAGE_STOP_SIGNALS: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
     // With a set of elections or `--promote`, and without `--stop-signal`, the image's stop signal reaches the
     // command only by forwarding. So it is caught as a request to shut down only if there is a pre-stop hook.
-    let gets_its_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
+    let forwards_stop_signal = settings.stop_signal.is_some() || !is_election_set && settings.roles.is_none();
     let is_in_pod = settings.state_dir.is_some();
-    if is_in_pod && gets_its_signal || settings.lifecycle.pre_stop.is_some() {
-        stop_signals().into_iter().chain(OF_IMAGES).chain(settings.stop_signal).collect()
+    if is_in_pod && forwards_stop_signal || settings.lifecycle.pre_stop.is_some() {
+        stop_signals().into_iter().chain(IMAGE_STOP_SIGNALS).chain(settings.stop_signal).collect()
     } else {
         Vec::new()
     }

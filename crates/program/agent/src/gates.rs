@@ -15,7 +15,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Term, whole_ms};
 use quorate_runtime::{BoxFuture, Work, WorkEvent, WorkHandle};
-use quorate_supervisor::gate::{Gate, GateKind, SETTLE_TIME};
+use quorate_supervisor::gate::{CLOSE_GRACE_PERIOD, Gate, GateKind};
 use quorate_supervisor::processes;
 use tokio::time::timeout;
 
@@ -34,38 +34,40 @@ impl Work for Gates {
     }
 
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let closing = Closing(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
+        let closing =
+            ClosingGates(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
         Box::pin(closing.wait(self.handle.clone(), reason, self.drain_timeout))
     }
 }
 
 /// The gates (command, status file, Kubernetes objects) that are stopping, each with a future that completes when
 /// it has stopped.
-struct Closing(Vec<(GateKind, BoxFuture<()>)>);
+struct ClosingGates(Vec<(GateKind, BoxFuture<()>)>);
 
-impl Closing {
+impl ClosingGates {
     /// Returns when all gates have closed, that is, stopped acting as leader. Marks the leadership as stuck for as
     /// long as a gate is overdue.
     async fn wait(mut self, handle: WorkHandle, reason: EndReason, drain_timeout: Duration) {
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         let info = handle.candidate_info();
-        let waited = || clock::now().at.observer_elapsed(begun);
+        let waited = || clock::now().at.observer_elapsed(started_at);
         // After losing the lease, the command has until the hard deadline, however short the drain timeout
         // is.
-        let to_stop = if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
+        let stop_timeout =
+            if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
         // After this wait, the command has exited or is being killed.
-        let _ = timeout(to_stop, self.closed(|kind| kind == GateKind::Command)).await;
+        let _ = timeout(stop_timeout, self.wait_closed(|kind| kind == GateKind::Command)).await;
         loop {
-            let left = drain_timeout.saturating_sub(waited()).max(SETTLE_TIME);
-            if timeout(left, self.closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
+            let left = drain_timeout.saturating_sub(waited()).max(CLOSE_GRACE_PERIOD);
+            if timeout(left, self.wait_closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
                 // If the deadline in the status file has passed, the worker that reads the file has stopped. So
                 // wait only briefly.
-                if timeout(SETTLE_TIME, self.closed(|_| true)).await.is_ok() {
+                if timeout(CLOSE_GRACE_PERIOD, self.wait_closed(|_| true)).await.is_ok() {
                     return;
                 }
                 break;
             }
-            if !self.may_still_work() {
+            if !self.may_have_surviving_processes() {
                 break;
             }
         }
@@ -73,18 +75,18 @@ impl Closing {
         let election = &info.election;
         let waited_ms = whole_ms(waited());
         for (kind, _) in &self.0 {
-            tracing::error!(%election, waited_ms, cause = cause(*kind),
+            tracing::error!(%election, waited_ms, cause = stuck_cause(*kind),
                 "stuck: the leadership has not ended in time; letting the lease expire, and not \
                  campaigning until the cause is gone");
         }
-        self.closed(|_| true).await;
+        self.wait_closed(|_| true).await;
         handle.report(WorkEvent::Stuck(false));
         tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
     }
 
     /// Drives the shutdown of all gates (command, status file, Kubernetes objects). Returns once every gate that
     /// `is_awaited` selects has closed.
-    async fn closed(&mut self, is_awaited: fn(GateKind) -> bool) {
+    async fn wait_closed(&mut self, is_awaited: fn(GateKind) -> bool) {
         poll_fn(|context| {
             self.0.retain_mut(|(_, closed)| closed.as_mut().poll(context).is_pending());
             if self.0.iter().any(|(kind, _)| is_awaited(*kind)) { Poll::Pending } else { Poll::Ready(()) }
@@ -93,13 +95,13 @@ impl Closing {
     }
 
     /// Whether processes of the command may have escaped the kill.
-    fn may_still_work(&self) -> bool {
+    fn may_have_surviving_processes(&self) -> bool {
         self.0.iter().any(|(kind, _)| *kind == GateKind::Command) && !processes::can_kill_descendants()
     }
 }
 
 /// The likely cause and the remedy if a gate of this kind does not close.
-fn cause(kind: GateKind) -> &'static str {
+fn stuck_cause(kind: GateKind) -> &'static str {
     match kind {
         GateKind::Command => {
             "processes of the command have not exited: check the file systems and devices that they use"

@@ -22,27 +22,27 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use quorate_config::Readiness;
-pub(crate) use quorate_http::server::CONNECTIONS_LIMIT;
+pub(crate) use quorate_http::server::MAX_CONNECTIONS;
 use quorate_steering::Directory;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use leases::LeaseRoutes;
-use resign::Refusals;
+use resign::RefusalLogLimiter;
 
 /// The maximum number of concurrent `/watch` clients. Each keeps a connection open.
-const WATCHERS_LIMIT: usize = 128;
+const MAX_WATCHERS: usize = 128;
 
 /// Writes all series of `/metrics` as of now, in the text format of Prometheus.
-pub type Scrape = Arc<dyn Fn() -> Result<String, String> + Send + Sync>;
+pub type MetricsRenderer = Arc<dyn Fn() -> Result<String, String> + Send + Sync>;
 
 /// The shared state of the HTTP handlers.
 #[derive(Clone)]
 pub struct Endpoints {
     directory: Directory,
     resign_token_file: Option<PathBuf>,
-    refusals: Refusals,
-    scrape: Scrape,
+    refusal_log_limiter: RefusalLogLimiter,
+    scrape: MetricsRenderer,
     readiness: Readiness,
     watchers: Arc<Semaphore>,
     /// Cancelled when the server closes.
@@ -56,7 +56,7 @@ impl Endpoints {
     #[must_use]
     pub fn new(
         directory: Directory,
-        scrape: Scrape,
+        scrape: MetricsRenderer,
         readiness: Readiness,
         resign_token_file: Option<PathBuf>,
         closing: CancellationToken,
@@ -64,10 +64,10 @@ impl Endpoints {
         Self {
             directory,
             resign_token_file,
-            refusals: Refusals::default(),
+            refusal_log_limiter: RefusalLogLimiter::default(),
             scrape,
             readiness,
-            watchers: Arc::new(Semaphore::new(WATCHERS_LIMIT)),
+            watchers: Arc::new(Semaphore::new(MAX_WATCHERS)),
             closing,
             leases: None,
         }
@@ -104,7 +104,7 @@ impl BindError {
 
     /// Whether another process listens on the address.
     #[must_use]
-    pub fn is_taken(&self) -> bool {
+    pub fn is_address_in_use(&self) -> bool {
         self.source.kind() == io::ErrorKind::AddrInUse
     }
 }
@@ -116,22 +116,22 @@ impl BindError {
 ///
 /// If the address is in use, or not one of this host.
 pub fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), BindError> {
-    let refused = |source| BindError { address, source };
+    let bind_error = |source| BindError { address, source };
     let listener = match TcpListener::bind(address) {
-        Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && lacks_family(&error) => {
+        Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && is_ipv6_unavailable(&error) => {
             TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port()))
         }
         bound => bound,
     };
-    let listener = listener.map_err(refused)?;
-    listener.set_nonblocking(true).map_err(refused)?;
-    let bound = listener.local_addr().map_err(refused)?;
+    let listener = listener.map_err(bind_error)?;
+    listener.set_nonblocking(true).map_err(bind_error)?;
+    let bound = listener.local_addr().map_err(bind_error)?;
     Ok((listener, bound))
 }
 
 /// Whether the error means that there is no IPv6 in the kernel (`EAFNOSUPPORT`), or none on any interface
 /// (`EADDRNOTAVAIL`).
-fn lacks_family(error: &io::Error) -> bool {
+fn is_ipv6_unavailable(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::AddrNotAvailable
         || error.raw_os_error() == Some(nix::errno::Errno::EAFNOSUPPORT as i32)
 }
@@ -147,8 +147,8 @@ pub async fn serve(
     endpoints: Endpoints,
 ) -> io::Result<()> {
     let closing = endpoints.closing.clone();
-    let notices = watch::notices(endpoints.directory.clone())?;
-    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.max_connections);
+    let notices = watch::notify_soft_deadlines(endpoints.directory.clone())?;
+    let limit = endpoints.leases.as_ref().map_or(MAX_CONNECTIONS, |leases| leases.max_connections);
     let router = answers::router(endpoints);
     tokio::select! {
         served = quorate_http::server::serve(listener, socket, router, limit, closing.clone()) => served,

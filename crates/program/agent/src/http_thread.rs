@@ -21,18 +21,18 @@ use crate::http::{self, Endpoints, LeaseRoutes};
 
 /// How long to wait for the HTTP server to stop. The server's own timeout is shorter, so this applies only if
 /// reading a token file hangs.
-const HTTP_TIMEOUT: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What to do if no port is configured and another process has the default port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TakenPort {
+pub enum OnPortInUse {
     /// Exit with an error, because clients expect this process on the default port.
-    Refuse,
+    Fail,
     /// Use a free port without a warning, because no client relies on the default port.
-    Replace,
+    UseFreePort,
     /// Use a free port and log a warning, because a load balancer or a monitor may expect this process on the
     /// default port.
-    ReplaceAndWarn,
+    UseFreePortAndWarn,
 }
 
 /// A bound port and its address.
@@ -42,12 +42,16 @@ pub(crate) struct Port {
 }
 
 impl Port {
-    pub(crate) fn bind(config: &Config, taken: TakenPort) -> Result<Self, http::BindError> {
+    pub(crate) fn bind(config: &Config, taken: OnPortInUse) -> Result<Self, http::BindError> {
         let address = config.http.listen;
         let bound = match http::bind(address) {
-            Err(error) if error.is_taken() && taken != TakenPort::Refuse && !config.http.is_listen_given => {
+            Err(error)
+                if error.is_address_in_use()
+                    && taken != OnPortInUse::Fail
+                    && !config.http.is_listen_given =>
+            {
                 let (listener, bound) = http::bind(SocketAddr::new(address.ip(), 0))?;
-                if taken == TakenPort::ReplaceAndWarn {
+                if taken == OnPortInUse::UseFreePortAndWarn {
                     tracing::warn!(
                         taken = address.port(),
                         port = bound.port(),
@@ -85,11 +89,11 @@ impl HttpServer {
     ) -> anyhow::Result<Self> {
         let max_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
         let mut metrics = Metrics::new(&info, max_named)?;
-        metrics.show_admission(admission.clone());
+        metrics.register_admission(admission.clone());
         Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }
 
-    pub(crate) fn begin(
+    pub(crate) fn start(
         self,
         config: &Config,
         port: Port,
@@ -100,7 +104,7 @@ impl HttpServer {
         let Port { listener, address } = port;
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
         let choice = if has_moved { PortChoice::Moved } else { PortChoice::Configured };
-        let shown = agent_discovery::show(address, choice);
+        let discovery_socket = agent_discovery::advertise(address, choice);
         // Log "listening" only after the signal handlers are installed, because a reader of that line may send a
         // signal at once.
         let path = if socket.is_some() {
@@ -111,16 +115,16 @@ impl HttpServer {
         tracing::info!(%address, socket = path, "listening");
         let closing = CancellationToken::new();
         let all = directory.clone();
-        let scrape: http::Scrape = Arc::new(move || {
+        let scrape: http::MetricsRenderer = Arc::new(move || {
             let handles: Vec<_> = all.all().iter().map(|entry| entry.handle.clone()).collect();
             metrics.render(&handles).map_err(|error| error.to_string())
         });
         let token_file = config.http.resign_token_file.clone();
         let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone())
             .with_leases(leases);
-        let ended = on_a_thread("quorate-http", move || http::serve(listener, socket, endpoints))
+        let ended = spawn_runtime_thread("quorate-http", move || http::serve(listener, socket, endpoints))
             .context("cannot start the thread for HTTP")?;
-        Ok(RunningHttpServer { closing, ended, _shown: shown })
+        Ok(RunningHttpServer { closing, ended, _discovery_socket: discovery_socket })
     }
 }
 
@@ -128,12 +132,12 @@ impl HttpServer {
 pub(crate) struct RunningHttpServer {
     closing: CancellationToken,
     ended: oneshot::Receiver<std::io::Result<()>>,
-    _shown: Option<UnixDatagram>,
+    _discovery_socket: Option<UnixDatagram>,
 }
 
 impl RunningHttpServer {
     /// Returns when the server has ended by itself, which it never should. Cancel-safe.
-    pub(crate) async fn broken(&mut self) -> anyhow::Error {
+    pub(crate) async fn wait_for_failure(&mut self) -> anyhow::Error {
         match (&mut self.ended).await {
             Ok(Ok(())) => anyhow::anyhow!("the HTTP server ended by itself"),
             Ok(Err(error)) => error.into(),
@@ -141,10 +145,10 @@ impl RunningHttpServer {
         }
     }
 
-    /// Stops the server after open requests have finished, or after [`HTTP_TIMEOUT`].
-    pub(crate) async fn end(self) -> anyhow::Result<()> {
+    /// Stops the server after open requests have finished, or after [`SHUTDOWN_TIMEOUT`].
+    pub(crate) async fn shut_down(self) -> anyhow::Result<()> {
         self.closing.cancel();
-        match tokio::time::timeout(HTTP_TIMEOUT, self.ended).await {
+        match tokio::time::timeout(SHUTDOWN_TIMEOUT, self.ended).await {
             Ok(Ok(ended)) => Ok(ended?),
             Ok(Err(_)) => bail!("the HTTP thread failed"),
             Err(_) => Ok(()),
@@ -154,7 +158,7 @@ impl RunningHttpServer {
 
 /// Runs a task in a runtime on a thread of its own, and sends its result. Does not wait for the runtime's other
 /// threads, which may block for ever while they read a file.
-fn on_a_thread<F: Future<Output = std::io::Result<()>> + 'static>(
+fn spawn_runtime_thread<F: Future<Output = std::io::Result<()>> + 'static>(
     name: &str,
     task: impl FnOnce() -> F + Send + 'static,
 ) -> std::io::Result<oneshot::Receiver<std::io::Result<()>>> {
@@ -180,7 +184,7 @@ mod tests {
     #[tokio::test]
     async fn a_thread_ends_although_a_file_that_it_reads_hangs() {
         let (hang, hanging) = std::sync::mpsc::channel::<()>();
-        let ended = on_a_thread("hanging", move || async {
+        let ended = spawn_runtime_thread("hanging", move || async {
             let (reads, is_reading) = oneshot::channel();
             tokio::task::spawn_blocking(move || {
                 let _ = reads.send(());

@@ -26,9 +26,9 @@ use std::time::Duration;
 
 use futures_util::future::OptionFuture;
 use quorate_config::{Config, PodInfo};
-use quorate_runtime::{Alarm, ElectionHandle, MetricsSink};
+use quorate_runtime::{DeadlineTimer, ElectionHandle, MetricsSink};
 use quorate_steering::Directory;
-use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
+use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded_gate};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -37,15 +37,15 @@ use events::{EventRecorder, write_events};
 use publishers::publish;
 use server::ApiClient;
 
-/// Withdrawing the published leadership waits for the API server for `ttl / CLOSE_SHARE`, and at most
-/// [`MAX_CLOSE_TIME`]. The wait is ten times what a healthy API server needs, and short compared with a TTL.
-const CLOSE_SHARE: u32 = 10;
-const MAX_CLOSE_TIME: Duration = Duration::from_secs(1);
+/// Withdrawing the published leadership waits for the API server for `ttl / CLOSE_TIMEOUT_TTL_DIVISOR`, and at most
+/// [`MAX_CLOSE_TIMEOUT`]. The wait is ten times what a healthy API server needs, and short compared with a TTL.
+const CLOSE_TIMEOUT_TTL_DIVISOR: u32 = 10;
+const MAX_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long shutdown waits for an unfinished withdrawal and the last Events.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The thread that writes to the Kubernetes API server. Dropping this value stops the thread.
-pub struct Cluster {
+pub struct KubernetesThread {
     recorder: EventRecorder,
     /// The gate that publishes and withdraws the leadership in all Kubernetes objects. `None` once the election has taken it.
     gate: Option<Box<dyn Gate>>,
@@ -55,7 +55,7 @@ pub struct Cluster {
 }
 
 /// The API client and the candidate's details, shared by all publishers.
-struct GateContext {
+struct PublisherContext {
     server: ApiClient,
     pod: PodInfo,
     /// The name of the election, or of the set.
@@ -65,7 +65,7 @@ struct GateContext {
     recorder: EventRecorder,
 }
 
-impl Cluster {
+impl KubernetesThread {
     /// Starts the thread that writes to Kubernetes, if anything under `gates` is configured. A single election must
     /// already be registered in the directory.
     ///
@@ -73,8 +73,8 @@ impl Cluster {
     ///
     /// If a thread or a timer cannot be created. An API server that cannot be reached is not an error.
     pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
-        let gates = config.gates.clone();
-        if !gates.is_any() {
+        let publishers = config.publishers.clone();
+        if !publishers.is_any_enabled() {
             return Ok(None);
         }
         let Some(pod) = config.pod.clone() else { return Ok(None) };
@@ -85,24 +85,25 @@ impl Cluster {
         } else {
             directory.all().pop().map(|entry| entry.handle.clone())
         };
-        let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
+        let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), publishers.events);
         let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         // Limit the wait for the withdrawal. Safety does not depend on the Kubernetes objects, so they must not
         // hold up a handover.
-        let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
+        let close_timeout = Some((info.ttl / CLOSE_TIMEOUT_TTL_DIVISOR).min(MAX_CLOSE_TIMEOUT));
         let send = move |command| drop(commands.try_send(command));
-        let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
+        let gate = single.is_some().then(|| threaded_gate(GateKind::Kubernetes, send, close_timeout));
         let end = CancellationToken::new();
         let (has_ended, ended) = oneshot::channel();
         let cluster = Self { recorder: recorder.clone(), gate, end: end.clone().drop_guard(), ended };
         let revision = directory.revision();
-        thread::start("quorate-kube", Alarm::new, move |runtime, alarm| {
+        thread::start("quorate-kube", DeadlineTimer::new, move |runtime, alarm| {
             let server = ApiClient::new(metrics_sink);
             let election = info.election;
             let identity = info.identity;
-            let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
+            let context =
+                Rc::new(PublisherContext { server, pod, election, identity, ttl: info.ttl, recorder });
             let publishing =
-                single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm, &end));
+                single.map(|handle| publish(Rc::clone(&context), publishers, handle, received, alarm, &end));
             // The futures are joined, not spawned, so that a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
                 tokio::join!(OptionFuture::from(publishing), write_events(&context, queue, revision, &end));
@@ -132,14 +133,14 @@ impl Cluster {
     }
 
     /// Returns when the thread has ended by itself, which it never should. Cancel-safe.
-    pub async fn broken(&mut self) {
+    pub async fn wait_for_failure(&mut self) {
         if !self.ended.is_terminated() {
             let _ = (&mut self.ended).await;
         }
     }
 
     /// Finishes the withdrawal, writes the last Events and ends the thread. Writes that take too long are lost.
-    pub async fn end(self) {
+    pub async fn shut_down(self) {
         drop(self.end);
         if !self.ended.is_terminated() {
             let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.ended).await;

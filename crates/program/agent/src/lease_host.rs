@@ -15,23 +15,23 @@ use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
 use quorate_runtime::{DriverHandle, poll_voters};
 use quorate_steering::{Mode, Node, Preference};
-use quorate_supervisor::guardian::Stops;
+use quorate_supervisor::guardian::StopSignalSource;
 use quorate_supervisor::processes::replace_open_files_limit;
 use rustix::process::{Resource, getrlimit};
 use tokio::runtime;
 use tokio_util::sync::CancellationToken;
 
-use crate::campaign::end_on_signals;
-use crate::http::{CONNECTIONS_LIMIT, LeaseRoutes};
-use crate::http_thread::{HttpServer, Port, TakenPort};
+use crate::campaign::shut_down_on_signals;
+use crate::http::{LeaseRoutes, MAX_CONNECTIONS};
+use crate::http_thread::{HttpServer, OnPortInUse, Port};
 use crate::{Exit, socket};
 
 /// The file descriptors reserved for voters, files and runtimes.
-const OWN_DESCRIPTORS: usize = 128;
+const RESERVED_DESCRIPTORS: usize = 128;
 /// The connections per listener that remain for probes and refusals when every lease keeps a connection open.
 const SPARE_CONNECTIONS: usize = 64;
 /// The memory in bytes that an agent needs without leases, including memory for refused connections.
-const OWN_MEMORY: u64 = 20 << 20;
+const BASE_MEMORY: u64 = 20 << 20;
 /// The memory in bytes for a lease whose client keeps a connection open.
 const MEMORY_PER_LEASE: u64 = 40_000;
 /// The memory limit never lowers `--max-leases` below this number.
@@ -42,16 +42,17 @@ const MIN_LEASES: u16 = 100;
 /// # Errors
 ///
 /// If the port or the socket cannot be bound, or the HTTP server cannot start or ends unexpectedly.
-pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyhow::Result<Exit> {
-    let (limits, max_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
+pub fn serve_leases(config: &Config, stops: StopSignalSource, limits: LeaseLimits) -> anyhow::Result<Exit> {
+    let (limits, max_connections) =
+        cap_to_descriptor_limit(cap_to_memory_limit(limits), config.http.socket.is_some());
     // Fall back to a free port only if there is a Unix socket. Otherwise clients rely on the default port.
-    let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
+    let taken_port = if config.http.socket.is_some() { OnPortInUse::UseFreePort } else { OnPortInUse::Fail };
     let port = Port::bind(config, taken_port)?;
     let (socket, _file) = config.http.socket.as_ref().map(socket::bind).transpose()?.unzip();
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
     let exit = main.block_on(async {
         let shutdown = CancellationToken::new();
-        end_on_signals(shutdown.clone(), stops, config.log)?;
+        shut_down_on_signals(shutdown.clone(), stops, config.log)?;
         let mut settings = settings(config, port.address);
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
         let voters: Arc<[_]> = config.voters.iter().cloned().map(Voter::new).collect();
@@ -61,8 +62,8 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             &config.key_prefix,
             Admission::default(),
         );
-        let seen = DriverHandle::new(settings.candidate_info.clone(), clock::now());
-        seen.set_admission(node.admission());
+        let monitor = DriverHandle::new(settings.candidate_info.clone(), clock::now());
+        monitor.set_admission(node.admission());
         let mut server = HttpServer::new(
             config,
             settings.candidate_info.clone(),
@@ -71,11 +72,11 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
         )?;
         tokio::spawn(poll_voters(
             node.scoped(&settings.candidate_info.election).collect(),
-            seen.clone(),
+            monitor.clone(),
             settings.timing,
             server.directory.metrics_sink(),
         ));
-        let seen = seen.for_reading();
+        let monitor = monitor.for_reading();
         let (routes, released) = quorate_leases::start(LeaseContext {
             node,
             voters,
@@ -83,21 +84,21 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             settings,
             preference: Preference { priority: config.priority, failback: config.failback },
             directory: server.directory.clone(),
-            metrics: server.metrics.register_leases(seen.clone())?,
+            metrics: server.metrics.register_leases(monitor.clone())?,
             limits,
             shutdown: shutdown.clone(),
             planted: Mutation::none(),
         });
-        let leases = LeaseRoutes { routes, max_connections, voters_seen: seen };
-        let mut http = server.begin(config, port, socket, Some(leases))?;
-        let failure = shutdown.run_until_cancelled(http.broken()).await;
+        let leases = LeaseRoutes { routes, max_connections, voter_monitor: monitor };
+        let mut http = server.start(config, port, socket, Some(leases))?;
+        let failure = shutdown.run_until_cancelled(http.wait_for_failure()).await;
         // Even if HTTP has failed, wait out the validity that clients were promised.
         shutdown.cancel();
         released.await;
         if let Some(failure) = failure {
             return Err(failure);
         }
-        http.end().await?;
+        http.shut_down().await?;
         tracing::info!("ended");
         Ok(Exit::Success)
     });
@@ -108,37 +109,37 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
 
 /// Lowers `--max-leases` to fit the memory limit of the container or unit. An OOM kill of the agent would end
 /// all leases.
-fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
-    let Some(bytes) = memory::limit() else { return wanted };
-    let fitting = u16::try_from(bytes.saturating_sub(OWN_MEMORY) / MEMORY_PER_LEASE).unwrap_or(u16::MAX);
-    let leases = wanted.leases.min(fitting.max(MIN_LEASES));
-    if leases < wanted.leases {
+fn cap_to_memory_limit(configured: LeaseLimits) -> LeaseLimits {
+    let Some(bytes) = memory::limit() else { return configured };
+    let fitting = u16::try_from(bytes.saturating_sub(BASE_MEMORY) / MEMORY_PER_LEASE).unwrap_or(u16::MAX);
+    let leases = configured.leases.min(fitting.max(MIN_LEASES));
+    if leases < configured.leases {
         tracing::info!(
             memory_mib = bytes >> 20,
             max_leases = leases,
             "--max-leases is lowered to fit the limit of memory; for more, raise that"
         );
     }
-    LeaseLimits { leases, ..wanted }
+    LeaseLimits { leases, ..configured }
 }
 
 /// Lowers `--max-leases` to fit the file descriptor limit, and returns the connection limit per listener.
 /// Each lease may keep a connection open, and a process without free descriptors cannot respond to probes.
-fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, usize) {
+fn cap_to_descriptor_limit(configured: LeaseLimits, has_socket: bool) -> (LeaseLimits, usize) {
     // Raise the limit on open files. The previous limit is discarded, because the agent starts no command that
     // should inherit it.
     let _ = replace_open_files_limit(None);
     let descriptors = getrlimit(Resource::Nofile).current.and_then(|max| usize::try_from(max).ok());
     let descriptors = descriptors.unwrap_or(usize::MAX);
-    let share = descriptors.saturating_sub(OWN_DESCRIPTORS) / if has_socket { 2 } else { 1 };
+    let share = descriptors.saturating_sub(RESERVED_DESCRIPTORS) / if has_socket { 2 } else { 1 };
     let share = share.max(SPARE_CONNECTIONS + 1);
-    let leases = wanted.leases.min(u16::try_from(share - SPARE_CONNECTIONS).unwrap_or(u16::MAX));
-    if leases < wanted.leases {
+    let leases = configured.leases.min(u16::try_from(share - SPARE_CONNECTIONS).unwrap_or(u16::MAX));
+    if leases < configured.leases {
         tracing::warn!(
             descriptors,
             max_leases = leases,
             "--max-leases is lowered to fit the limit of open files; for more, raise that (ulimit -Hn)"
         );
     }
-    (LeaseLimits { leases, ..wanted }, share.min(CONNECTIONS_LIMIT + usize::from(leases)))
+    (LeaseLimits { leases, ..configured }, share.min(MAX_CONNECTIONS + usize::from(leases)))
 }

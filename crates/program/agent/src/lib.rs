@@ -27,10 +27,10 @@ mod status_file_handle;
 pub mod telemetry;
 
 use campaign::campaign;
-pub use campaign::{AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin};
+pub use campaign::{AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateFactory, init_logging};
 pub use exit::{Exit, StartError};
 pub use http::{BindError, Endpoints, bind};
-pub use http_thread::TakenPort;
+pub use http_thread::OnPortInUse;
 pub use lease_host::serve_leases;
 pub use process_split::{Supervision, stop_signals};
 pub use quorate_leases::LeaseLimits;

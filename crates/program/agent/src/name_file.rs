@@ -13,7 +13,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The names and the warnings about them, or why the file cannot be read.
-type NamesRead = Result<(BTreeSet<String>, Vec<String>), String>;
+type ReadResult = Result<(BTreeSet<String>, Vec<String>), String>;
 
 pub(crate) struct NameFile {
     /// The file's path; `None` if the names are fixed.
@@ -24,21 +24,21 @@ pub(crate) struct NameFile {
     interval: Interval,
     /// The read in progress. Runs on a blocking thread, so that a hung file system cannot stall the thread
     /// that the work depends on.
-    reading: Option<JoinHandle<NamesRead>>,
+    read_task: Option<JoinHandle<ReadResult>>,
 }
 
 impl NameFile {
     pub(crate) fn new(path: Option<PathBuf>, names: BTreeSet<String>) -> Self {
         let mut interval = interval(READ_INTERVAL);
         interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { path, names, error: None, interval, reading: None }
+        Self { path, names, error: None, interval, read_task: None }
     }
 
     /// Returns the names when they have changed. Cancel-safe.
     pub(crate) async fn changed(&mut self) -> BTreeSet<String> {
         let Some(path) = self.path.clone() else { return pending().await };
         loop {
-            let Some(reading) = &mut self.reading else {
+            let Some(read_task) = &mut self.read_task else {
                 self.interval.tick().await;
                 let path = path.clone();
                 let read = move || {
@@ -46,12 +46,12 @@ impl NameFile {
                         .map(|read| (read.names, read.warnings))
                         .map_err(|error| error.to_string())
                 };
-                self.reading = Some(tokio::task::spawn_blocking(read));
+                self.read_task = Some(tokio::task::spawn_blocking(read));
                 continue;
             };
-            let read = reading.await.unwrap_or_else(|error| Err(error.to_string()));
-            self.reading = None;
-            if self.ingest(&path.display().to_string(), read) {
+            let read = read_task.await.unwrap_or_else(|error| Err(error.to_string()));
+            self.read_task = None;
+            if self.apply_read_result(&path.display().to_string(), read) {
                 return self.names.clone();
             }
         }
@@ -59,7 +59,7 @@ impl NameFile {
 
     /// Applies the result of a read, and returns whether the names have changed. On an error the previous
     /// names stay in force, and a repeated error is logged only once.
-    fn ingest(&mut self, file: &str, read: NamesRead) -> bool {
+    fn apply_read_result(&mut self, file: &str, read: ReadResult) -> bool {
         let before = std::mem::replace(&mut self.error, read.as_ref().err().cloned());
         let (names, warnings) = match read {
             Ok(read) => read,

@@ -1,4 +1,4 @@
-//! Stands in for `kubernetes::Cluster` in a build without the `kubernetes` feature, whose configuration refuses all
+//! Stands in for `kubernetes::KubernetesThread` in a build without the `kubernetes` feature, whose configuration refuses all
 //! keys under `gates`.
 #![expect(
     clippy::unnecessary_wraps,
@@ -15,9 +15,9 @@ use quorate_steering::Directory;
 use quorate_supervisor::gate::Gate;
 
 /// An uninhabited type: this build never connects to Kubernetes.
-pub(crate) enum Cluster {}
+pub(crate) enum KubernetesThread {}
 
-impl Cluster {
+impl KubernetesThread {
     pub(crate) fn start(_: &Config, _: &Directory) -> io::Result<Option<Self>> {
         Ok(None)
     }
@@ -30,11 +30,11 @@ impl Cluster {
         match *self {}
     }
 
-    pub(crate) async fn broken(&mut self) {
+    pub(crate) async fn wait_for_failure(&mut self) {
         match *self {}
     }
 
-    pub(crate) async fn end(self) {
+    pub(crate) async fn shut_down(self) {
         match self {}
     }
 }

@@ -34,7 +34,7 @@ pub(crate) fn let_standby_give_up(joined: &JoinedElection) {
         loop {
             let leader = handle.leader(clock::now().at).and_then(|leader| leader.identity);
             if leader.is_some_and(|identity| identity != info.identity) {
-                resigner.resign(Cooldown::ForGood);
+                resigner.resign(Cooldown::Indefinite);
             }
             tokio::time::sleep(info.ttl / 4).await;
         }

@@ -8,7 +8,7 @@ use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::{Config, Log};
 use quorate_host::files;
-use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Scope, StopSignals, Stops};
+use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Scope, StopSignalSource, StopSignals};
 use quorate_supervisor::processes;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ use crate::{Exit, telemetry};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Supervision {
     /// Started by a user or a service manager, without a guardian (a parent process that acts as watchdog).
-    Alone,
+    Unguarded,
     /// Started as the child of a guardian, the `quorate` process that acts as its watchdog.
     Guarded(Guarded),
 }
@@ -26,23 +26,28 @@ pub enum Supervision {
 impl Supervision {
     /// Whether no guardian (watchdog parent process) watches this process.
     #[must_use]
-    pub fn is_alone(self) -> bool {
-        self == Self::Alone
+    pub fn is_unguarded(self) -> bool {
+        self == Self::Unguarded
     }
 
     /// Returns the sender that reports deadlines to the guardian, and the stop signals. Under a guardian, the
-    /// signals `held` stay blocked until a thread unblocks them. Must be called before there is a second
+    /// signals `blocked` stay blocked until a thread unblocks them. Must be called before there is a second
     /// thread.
     ///
     /// # Errors
     ///
     /// The system refuses a signal handler, or the guardian is gone.
-    pub fn begin(self, stops: &[Signal], held: &[Signal]) -> anyhow::Result<(DeadlineSender, Stops)> {
+    pub fn init_process(
+        self,
+        stops: &[Signal],
+        blocked: &[Signal],
+    ) -> anyhow::Result<(DeadlineSender, StopSignalSource)> {
         match self {
-            Self::Alone => {
-                Ok((DeadlineSender::default(), Stops::begin(stops).context("cannot listen for signals")?))
-            }
-            Self::Guarded(guarded) => guardian::begin_elector(guarded, stops, held)
+            Self::Unguarded => Ok((
+                DeadlineSender::default(),
+                StopSignalSource::new(stops).context("cannot listen for signals")?,
+            )),
+            Self::Guarded(guarded) => guardian::init_elector(guarded, stops, blocked)
                 .context("cannot prepare the process that the guardian watches"),
         }
     }
@@ -52,8 +57,8 @@ impl Supervision {
 /// was ignored before (`nohup`).
 #[must_use]
 pub fn stop_signals() -> Vec<Signal> {
-    let hangs_up = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
-    [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(hangs_up).collect()
+    let sighup = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
+    [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(sighup).collect()
 }
 
 /// Runs the same command line in a child process, which the signals `stops` shut down gracefully. Returns the
@@ -61,7 +66,7 @@ pub fn stop_signals() -> Vec<Signal> {
 pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
     let ended = guard_elector(config.log, &config.election, stops, Scope::Program)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
-        take_back(path, config);
+        remove_stale_status_file(path, config);
     }
     Ok(ended.unwrap_or(Exit::NotElected))
 }
@@ -73,7 +78,7 @@ pub(crate) fn guard_elector(
     stops: StopSignals<'_>,
     scope: Scope,
 ) -> anyhow::Result<Option<Exit>> {
-    telemetry::begin_without_threads(log)?;
+    telemetry::init_without_threads(log)?;
     let ended = guardian::guard(stops, scope).context("cannot start the elector process")?;
     if ended.signal != Some(Signal::SIGKILL) {
         return Ok(Some(Exit::Command(ended.code)));
@@ -88,7 +93,7 @@ pub(crate) fn guard_elector(
 
 /// Removes the status file of the killed child process, because the file would say "leader" for ever. The file of
 /// another process stays.
-fn take_back(path: &Path, config: &Config) {
+fn remove_stale_status_file(path: &Path, config: &Config) {
     let document: Value =
         files::read(path).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
     // The status file of a set has an `elections` array instead of one name.

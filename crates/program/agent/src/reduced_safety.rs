@@ -3,7 +3,7 @@
 //! docs/reference/guarantees.md lists these settings. The configuration loader does not warn about them, because
 //! `quorate check --strict` must accept what was chosen on purpose.
 
-use quorate_config::{Config, RISK_OF_ONE_VOTER, Watchdog, risk_of_trust};
+use quorate_config::{Config, SINGLE_VOTER_WARNING, Watchdog, risk_of_trust};
 use quorate_redis::Listed;
 use quorate_supervisor::gate::runner::{OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
@@ -16,7 +16,7 @@ pub(crate) fn log_for_voters(config: &Config, log: fn(&str, &str, &str)) {
         log("trustServers", config.trust_servers.word(), risk);
     }
     if config.voters.iter().filter(|voter| voter.listed != Listed::Former).count() == 1 {
-        log("allowSingleVoter", "true", RISK_OF_ONE_VOTER);
+        log("allowSingleVoter", "true", SINGLE_VOTER_WARNING);
     }
 }
 
@@ -35,7 +35,9 @@ pub(crate) fn log_for_exec(config: &Config, settings: &ExecSettings) {
         let risk = "if both processes of exec are killed, the children of the command run on";
         log("--pid-namespace", "never", risk);
     }
-    if settings.gives_up() && settings.on_exit == OnExit::Exit && settings.on_lost == Some(OnLost::Restandby)
+    if settings.has_acquire_timeout()
+        && settings.on_exit == OnExit::Exit
+        && settings.on_lost == Some(OnLost::Restandby)
     {
         log("--on-lost", "restandby", "a job that was cut off may begin a second time");
     }

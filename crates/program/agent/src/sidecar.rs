@@ -7,26 +7,26 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
-use quorate_config::{Config, Loaded, Watchdog};
+use quorate_config::{Config, LoadedConfig, Watchdog};
 use quorate_supervisor::executable;
 use quorate_supervisor::gate::fence;
-use quorate_supervisor::gate::health::{Check, Probe};
-use quorate_supervisor::gate::runner::ELECTION;
+use quorate_supervisor::gate::health::{HealthCheck, Probe};
+use quorate_supervisor::gate::runner::ELECTION_PLACEHOLDER;
 use quorate_supervisor::gate::worker_health::WorkerHealth;
-use quorate_supervisor::guardian::{StopSignals, Task};
+use quorate_supervisor::guardian::{CommandSpec, StopSignals};
 
 use crate::election_adapter::{AllElections, LocalLeadership};
 use crate::http_thread::Port;
 use crate::{
-    AgentContext, AgentExtension, CampaignOptions, Exit, StartError, Supervision, TakenPort, begin, campaign,
-    process_split, stop_signals,
+    AgentContext, AgentExtension, CampaignOptions, Exit, OnPortInUse, StartError, Supervision, campaign,
+    init_logging, process_split, stop_signals,
 };
 
 /// The options of `run` that are not keys of the configuration.
 #[derive(Clone, Debug)]
 pub struct SidecarSettings {
     /// The health check of the worker.
-    pub health: Option<Check>,
+    pub health: Option<HealthCheck>,
     /// The default host for a health check that specifies no host.
     pub probe_host: String,
     /// The initial backoff after a handover for failed health checks.
@@ -42,7 +42,11 @@ pub fn validate(settings: &SidecarSettings, config: &Config) -> Result<(), Start
     if let Some(message) = config.election_set.as_ref().and_then(|_| set_conflict(settings, config)) {
         return Err(StartError::conflict(&message));
     }
-    Ok(settings.health.as_ref().and_then(Check::shell_line).map_or(Ok(()), executable::check_line)?)
+    Ok(settings
+        .health
+        .as_ref()
+        .and_then(HealthCheck::shell_line)
+        .map_or(Ok(()), executable::check_shell_line)?)
 }
 
 fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
@@ -51,11 +55,13 @@ fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
     if watchdog(config) != Watchdog::None {
         return Some(one_process.to_owned());
     }
-    let check =
-        settings.health.as_ref().filter(|check| check.path().is_some_and(|path| path.contains(ELECTION)))?;
+    let check = settings
+        .health
+        .as_ref()
+        .filter(|check| check.path().is_some_and(|path| path.contains(ELECTION_PLACEHOLDER)))?;
     let flag = if matches!(check.probe, Probe::Http(_)) { "--health-http" } else { "--health-probe" };
     Some(format!(
-        "{flag}: `run` checks one worker for all its elections, and replaces no {ELECTION}; \
+        "{flag}: `run` checks one worker for all its elections, and replaces no {ELECTION_PLACEHOLDER}; \
          leave it out, or use `exec`, which checks the command of each"
     ))
 }
@@ -66,20 +72,24 @@ fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<String> {
 /// # Errors
 ///
 /// If a part of the agent cannot start, or ends unexpectedly.
-pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision) -> anyhow::Result<Exit> {
+pub fn run(
+    loaded: LoadedConfig,
+    settings: &SidecarSettings,
+    supervision: Supervision,
+) -> anyhow::Result<Exit> {
     let kind = watchdog(&loaded.config);
     let is_election_set = loaded.config.election_set.is_some();
-    if kind == Watchdog::Kill && supervision.is_alone() {
+    if kind == Watchdog::Kill && supervision.is_unguarded() {
         return process_split::guard(
             &loaded.config,
             StopSignals { kinds: &stop_signals(), from_runtime: &[] },
         );
     }
-    let (deadline_sender, stops) = supervision.begin(&stop_signals(), &[])?;
-    let (config, _written_at_the_end) = begin(loaded)?;
+    let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &[])?;
+    let (config, _log_guard) = init_logging(loaded)?;
     campaign(
         &config,
-        Port::bind(&config, TakenPort::Refuse)?,
+        Port::bind(&config, OnPortInUse::Fail)?,
         stops,
         CampaignOptions::default(),
         |AgentContext { directory, .. }| {
@@ -104,13 +114,17 @@ pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision)
             });
             // There is no work to start or stop: a worker that checks leadership before each action stops by itself
             // when the leadership ends.
-            Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
+            Ok(AgentExtension {
+                gate_factory: Box::new(|_| Ok(Vec::new())),
+                companion,
+                awaits_companion: false,
+            })
         },
     )
 }
 
 fn worker_health(config: &Config, settings: &SidecarSettings) -> Option<WorkerHealth> {
-    let task = Task {
+    let task = CommandSpec {
         stop_signal: Signal::SIGTERM,
         drain_timeout: Duration::ZERO,
         stop_grace: config.timing.stop_grace,

@@ -18,23 +18,23 @@ use std::time::Duration;
 use futures_util::stream::{self, BoxStream, StreamExt};
 use quorate_host::{clock, files};
 use quorate_proto::{Moment, Now, Term};
-use quorate_runtime::{Alarm, Claim, ElectionHandle, Leader, Phase, Role};
+use quorate_runtime::{Claim, DeadlineTimer, ElectionHandle, Leader, Phase, Role};
 use quorate_steering::{Directory, ElectionEntry};
-use quorate_supervisor::gate::{Gate, GateCommand, GateKind, thread, threaded};
+use quorate_supervisor::gate::{Gate, GateCommand, GateKind, thread, threaded_gate};
 use serde::Serialize;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
-use self::lapse::{Shown, WatchedGate};
+use self::lapse::{FileState, StatusFileGate};
 
 /// The interval between attempts to write the file after a failure.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between checks that an unchanged status file still exists.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay between rewrites after renewals, per election. Limits how often the file of a large set is
 /// written.
-const PAUSE_PER_ELECTION: Duration = Duration::from_micros(250);
-/// The delay between rewrites is at most `ttl / MAX_PAUSE_OF_TTL`.
-const MAX_PAUSE_OF_TTL: u32 = 10;
+const WRITE_DELAY_PER_ELECTION: Duration = Duration::from_micros(250);
+/// The delay between rewrites is at most `ttl / WRITE_DELAY_TTL_DIVISOR`.
+const WRITE_DELAY_TTL_DIVISOR: u32 = 10;
 
 /// The status file's JSON for one election.
 #[derive(Serialize)]
@@ -61,7 +61,7 @@ struct StatusDocuments {
 pub struct StatusFile {
     gate_commands: mpsc::UnboundedSender<(String, GateCommand)>,
     directory: Directory,
-    shown: watch::Receiver<Shown>,
+    file_state: watch::Receiver<FileState>,
 }
 
 impl StatusFile {
@@ -77,17 +77,17 @@ impl StatusFile {
         let (removed, is_removed) = oneshot::channel();
         let changes = directory.follow(changes).boxed();
         let mut writer = Writer::new(path, directory.clone());
-        let shown = writer.shown.subscribe();
+        let file_state = writer.file_state.subscribe();
         writer.write()?;
-        thread::start("quorate-file", Alarm::new, move |runtime, alarm| {
+        thread::start("quorate-file", DeadlineTimer::new, move |runtime, alarm| {
             if is_planted_to_break() {
                 return;
             }
-            runtime.block_on(writer.keep(receiver, changes, alarm));
+            runtime.block_on(writer.run(receiver, changes, alarm));
             // Ignore a failed send: nobody may be waiting for the file's removal any more.
             let _ = removed.send(());
         })?;
-        Ok((Self { gate_commands, directory, shown }, is_removed))
+        Ok((Self { gate_commands, directory, file_state }, is_removed))
     }
 
     /// Returns the gate through which this election shows and withdraws its leadership in the file. The gate must
@@ -96,12 +96,17 @@ impl StatusFile {
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
         let name = election.to_owned();
         let gate_commands = self.gate_commands.clone();
-        let writer = threaded(
+        let writer = threaded_gate(
             GateKind::StatusFile,
-            move |order| drop(gate_commands.send((name.clone(), order))),
+            move |gate_command| drop(gate_commands.send((name.clone(), gate_command))),
             None,
         );
-        Box::new(WatchedGate::new(writer, election.to_owned(), self.directory.clone(), self.shown.clone()))
+        Box::new(StatusFileGate::new(
+            writer,
+            election.to_owned(),
+            self.directory.clone(),
+            self.file_state.clone(),
+        ))
     }
 }
 
@@ -118,10 +123,11 @@ fn changes(entry: &ElectionEntry) -> BoxStream<'static, ()> {
         let event = events.recv().await;
         (!matches!(event, Err(broadcast::error::RecvError::Closed))).then_some(((), events))
     });
-    let moves = stream::unfold(entry.handle.deadline_changes(), |mut moves| async move {
-        moves.changed().await.ok().map(|()| ((), moves))
-    });
-    stream::once(ready(())).chain(stream::select(events, moves)).boxed()
+    let deadline_changes =
+        stream::unfold(entry.handle.deadline_changes(), |mut deadline_changes| async move {
+            deadline_changes.changed().await.ok().map(|()| ((), deadline_changes))
+        });
+    stream::once(ready(())).chain(stream::select(events, deadline_changes)).boxed()
 }
 
 struct Writer {
@@ -131,7 +137,7 @@ struct Writer {
     open: BTreeMap<String, Option<Moment>>,
     /// The text of the file; empty if unknown.
     written: String,
-    shown: watch::Sender<Shown>,
+    file_state: watch::Sender<FileState>,
 }
 
 impl Writer {
@@ -141,49 +147,51 @@ impl Writer {
             directory,
             open: BTreeMap::new(),
             written: String::new(),
-            shown: watch::Sender::default(),
+            file_state: watch::Sender::default(),
         }
     }
 
-    fn is_broken(&self) -> bool {
-        self.shown.borrow().is_broken
+    fn has_write_error(&self) -> bool {
+        self.file_state.borrow().has_write_error
     }
 
     /// Records whether the last write has failed. Returns whether the state has changed.
-    fn set_broken(&self, is_broken: bool) -> bool {
-        self.shown.send_if_modified(|shown| std::mem::replace(&mut shown.is_broken, is_broken) != is_broken)
+    fn set_write_error(&self, has_write_error: bool) -> bool {
+        self.file_state.send_if_modified(|file_state| {
+            std::mem::replace(&mut file_state.has_write_error, has_write_error) != has_write_error
+        })
     }
 
-    async fn keep(
+    async fn run(
         mut self,
         mut gate_commands: mpsc::UnboundedReceiver<(String, GateCommand)>,
         mut changes: BoxStream<'static, ()>,
-        mut alarm: Alarm,
+        mut alarm: DeadlineTimer,
     ) {
         let mut has_changed = false;
         let mut written_at = clock::now().at;
         loop {
             let now = clock::now().at;
-            let soft = self.next_soft(now);
-            let pause = self.pause().saturating_sub(now.observer_elapsed(written_at));
+            let soft = self.next_soft_deadline(now);
+            let write_delay = self.write_delay().saturating_sub(now.observer_elapsed(written_at));
             tokio::select! {
                 biased;
-                order = gate_commands.recv() => {
-                    let Some(order) = order else { break };
+                gate_command = gate_commands.recv() => {
+                    let Some(gate_command) = gate_command else { break };
                     let more = std::iter::from_fn(|| gate_commands.try_recv().ok());
-                    let closing: Vec<_> = std::iter::once(order).chain(more).filter_map(|order| self.apply_command(order)).collect();
-                    self.take_back(closing, &mut alarm).await;
+                    let closing: Vec<_> = std::iter::once(gate_command).chain(more).filter_map(|gate_command| self.apply_command(gate_command)).collect();
+                    self.withdraw(closing, &mut alarm).await;
                 }
-                () = tokio::time::sleep(pause), if has_changed => {}
+                () = tokio::time::sleep(write_delay), if has_changed => {}
                 // The stream cannot end, because this thread keeps the `Directory` of elections alive.
                 _ = changes.next(), if !has_changed => {
                     has_changed = true;
-                    if !pause.is_zero() {
+                    if !write_delay.is_zero() {
                         continue;
                     }
                 }
-                rung = alarm.wait(soft.unwrap_or(now), now), if soft.is_some() => drop(rung),
-                () = tokio::time::sleep(if self.is_broken() { RETRY_PAUSE } else { POLL_INTERVAL }) => {}
+                fired = alarm.wait(soft.unwrap_or(now), now), if soft.is_some() => drop(fired),
+                () = tokio::time::sleep(if self.has_write_error() { RETRY_INTERVAL } else { POLL_INTERVAL }) => {}
             }
             self.update();
             (has_changed, written_at) = (false, clock::now().at);
@@ -194,24 +202,24 @@ impl Writer {
     }
 
     /// When the next of the shown leaderships reaches the soft deadline.
-    fn next_soft(&self, now: Moment) -> Option<Moment> {
+    fn next_soft_deadline(&self, now: Moment) -> Option<Moment> {
         let soft = |election: &String| self.directory.find(election)?.handle.claim().map(|claim| claim.soft);
         self.open.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
     }
 
-    fn pause(&self) -> Duration {
+    fn write_delay(&self) -> Duration {
         let elections = u32::try_from(self.directory.all().len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let longest = self.directory.candidate_info().ttl / MAX_PAUSE_OF_TTL;
-        PAUSE_PER_ELECTION.saturating_mul(elections).min(longest)
+        let max_delay = self.directory.candidate_info().ttl / WRITE_DELAY_TTL_DIVISOR;
+        WRITE_DELAY_PER_ELECTION.saturating_mul(elections).min(max_delay)
     }
 
     /// Applies an election's `Open` or `Close` command. For `Close`, returns the latest published deadline and the
     /// sender that acknowledges the close.
     fn apply_command(
         &mut self,
-        (election, order): (String, GateCommand),
+        (election, gate_command): (String, GateCommand),
     ) -> Option<(Option<Moment>, oneshot::Sender<()>)> {
-        match order {
+        match gate_command {
             GateCommand::Open(_) => {
                 self.open.insert(election, None);
                 None
@@ -223,14 +231,14 @@ impl Writer {
     fn update(&mut self) {
         match self.write() {
             Ok(()) => {
-                if self.set_broken(false) {
+                if self.set_write_error(false) {
                     tracing::info!(file = %self.path.display(), "the status file is written again");
                 }
             }
             Err(error) => {
                 // Forget the cached text so that the file is rewritten: it may have been removed with its folder.
                 self.written.clear();
-                if self.set_broken(true) {
+                if self.set_write_error(true) {
                     tracing::error!(file = %self.path.display(), %error, "the status file cannot be written");
                 }
             }
@@ -239,11 +247,15 @@ impl Writer {
 
     /// Withdraws the closing leaderships from the file, then acknowledges each close. If the file can be
     /// neither written nor removed, first waits until the published deadlines have passed.
-    async fn take_back(&mut self, closing: Vec<(Option<Moment>, oneshot::Sender<()>)>, alarm: &mut Alarm) {
+    async fn withdraw(
+        &mut self,
+        closing: Vec<(Option<Moment>, oneshot::Sender<()>)>,
+        alarm: &mut DeadlineTimer,
+    ) {
         self.update();
         let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
-        let is_clean =
-            !self.is_broken() || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
+        let is_clean = !self.has_write_error()
+            || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
         let promised = closing.iter().filter_map(|(promised, _)| *promised).reduce(Moment::latest);
         if !is_clean && let Some(promised) = promised {
             loop {
@@ -283,7 +295,7 @@ impl Writer {
         self.open.extend(promises.iter().map(|(election, until)| (election.clone(), Some(*until))));
         files::replace(&self.path, |file| file.write_all(text.as_bytes()))?;
         self.written = text;
-        self.shown.send_modify(|shown| shown.deadlines = promises);
+        self.file_state.send_modify(|file_state| file_state.deadlines = promises);
         Ok(())
     }
 }
@@ -342,12 +354,12 @@ mod tests {
         let now = clock::now();
         handle.elected(now, 7, now.at.plus(Duration::from_secs(10)), ElectionReason::Vacant);
         file.update();
-        assert!(file.is_broken());
+        assert!(file.has_write_error());
         // The text is again the one that was written last.
         handle.withdraw(clock::now(), EndReason::Resigned);
         fs::create_dir(&place).unwrap();
         file.update();
-        assert_eq!((file.is_broken(), file.path.exists()), (false, true));
+        assert_eq!((file.has_write_error(), file.path.exists()), (false, true));
         fs::remove_file(&file.path).unwrap();
         file.update();
         assert!(file.path.exists(), "nothing has changed, but the file is gone");

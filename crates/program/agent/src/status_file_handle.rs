@@ -10,8 +10,7 @@ use tokio::sync::oneshot;
 
 use crate::status_file::StatusFile;
 
-/// How long to wait for the removal of the status file.
-const FILE_TIMEOUT: Duration = Duration::from_secs(1);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The status file, if one is configured.
 pub(crate) struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
@@ -36,9 +35,9 @@ impl StatusFileHandle {
         self.0.as_ref().map(|(file, _)| file.gate(election))
     }
 
-    /// Returns if the file's thread has ended, which must not happen before [`leave`](Self::leave).
+    /// Returns if the file's thread has ended, which must not happen before [`close`](Self::close).
     /// Cancel-safe.
-    pub(crate) async fn broken(&mut self) {
+    pub(crate) async fn wait_for_failure(&mut self) {
         let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
         // Ignore the result: an error only means that the thread ended by a panic.
         let _ = ended.await;
@@ -47,12 +46,12 @@ impl StatusFileHandle {
 
     /// Waits until the status file is removed, which happens when no election uses it any more. No election can be
     /// added afterwards.
-    pub(crate) fn leave(self) -> impl Future<Output = ()> {
+    pub(crate) fn close(self) -> impl Future<Output = ()> {
         let removed = self.0.map(|(_, removed)| removed);
         async move {
             if let Some(removed) = removed {
                 // A file system that hangs must not delay the exit.
-                let _ = tokio::time::timeout(FILE_TIMEOUT, removed).await;
+                let _ = tokio::time::timeout(REMOVAL_TIMEOUT, removed).await;
             }
         }
     }

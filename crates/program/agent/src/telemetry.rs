@@ -11,7 +11,7 @@ use std::os::fd::AsFd;
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use quorate_config::{Log, LogFormat, LogLevel};
-use quorate_host::output::{JOURNAL_WARNING, is_stderr_the_journal};
+use quorate_host::output::{JOURNAL_WARNING, is_stderr_journald};
 use quorate_host::style::is_coloured;
 use tracing::{Level, Metadata};
 use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
@@ -27,38 +27,38 @@ const LINE_QUEUE_CAPACITY: usize = 4096;
 
 /// The common prefix of the log targets of all crates of Quorate, such as `quorate::cli` and
 /// `quorate_runtime::driver`.
-const OUR_TARGETS: &str = "quorate";
+const TARGET_PREFIX: &str = "quorate";
 
 /// Starts logging, for the rest of the process. Dropping the guard writes the last lines.
 ///
 /// # Errors
 ///
 /// If logging was started before.
-pub fn begin(log: Log) -> Result<WorkerGuard, TryInitError> {
+pub fn init(log: Log) -> Result<WorkerGuard, TryInitError> {
     let (writer, guard) =
         NonBlockingBuilder::default().buffered_lines_limit(LINE_QUEUE_CAPACITY).finish(io::stderr());
-    begin_with(log, writer)?;
+    init_with_writer(log, writer)?;
     Ok(guard)
 }
 
-/// Like [`begin`], for a process that must not have a second thread: drops a line if standard error is blocked.
+/// Like [`init`], for a process that must not have a second thread: drops a line if standard error is blocked.
 ///
 /// # Errors
 ///
 /// If logging was started before.
-pub fn begin_without_threads(log: Log) -> Result<(), TryInitError> {
-    begin_with(log, || WhatIsTakenAtOnce)
+pub fn init_without_threads(log: Log) -> Result<(), TryInitError> {
+    init_with_writer(log, || NonBlockingStderr)
 }
 
-/// Runs `tell`, and writes its log lines synchronously. Drops a line if standard error is blocked. For a
+/// Runs `emit`, and writes its log lines synchronously. Drops a line if standard error is blocked. For a
 /// process that is about to exit without waiting for the logging thread.
-pub fn log_at_once(log: Log, tell: impl FnOnce()) {
-    tracing::subscriber::with_default(subscriber(log, || WhatIsTakenAtOnce), tell);
+pub fn log_synchronously(log: Log, emit: impl FnOnce()) {
+    tracing::subscriber::with_default(subscriber(log, || NonBlockingStderr), emit);
 }
 
-struct WhatIsTakenAtOnce;
+struct NonBlockingStderr;
 
-impl Write for WhatIsTakenAtOnce {
+impl Write for NonBlockingStderr {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let stderr = io::stderr();
         let mut ready = [PollFd::new(stderr.as_fd(), PollFlags::POLLOUT)];
@@ -71,16 +71,16 @@ impl Write for WhatIsTakenAtOnce {
 }
 
 /// Begins each line for the journal with its priority, so that `journalctl -p warning` finds the warnings.
-struct Priorities<W> {
+struct JournalPriorityWriter<W> {
     writer: W,
     is_journal: bool,
 }
 
-impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for Priorities<W> {
-    type Writer = Prefixed<W::Writer>;
+impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for JournalPriorityWriter<W> {
+    type Writer = PrefixedWriter<W::Writer>;
 
     fn make_writer(&'a self) -> Self::Writer {
-        Prefixed { prefix: "", writer: self.writer.make_writer() }
+        PrefixedWriter { prefix: "", writer: self.writer.make_writer() }
     }
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> Self::Writer {
@@ -91,17 +91,17 @@ impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for Priorities<W> {
             Level::INFO => "<6>",
             Level::DEBUG | Level::TRACE => "<7>",
         };
-        Prefixed { prefix, ..self.make_writer() }
+        PrefixedWriter { prefix, ..self.make_writer() }
     }
 }
 
 /// Writes the prefix and the line in one piece, so that the command's output cannot come between them.
-struct Prefixed<W> {
+struct PrefixedWriter<W> {
     prefix: &'static str,
     writer: W,
 }
 
-impl<W: Write> Write for Prefixed<W> {
+impl<W: Write> Write for PrefixedWriter<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.writer.write_all(&[self.prefix.as_bytes(), line].concat())?;
         Ok(line.len())
@@ -112,7 +112,7 @@ impl<W: Write> Write for Prefixed<W> {
     }
 }
 
-fn begin_with<W>(log: Log, writer: W) -> Result<(), TryInitError>
+fn init_with_writer<W>(log: Log, writer: W) -> Result<(), TryInitError>
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
@@ -125,7 +125,7 @@ where
 {
     let is_terminal = io::stderr().is_terminal();
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(Priorities { writer, is_journal: is_stderr_the_journal() });
+        .with_writer(JournalPriorityWriter { writer, is_journal: is_stderr_journald() });
     let lines = if is_json(log.format, is_terminal) {
         // Include the current span. Only debug logging has spans, so ordinary lines do not grow.
         lines.json().flatten_event(true).with_current_span(true).with_span_list(false).boxed()
@@ -152,7 +152,7 @@ fn filter(level: LogLevel) -> Targets {
         LogLevel::Trace => (LevelFilter::TRACE, LevelFilter::DEBUG),
     };
     // `kube` logs the whole of a response that it cannot parse. Quorate reports the error itself, in one line.
-    let targets = Targets::new().with_target(OUR_TARGETS, ours).with_default(others);
+    let targets = Targets::new().with_target(TARGET_PREFIX, ours).with_default(others);
     if level == LogLevel::Trace { targets } else { targets.with_target("kube_client", LevelFilter::OFF) }
 }
 

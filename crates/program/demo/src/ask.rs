@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_proto::Term;
 
-use super::times::ASK_LIMIT;
+use super::times::REQUEST_TIMEOUT;
 
 /// The maximum response size. The largest expected response, `/status`, has about 2 KiB.
 const MAX_RESPONSE_BYTES: u64 = 64 * 1024;
@@ -37,7 +37,7 @@ impl HttpConnection {
 
     /// # Errors
     ///
-    /// There is no HTTP response within [`ASK_LIMIT`]. The next request opens a new connection.
+    /// There is no HTTP response within [`REQUEST_TIMEOUT`]. The next request opens a new connection.
     pub(super) fn get(&mut self, path: &str) -> io::Result<LeaderzResponse> {
         self.send_request(path).map(|(response, _)| response)
     }
@@ -58,26 +58,26 @@ impl HttpConnection {
         };
         let request = format!("GET {path} HTTP/1.1\r\nHost: demo\r\n\r\n");
         stream.get_mut().write_all(request.as_bytes())?;
-        let response = read_answer(&mut stream)?;
+        let response = read_response(&mut stream)?;
         self.stream = Some(stream);
         Ok(response)
     }
 }
 
 fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
-    let stream = TcpStream::connect_timeout(&address, ASK_LIMIT)?;
+    let stream = TcpStream::connect_timeout(&address, REQUEST_TIMEOUT)?;
     stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(ASK_LIMIT))?;
-    stream.set_write_timeout(Some(ASK_LIMIT))?;
+    stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
+    stream.set_write_timeout(Some(REQUEST_TIMEOUT))?;
     Ok(BufReader::new(stream))
 }
 
-fn read_answer(stream: &mut impl BufRead) -> io::Result<(LeaderzResponse, Vec<u8>)> {
+fn read_response(stream: &mut impl BufRead) -> io::Result<(LeaderzResponse, Vec<u8>)> {
     let mut stream = stream.take(MAX_RESPONSE_BYTES);
-    let strange = || io::Error::from(io::ErrorKind::InvalidData);
+    let invalid_data = || io::Error::from(io::ErrorKind::InvalidData);
     let mut line = String::new();
     stream.read_line(&mut line)?;
-    let code = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(strange)?;
+    let code = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(invalid_data)?;
     let mut response = LeaderzResponse { code, ..LeaderzResponse::default() };
     let mut length = 0;
     loop {
@@ -87,9 +87,9 @@ fn read_answer(stream: &mut impl BufRead) -> io::Result<(LeaderzResponse, Vec<u8
         match name.to_ascii_lowercase().as_str() {
             "quorate-term" => response.term = value.parse().ok(),
             "quorate-validity-ms" => {
-                response.validity = Duration::from_millis(value.parse().map_err(|_| strange())?);
+                response.validity = Duration::from_millis(value.parse().map_err(|_| invalid_data())?);
             }
-            "content-length" => length = value.parse().map_err(|_| strange())?,
+            "content-length" => length = value.parse().map_err(|_| invalid_data())?,
             _ => {}
         }
     }
@@ -109,10 +109,10 @@ mod tests {
         let two = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n";
         let both = format!("{one}{two}");
         let mut stream = both.as_bytes();
-        let (response, body) = read_answer(&mut stream).unwrap();
+        let (response, body) = read_response(&mut stream).unwrap();
         assert_eq!((response.code, response.term, response.validity.as_millis()), (200, Some(8), 1977));
         assert_eq!(body, b"hi\n");
-        assert_eq!(read_answer(&mut stream).unwrap().0.code, 503);
-        assert!(read_answer(&mut stream).is_err());
+        assert_eq!(read_response(&mut stream).unwrap().0.code, 503);
+        assert!(read_response(&mut stream).is_err());
     }
 }

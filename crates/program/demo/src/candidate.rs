@@ -12,7 +12,7 @@ use quorate_local_redis::Process;
 
 use super::ask::HttpConnection;
 use super::interrupt::Interrupt;
-use super::times::{POLL_INTERVAL, START_LIMIT, now};
+use super::times::{POLL_INTERVAL, START_TIMEOUT, now};
 
 /// A running candidate, killed when this is dropped.
 #[derive(Debug)]
@@ -36,9 +36,9 @@ impl Candidate {
     ) -> anyhow::Result<Self> {
         let program = std::env::current_exe().context("cannot find this program's own file")?;
         // All processes of a candidate write to one log; the new process's lines begin at this offset.
-        let begin = fs::metadata(log).map_or(0, |file| file.len());
-        let reported = File::options().create(true).append(true).open(log);
-        let reported = reported.with_context(|| format!("cannot write {}", log.display()))?;
+        let log_offset = fs::metadata(log).map_or(0, |file| file.len());
+        let log_file = File::options().create(true).append(true).open(log);
+        let log_file = log_file.with_context(|| format!("cannot write {}", log.display()))?;
         let child = Command::new(program)
             .args(["run", "--identity", name, "--log-format", "plain", "--log-level", "info", "--config"])
             .arg(config)
@@ -46,19 +46,19 @@ impl Candidate {
             .env_clear()
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(reported)
+            .stderr(log_file)
             // Ctrl-C must reach only the demo, which then ends all processes.
             .process_group(0)
             .spawn()
             .context("cannot run this program again")?;
         let mut process = Process::new(child)?;
-        let deadline = now() + START_LIMIT;
+        let deadline = now() + START_TIMEOUT;
         loop {
-            let has_ended = process.ended().is_some();
-            if let Some(address) = listening_at(log, begin) {
+            let has_ended = process.exit_status().is_some();
+            if let Some(address) = listen_address_from_log(log, log_offset) {
                 return Ok(Self { process, address });
             }
-            if has_ended || interrupt.has_come() || now() > deadline {
+            if has_ended || interrupt.is_signalled() || now() > deadline {
                 bail!("candidate {name} did not start: {}", tail(log, 5).join("\n"));
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -77,15 +77,15 @@ impl Candidate {
         Ok(self.process.signal(signal)?)
     }
 
-    pub(super) fn ended(&mut self) -> Option<ExitStatus> {
-        self.process.ended()
+    pub(super) fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.process.exit_status()
     }
 }
 
 /// Reads the candidate's address from a log line such as `… INFO listening address=127.0.0.1:43415`.
-fn listening_at(log: &Path, begin: u64) -> Option<SocketAddr> {
+fn listen_address_from_log(log: &Path, log_offset: u64) -> Option<SocketAddr> {
     let text = fs::read_to_string(log).ok()?;
-    let (_, rest) = text.get(usize::try_from(begin).ok()?..)?.split_once(" listening address=")?;
+    let (_, rest) = text.get(usize::try_from(log_offset).ok()?..)?.split_once(" listening address=")?;
     let (address, _) = rest.split_once('\n')?;
     address.parse().ok()
 }
@@ -96,6 +96,6 @@ pub(super) fn tail(log: &Path, count: usize) -> Vec<String> {
     lines.iter().skip(lines.len().saturating_sub(count)).map(|line| (*line).to_owned()).collect()
 }
 
-pub(super) fn log_in(directory: &Path, name: &str) -> PathBuf {
+pub(super) fn log_path(directory: &Path, name: &str) -> PathBuf {
     directory.join(format!("{name}.log"))
 }

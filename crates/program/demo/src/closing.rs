@@ -3,10 +3,10 @@
 use std::io;
 use std::time::Duration;
 
-use quorate_host::style::Mark;
+use quorate_host::style::TextStyle;
 
-use super::cluster::NAMES;
-use super::leadership_log::{Incarnation, LeadershipLog, ObservedTerm};
+use super::cluster::CANDIDATE_NAMES;
+use super::leadership_log::{LeadershipLog, ObservedTerm, ProcessLifetime};
 use super::printer::{Printer, Row, WIDTH};
 
 /// The width of a timeline bar: the line width minus the name column.
@@ -17,8 +17,8 @@ const PROMISED_WIDTH: usize = 24;
 /// Prints a timeline of the leaders. A cell is full if its candidate was seen leading in any part of it, a
 /// dot if only its process was running, and empty otherwise.
 pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
-    let begun = leaderships.incarnations.iter().map(|incarnation| incarnation.from).min().unwrap_or_default();
-    let end = leaderships.incarnations.iter().map(|incarnation| incarnation.to).max().unwrap_or_default();
+    let begun = leaderships.process_lifetimes.iter().map(|lifetime| lifetime.from).min().unwrap_or_default();
+    let end = leaderships.process_lifetimes.iter().map(|lifetime| lifetime.to).max().unwrap_or_default();
     let whole = end.saturating_sub(begun).max(Duration::from_millis(1));
     let cell = |at: Duration| {
         let share = at.saturating_sub(begun).as_secs_f64() / whole.as_secs_f64();
@@ -29,22 +29,22 @@ pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io
     };
     printer.line(&format!(
         "\n  {}",
-        printer.paint.on(&format!("Who led, over {:.0} s", whole.as_secs_f64()), Mark::Bold)
+        printer.paint.on(&format!("Who led, over {:.0} s", whole.as_secs_f64()), TextStyle::Bold)
     ))?;
-    for (candidate, name) in NAMES.iter().enumerate() {
+    for (candidate, name) in CANDIDATE_NAMES.iter().enumerate() {
         let mut cells = [' '; BAR_WIDTH];
-        for Incarnation { from, to, .. } in
-            leaderships.incarnations.iter().filter(|incarnation| incarnation.candidate == candidate)
+        for ProcessLifetime { from, to, .. } in
+            leaderships.process_lifetimes.iter().filter(|lifetime| lifetime.candidate == candidate)
         {
             cells[cell(*from)..=cell(*to)].fill('·');
         }
-        for ObservedTerm { begun, last_yes, .. } in
-            leaderships.reigns.iter().filter(|reign| reign.candidate == candidate)
+        for ObservedTerm { begun, last_leader_response, .. } in
+            leaderships.observed_terms.iter().filter(|leadership| leadership.candidate == candidate)
         {
-            cells[cell(*begun)..=cell(last_yes.1.max(*begun))].fill('█');
+            cells[cell(*begun)..=cell(last_leader_response.1.max(*begun))].fill('█');
         }
         let bar: String = cells.iter().collect();
-        printer.line(&format!("  {name}  {}", printer.paint.on(bar.trim_end(), Mark::Good)))?;
+        printer.line(&format!("  {name}  {}", printer.paint.on(bar.trim_end(), TextStyle::Good)))?;
     }
     Ok(())
 }
@@ -56,9 +56,9 @@ fn bar_width() -> f64 {
 /// Prints the table of promised and observed results, with a check mark on each row.
 pub(super) fn table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
     let head = format!("     {:<WHAT_WIDTH$} {:<PROMISED_WIDTH$} seen", "", "promised");
-    printer.line(&format!("\n{}", printer.paint.on(&head, Mark::Faint)))?;
+    printer.line(&format!("\n{}", printer.paint.on(&head, TextStyle::Faint)))?;
     for (n, Row { what, promised, seen }) in rows.iter().enumerate() {
-        let tick = printer.paint.on("✔", Mark::Good);
+        let tick = printer.paint.on("✔", TextStyle::Good);
         printer
             .line(&format!("  {tick} {} {what:<WHAT_WIDTH$} {promised:<PROMISED_WIDTH$} {seen}", n + 1))?;
     }

@@ -10,30 +10,28 @@ use nix::sys::signal::Signal;
 use quorate_config::duration;
 use quorate_local_redis::{LocalServer, RestartData, ServerOptions, TemporaryDirectory};
 
-use super::candidate::{Candidate, log_in, tail};
+use super::candidate::{Candidate, log_path, tail};
 use super::interrupt::Interrupt;
 use super::poller::Poller;
 use super::times::{TTL, VOTER_TIMEOUT};
 
-/// The names of the candidates.
-pub(super) const NAMES: [&str; 3] = ["ann", "ben", "cat"];
+pub(super) const CANDIDATE_NAMES: [&str; 3] = ["ann", "ben", "cat"];
 pub(super) const VOTERS: [&str; 5] = ["v1", "v2", "v3", "v4", "v5"];
 pub(super) const QUORUM: usize = quorate_proto::quorum_of(VOTERS.len());
 const ELECTION: &str = "demo";
 /// The key of the hash in which a voter stores its records.
-pub(super) const MEMORY: &str = "quorate:memory";
-/// The field of [`MEMORY`] with the election's record: version, released, term, TTL, holder and its details.
-pub(super) const RECORD: &str = "=demo";
+pub(super) const MEMORY_KEY: &str = "quorate:memory";
+/// The field of [`MEMORY_KEY`] with the election's record: version, released, term, TTL, holder and its details.
+pub(super) const RECORD_FIELD: &str = "=demo";
 
-/// The election's lease key.
-pub(super) const LEASE: &str = "quorate:{demo}:lease";
+pub(super) const LEASE_KEY: &str = "quorate:{demo}:lease";
 
 /// Why a demo ends early.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Stop {
+pub(super) enum DemoError {
     /// A guarantee of the protocol was violated.
     #[error("{0}")]
-    Broken(String),
+    GuaranteeViolated(String),
     #[error("interrupted")]
     Interrupted,
     /// An error of this machine, which says nothing about the protocol.
@@ -41,13 +39,13 @@ pub(super) enum Stop {
     Failed(#[from] anyhow::Error),
 }
 
-impl From<std::io::Error> for Stop {
+impl From<std::io::Error> for DemoError {
     fn from(error: std::io::Error) -> Self {
         Self::Failed(error.into())
     }
 }
 
-impl From<quorate_local_redis::LocalError> for Stop {
+impl From<quorate_local_redis::LocalError> for DemoError {
     fn from(error: quorate_local_redis::LocalError) -> Self {
         Self::Failed(error.into())
     }
@@ -63,23 +61,22 @@ pub(super) enum Actor {
 impl Actor {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Candidate(n) => NAMES[n],
+            Self::Candidate(n) => CANDIDATE_NAMES[n],
             Self::Voter(n) => VOTERS[n],
         }
     }
 }
 
-/// What can be done to a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Act {
+pub(super) enum ProcessAction {
     /// Kill the process with SIGKILL.
     Kill,
     /// Suspend the process with SIGSTOP.
-    Stop,
+    Suspend,
     /// Resume the process with SIGCONT.
     Resume,
     /// Shut a candidate down gracefully with SIGTERM.
-    End,
+    Terminate,
     /// Start a new process for a candidate.
     Start,
     /// Start a new process for a voter, without its data.
@@ -92,7 +89,7 @@ pub(super) enum Act {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ProcessCommand {
     pub(super) actor: Actor,
-    pub(super) act: Act,
+    pub(super) action: ProcessAction,
 }
 
 /// Starts the pollers of a candidate's new process, which listens at this address.
@@ -107,7 +104,7 @@ struct PolledCandidate {
 
 /// All processes of a demo. Dropping it ends them, candidates first, and removes their files.
 pub(super) struct Cluster {
-    candidates: [Option<PolledCandidate>; NAMES.len()],
+    candidates: [Option<PolledCandidate>; CANDIDATE_NAMES.len()],
     voters: Vec<LocalServer>,
     directory: TemporaryDirectory,
     start_pollers: StartPollers,
@@ -115,20 +112,20 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    /// Starts the voters. Candidates are started by [`Act::Start`].
+    /// Starts the voters. Candidates are started by [`ProcessAction::Start`].
     pub(super) fn start(
         options: &ServerOptions,
         interrupt: Interrupt,
         start_pollers: StartPollers,
-    ) -> Result<Self, Stop> {
+    ) -> Result<Self, DemoError> {
         let mut voters = Vec::new();
         for _ in VOTERS {
-            if interrupt.has_come() {
-                return Err(Stop::Interrupted);
+            if interrupt.is_signalled() {
+                return Err(DemoError::Interrupted);
             }
             voters.push(LocalServer::start(options.clone())?);
         }
-        let candidates = [const { None }; NAMES.len()];
+        let candidates = [const { None }; CANDIDATE_NAMES.len()];
         let directory = TemporaryDirectory::new()?;
         let cluster = Self { candidates, voters, directory, start_pollers, interrupt };
         fs::write(cluster.config(), cluster.configuration()).context("cannot write the configuration")?;
@@ -140,7 +137,7 @@ impl Cluster {
     }
 
     /// The voters' product and version. Valkey also reports the version of Redis that it is compatible with.
-    pub(super) fn server_name(&self) -> Result<String, Stop> {
+    pub(super) fn server_name(&self) -> Result<String, DemoError> {
         let info = self.voters[0].command(&["INFO", "server"])?;
         let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
         Ok(match (field("valkey_version:"), field("redis_version:")) {
@@ -151,53 +148,53 @@ impl Cluster {
     }
 
     /// Signals or starts a process. A start returns when the process responds.
-    pub(super) fn apply(&mut self, actor: Actor, act: Act) -> Result<(), Stop> {
+    pub(super) fn apply(&mut self, actor: Actor, action: ProcessAction) -> Result<(), DemoError> {
         match actor {
-            Actor::Candidate(n) => self.apply_to_candidate(n, act),
-            Actor::Voter(n) => self.apply_to_voter(n, act),
+            Actor::Candidate(n) => self.apply_to_candidate(n, action),
+            Actor::Voter(n) => self.apply_to_voter(n, action),
         }
     }
 
-    fn apply_to_candidate(&mut self, n: usize, act: Act) -> Result<(), Stop> {
+    fn apply_to_candidate(&mut self, n: usize, action: ProcessAction) -> Result<(), DemoError> {
         let place = &mut self.candidates[n];
         let signal = |signal| place.as_ref().map_or(Ok(()), |candidate| candidate.process.signal(signal));
-        match act {
-            Act::Kill => *place = None,
-            Act::Stop => signal(Signal::SIGSTOP)?,
-            Act::Resume => signal(Signal::SIGCONT)?,
-            Act::End => signal(Signal::SIGTERM)?,
-            Act::Start => self.candidates[n] = Some(self.start_candidate(n)?),
-            Act::StartEmpty | Act::StartWithData => {}
+        match action {
+            ProcessAction::Kill => *place = None,
+            ProcessAction::Suspend => signal(Signal::SIGSTOP)?,
+            ProcessAction::Resume => signal(Signal::SIGCONT)?,
+            ProcessAction::Terminate => signal(Signal::SIGTERM)?,
+            ProcessAction::Start => self.candidates[n] = Some(self.start_candidate(n)?),
+            ProcessAction::StartEmpty | ProcessAction::StartWithData => {}
         }
         Ok(())
     }
 
-    fn apply_to_voter(&mut self, n: usize, act: Act) -> Result<(), Stop> {
+    fn apply_to_voter(&mut self, n: usize, action: ProcessAction) -> Result<(), DemoError> {
         let voter = &mut self.voters[n];
-        match act {
-            Act::Kill => voter.kill(),
-            Act::Stop => voter.suspend()?,
-            Act::Resume => voter.resume()?,
-            Act::StartEmpty | Act::StartWithData => {
+        match action {
+            ProcessAction::Kill => voter.kill(),
+            ProcessAction::Suspend => voter.suspend()?,
+            ProcessAction::Resume => voter.resume()?,
+            ProcessAction::StartEmpty | ProcessAction::StartWithData => {
                 // Kill the server first. It must not write any more, and `restart` would ask it to save,
                 // which a suspended process cannot do.
                 voter.kill();
-                voter.restart(if act == Act::StartEmpty {
+                voter.restart(if action == ProcessAction::StartEmpty {
                     RestartData::Empty
                 } else {
                     RestartData::Saved
                 })?;
             }
-            Act::End | Act::Start => {}
+            ProcessAction::Terminate | ProcessAction::Start => {}
         }
         Ok(())
     }
 
-    fn start_candidate(&self, n: usize) -> Result<PolledCandidate, Stop> {
-        let log = log_in(self.directory.path(), NAMES[n]);
-        let process = Candidate::start(NAMES[n], &self.config(), &log, &self.interrupt);
-        if self.interrupt.has_come() {
-            return Err(Stop::Interrupted);
+    fn start_candidate(&self, n: usize) -> Result<PolledCandidate, DemoError> {
+        let log = log_path(self.directory.path(), CANDIDATE_NAMES[n]);
+        let process = Candidate::start(CANDIDATE_NAMES[n], &self.config(), &log, &self.interrupt);
+        if self.interrupt.is_signalled() {
+            return Err(DemoError::Interrupted);
         }
         let process = process?;
         Ok(PolledCandidate { _pollers: (self.start_pollers)(n, process.address)?, process })
@@ -210,14 +207,13 @@ impl Cluster {
 
     /// How a candidate's process has ended by itself, if it has. Reported once.
     pub(super) fn take_exit(&mut self, candidate: usize) -> Option<ExitStatus> {
-        let status = self.candidates[candidate].as_mut()?.process.ended()?;
+        let status = self.candidates[candidate].as_mut()?.process.exit_status()?;
         self.candidates[candidate] = None;
         Some(status)
     }
 
-    /// The last `count` lines of a candidate's log.
-    pub(super) fn last_words(&self, name: &str, count: usize) -> Vec<String> {
-        tail(&log_in(self.directory.path(), name), count)
+    pub(super) fn log_tail(&self, name: &str, count: usize) -> Vec<String> {
+        tail(&log_path(self.directory.path(), name), count)
     }
 
     fn config(&self) -> PathBuf {

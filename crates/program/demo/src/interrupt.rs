@@ -13,34 +13,42 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub(super) struct Interrupt(Arc<AtomicBool>);
 
 impl Interrupt {
-    /// Listens for SIGINT, SIGTERM and SIGHUP for the rest of the process. `stop_signal` is called before a second signal
+    /// Listens for SIGINT, SIGTERM and SIGHUP for the rest of the process. `before_exit` is called before a second signal
     /// other than SIGHUP ends the process.
     ///
     /// # Errors
     ///
     /// If the runtime, a signal handler or the thread cannot be created.
-    pub(super) fn listen(stop_signal: fn()) -> anyhow::Result<Self> {
+    pub(super) fn listen(before_exit: fn()) -> anyhow::Result<Self> {
         let runtime = runtime::Builder::new_current_thread().enable_io().build().context("no runtime")?;
-        let heard = {
+        let signals = {
             let _inside = runtime.enter();
-            let hear = |kind| signal(kind).context("cannot listen for signals");
-            [hear(SignalKind::interrupt())?, hear(SignalKind::terminate())?, hear(SignalKind::hangup())?]
+            let register = |kind| signal(kind).context("cannot listen for signals");
+            [
+                register(SignalKind::interrupt())?,
+                register(SignalKind::terminate())?,
+                register(SignalKind::hangup())?,
+            ]
         };
         let flag = Arc::new(AtomicBool::new(false));
-        let reported = Arc::clone(&flag);
+        let signalled = Arc::clone(&flag);
         std::thread::Builder::new()
             .name("demo-signals".to_owned())
-            .spawn(move || runtime.block_on(follow(heard, &reported, stop_signal)))
+            .spawn(move || runtime.block_on(handle_signals(signals, &signalled, before_exit)))
             .context("no thread for signals")?;
         Ok(Self(flag))
     }
 
-    pub(super) fn has_come(&self) -> bool {
+    pub(super) fn is_signalled(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
-async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicBool, stop_signal: fn()) {
+async fn handle_signals(
+    [mut int, mut term, mut hangup]: [Signal; 3],
+    signalled: &AtomicBool,
+    before_exit: fn(),
+) {
     loop {
         let number = tokio::select! {
             _ = int.recv() => SignalKind::interrupt().as_raw_value(),
@@ -49,8 +57,8 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], reported: &AtomicB
         };
         // A closing terminal may send SIGHUP twice, from the shell and from the kernel. Do not count that as
         // a second signal.
-        if reported.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
-            stop_signal();
+        if signalled.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
+            before_exit();
             // No cleanup is needed: each server and candidate has a watcher shell that kills it when this process exits.
             std::process::exit(128 + number);
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_proto::Term;
 
 use super::ask::LeaderzResponse;
-use super::cluster::NAMES;
+use super::cluster::CANDIDATE_NAMES;
 use super::times::SAMPLE_INTERVAL;
 
 /// One response of one candidate; instants on `CLOCK_MONOTONIC`.
@@ -26,24 +26,24 @@ pub(super) struct ObservedTerm {
     pub(super) candidate: usize,
     pub(super) term: Term,
     /// The send time of the first request whose response showed a valid lease.
-    asked: Duration,
+    first_request_sent: Duration,
     /// When the first response with a valid lease arrived. The leadership had begun by then.
     pub(super) begun: Duration,
     /// The latest time at which this leadership certainly still lasted: when the last request that found a valid
     /// lease was sent.
-    claimed: Duration,
+    last_valid_at: Duration,
     /// When the last request with the response "I lead" (200) was sent, and when the response was received.
-    pub(super) last_yes: (Duration, Duration),
+    pub(super) last_leader_response: (Duration, Duration),
     /// A lower bound on the end of the lease: the maximum of send time plus reported validity over all
     /// samples.
     pub(super) until: Duration,
     /// How many responses said "I lead".
-    pub(super) yes: u64,
+    pub(super) leader_responses: u64,
 }
 
 /// One process of a candidate.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Incarnation {
+pub(super) struct ProcessLifetime {
     pub(super) candidate: usize,
     pub(super) from: Duration,
     pub(super) to: Duration,
@@ -51,16 +51,16 @@ pub(super) struct Incarnation {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeadershipLog {
-    pub(super) reigns: Vec<ObservedTerm>,
-    pub(super) incarnations: Vec<Incarnation>,
-    pub(super) responses: [u64; NAMES.len()],
-    latest: [Option<Sample>; NAMES.len()],
+    pub(super) observed_terms: Vec<ObservedTerm>,
+    pub(super) process_lifetimes: Vec<ProcessLifetime>,
+    pub(super) responses: [u64; CANDIDATE_NAMES.len()],
+    latest: [Option<Sample>; CANDIDATE_NAMES.len()],
 }
 
 impl LeadershipLog {
     /// Begins the log of a new process of a candidate.
     pub(super) fn open(&mut self, candidate: usize, now: Duration) {
-        self.incarnations.push(Incarnation { candidate, from: now, to: now });
+        self.process_lifetimes.push(ProcessLifetime { candidate, from: now, to: now });
     }
 
     /// Records that the candidate's process no longer responds.
@@ -72,10 +72,10 @@ impl LeadershipLog {
         let Sample { sent, received, response } = sample;
         self.responses[candidate] += 1;
         self.latest[candidate] = Some(sample);
-        if let Some(incarnation) =
-            self.incarnations.iter_mut().rev().find(|incarnation| incarnation.candidate == candidate)
+        if let Some(lifetime) =
+            self.process_lifetimes.iter_mut().rev().find(|lifetime| lifetime.candidate == candidate)
         {
-            incarnation.to = received;
+            lifetime.to = received;
         }
         // The term is the candidate's own only if the validity is above zero. Otherwise the term belongs to
         // another leader.
@@ -83,65 +83,69 @@ impl LeadershipLog {
             return;
         }
         let Some(term) = response.term else { return };
-        let is_it = |reign: &&mut ObservedTerm| reign.candidate == candidate && reign.term == term;
-        let known = self.reigns.iter_mut().find(is_it);
+        let is_same_term =
+            |leadership: &&mut ObservedTerm| leadership.candidate == candidate && leadership.term == term;
+        let known = self.observed_terms.iter_mut().find(is_same_term);
         let until = sent + response.validity;
-        let (yes, last_yes) =
+        let (leader_responses, last_leader_response) =
             if response.code == 200 { (1, (sent, received)) } else { (0, (Duration::ZERO, Duration::ZERO)) };
-        if let Some(reign) = known {
-            reign.claimed = sent;
-            reign.yes += yes;
-            reign.last_yes = reign.last_yes.max(last_yes);
-            reign.until = reign.until.max(until);
+        if let Some(leadership) = known {
+            leadership.last_valid_at = sent;
+            leadership.leader_responses += leader_responses;
+            leadership.last_leader_response = leadership.last_leader_response.max(last_leader_response);
+            leadership.until = leadership.until.max(until);
         } else {
-            self.reigns.push(ObservedTerm {
+            self.observed_terms.push(ObservedTerm {
                 candidate,
                 term,
-                asked: sent,
+                first_request_sent: sent,
                 begun: received,
-                claimed: sent,
-                last_yes,
+                last_valid_at: sent,
+                last_leader_response,
                 until,
-                yes,
+                leader_responses,
             });
         }
     }
 
     /// The leadership of the candidate whose latest response said "I lead".
     pub(super) fn leader(&self) -> Option<ObservedTerm> {
-        let is_leading = |reign: &&ObservedTerm| {
-            let latest = self.latest[reign.candidate].map(|sample| sample.response);
-            latest.is_some_and(|response| response.code == 200 && response.term == Some(reign.term))
+        let is_leading = |leadership: &&ObservedTerm| {
+            let latest = self.latest[leadership.candidate].map(|sample| sample.response);
+            latest.is_some_and(|response| response.code == 200 && response.term == Some(leadership.term))
         };
-        self.reigns.iter().find(is_leading).copied()
+        self.observed_terms.iter().find(is_leading).copied()
     }
 
-    /// Returns what is now known about the leadership `reign`, and whether its candidate's latest response still
+    /// Returns what is now known about the leadership `leadership`, and whether its candidate's latest response still
     /// claimed that term.
-    pub(super) fn again(&self, reign: ObservedTerm) -> (ObservedTerm, bool) {
-        let is_it = |known: &&ObservedTerm| known.candidate == reign.candidate && known.term == reign.term;
-        let known = self.reigns.iter().find(is_it).copied().unwrap_or(reign);
-        let latest = self.latest[reign.candidate].map(|sample| sample.response);
+    pub(super) fn refresh_term(&self, leadership: ObservedTerm) -> (ObservedTerm, bool) {
+        let is_same_term =
+            |known: &&ObservedTerm| known.candidate == leadership.candidate && known.term == leadership.term;
+        let known = self.observed_terms.iter().find(is_same_term).copied().unwrap_or(leadership);
+        let latest = self.latest[leadership.candidate].map(|sample| sample.response);
         let still_claims = |response: LeaderzResponse| {
-            response.validity > Duration::ZERO && response.term == Some(reign.term)
+            response.validity > Duration::ZERO && response.term == Some(leadership.term)
         };
         (known, latest.is_some_and(still_claims))
     }
 
     /// The first violation of two promises: at most one leader at any instant, and terms that grow.
     pub(super) fn violation(&self) -> Option<String> {
-        let mut reigns: Vec<&ObservedTerm> = self.reigns.iter().collect();
-        reigns.sort_by_key(|reign| reign.begun);
-        let pairs =
-            reigns.iter().enumerate().flat_map(|(n, first)| reigns[n + 1..].iter().map(move |b| (first, b)));
+        let mut observed_terms: Vec<&ObservedTerm> = self.observed_terms.iter().collect();
+        observed_terms.sort_by_key(|leadership| leadership.begun);
+        let pairs = observed_terms
+            .iter()
+            .enumerate()
+            .flat_map(|(n, first)| observed_terms[n + 1..].iter().map(move |b| (first, b)));
         for (first, second) in pairs {
-            let a = NAMES[first.candidate];
-            let b = NAMES[second.candidate];
+            let a = CANDIDATE_NAMES[first.candidate];
+            let b = CANDIDATE_NAMES[second.candidate];
             let term = first.term;
             let later = second.term;
-            let is_in_order = first.begun <= second.asked;
-            let is_span = second.begun <= second.claimed;
-            if second.begun < first.claimed && (is_in_order || is_span) {
+            let is_in_order = first.begun <= second.first_request_sent;
+            let is_span = second.begun <= second.last_valid_at;
+            if second.begun < first.last_valid_at && (is_in_order || is_span) {
                 return Some(format!("two leaders at one instant: {a} (term {term}) and {b} (term {later})"));
             }
             if is_in_order && later <= term {
@@ -202,12 +206,19 @@ mod tests {
         let mut leaderships = LeadershipLog::default();
         assert!(leaderships.leader().is_none());
         lead(&mut leaderships, 2, 10, 5, 200);
-        let reign = leaderships.leader().unwrap();
-        assert_eq!((reign.candidate, reign.until.as_millis()), (2, 1_010));
+        let leadership = leaderships.leader().unwrap();
+        assert_eq!((leadership.candidate, leadership.until.as_millis()), (2, 1_010));
         lead(&mut leaderships, 2, 20, 5, 503);
         assert!(leaderships.leader().is_none());
-        let (reign, still_claims) = leaderships.again(reign);
+        let (leadership, still_claims) = leaderships.refresh_term(leadership);
         assert!(still_claims);
-        assert_eq!((reign.yes, reign.last_yes.0.as_millis(), reign.until.as_millis()), (1, 10, 1_020));
+        assert_eq!(
+            (
+                leadership.leader_responses,
+                leadership.last_leader_response.0.as_millis(),
+                leadership.until.as_millis()
+            ),
+            (1, 10, 1_020)
+        );
     }
 }

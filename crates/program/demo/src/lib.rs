@@ -22,7 +22,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 
 /// The programs that can be a voter; the first one found is used.
-const SERVERS: [&str; 2] = ["redis-server", "valkey-server"];
+const SERVER_PROGRAMS: [&str; 2] = ["redis-server", "valkey-server"];
 
 /// How a demo ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub enum Outcome {
 /// Whether there is a terminal for the screen and the keys of the live demo.
 #[must_use]
 pub fn has_terminal() -> bool {
-    live::is_possible()
+    live::has_interactive_terminal()
 }
 
 /// Shows servers and candidates on the terminal, and lets the user break them. The candidates are `quorate run` of the
@@ -59,14 +59,14 @@ pub fn play_script() -> anyhow::Result<Outcome> {
 }
 
 fn server_program() -> anyhow::Result<PathBuf> {
-    SERVERS.iter().find_map(|name| on_the_path(name)).context(
+    SERVER_PROGRAMS.iter().find_map(|name| find_in_path(name)).context(
         "the demo needs a Redis server, and neither redis-server nor valkey-server is on the PATH; install one (Debian, \
          Ubuntu: apt-get install redis-server; Fedora: dnf install valkey), or run `make demo`, which does",
     )
 }
 
 /// Finds a program in `PATH`, as a shell does.
-fn on_the_path(name: &str) -> Option<PathBuf> {
+fn find_in_path(name: &str) -> Option<PathBuf> {
     use std::os::unix::fs::PermissionsExt;
     let is_program = |file: &PathBuf| {
         file.metadata().is_ok_and(|info| info.is_file() && info.permissions().mode() & 0o111 != 0)

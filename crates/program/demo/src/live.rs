@@ -21,28 +21,28 @@ use std::time::Duration;
 
 use anyhow::bail;
 use quorate_host::output;
-use quorate_host::style::Paint;
+use quorate_host::style::ColourMode;
 use quorate_local_redis::ServerOptions;
 
 use self::draw::{Palette, draw};
-use self::facts::{Act, Actor, DemoEvent, ProcessCommand};
-use self::model::{Model, Reaction};
+use self::facts::{Actor, DemoEvent, ProcessAction, ProcessCommand};
+use self::model::{KeyOutcome, Model};
 use self::pollers::poll_candidate;
 use self::process_control::ProcessControl;
 use self::screen::Screen;
-use super::cluster::{Cluster, NAMES};
+use super::cluster::{CANDIDATE_NAMES, Cluster};
 use super::interrupt::Interrupt;
-use super::printer::is_dumb;
+use super::printer::is_dumb_terminal;
 use super::times::{Times, now};
 use crate::Outcome;
 
 /// The redraw interval, short enough for smooth bars. Key presses are handled without waiting for the next
 /// frame.
-const FRAME: Duration = Duration::from_millis(50);
+const FRAME_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Whether standard input and output are an interactive terminal.
-pub(super) fn is_possible() -> bool {
-    stdin().is_terminal() && stdout().is_terminal() && !is_dumb()
+pub(super) fn has_interactive_terminal() -> bool {
+    stdin().is_terminal() && stdout().is_terminal() && !is_dumb_terminal()
 }
 
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
@@ -55,12 +55,12 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     let cluster = Cluster::start(&options, interrupt.clone(), pollers)?;
     let mut model = Model::new(cluster.server_name()?, Times::derived());
     let mut screen = Screen::enter()?;
-    let processes = ProcessControl::begin(cluster, sender)?;
+    let processes = ProcessControl::start(cluster, sender)?;
     let played = play(&mut screen, &mut model, &processes, &events, &interrupt);
     drop(screen);
     drop(processes);
     played?;
-    conclude(&model)
+    print_summary(&model)
 }
 
 /// Runs until a key or a signal ends the demo.
@@ -71,24 +71,27 @@ fn play(
     events: &Receiver<DemoEvent>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
-    let palette = Palette { is_coloured: Paint::for_stdout() == Paint::Colours };
-    while !interrupt.has_come() {
+    let palette = Palette { is_coloured: ColourMode::for_stdout() == ColourMode::Colours };
+    while !interrupt.is_signalled() {
         screen.draw(|frame| draw(frame, model, now(), palette))?;
-        for key in screen.keys(FRAME)? {
+        for key in screen.keys(FRAME_INTERVAL)? {
             match model.press(key, now()) {
-                Reaction::Nothing => {}
-                Reaction::Carry(order) => processes.carry(order),
-                Reaction::Begin => {
-                    (0..NAMES.len()).for_each(|n| {
-                        processes.carry(ProcessCommand { actor: Actor::Candidate(n), act: Act::Start });
+                KeyOutcome::Nothing => {}
+                KeyOutcome::Execute(command) => processes.submit(command),
+                KeyOutcome::StartCandidates => {
+                    (0..CANDIDATE_NAMES.len()).for_each(|n| {
+                        processes.submit(ProcessCommand {
+                            actor: Actor::Candidate(n),
+                            action: ProcessAction::Start,
+                        });
                     });
                 }
-                Reaction::Quit => return Ok(()),
+                KeyOutcome::Quit => return Ok(()),
             }
         }
         loop {
             match events.try_recv() {
-                Ok(happening) => model.take(happening),
+                Ok(event) => model.handle_event(event),
                 Err(TryRecvError::Empty) => break,
                 Err(TryRecvError::Disconnected) => bail!("the demo's own thread has ended; this is a bug"),
             }
@@ -97,13 +100,13 @@ fn play(
     Ok(())
 }
 
-fn conclude(model: &Model) -> anyhow::Result<Outcome> {
+fn print_summary(model: &Model) -> anyhow::Result<Outcome> {
     if let Some(violation) = model.leaderships.violation() {
         output::print_error(&format!("not as promised: {violation}; this is a bug, please report it"));
         return Ok(Outcome::Failed);
     }
     let responses = model.leaderships.total();
-    let terms = model.leaderships.reigns.len();
+    let terms = model.leaderships.observed_terms.len();
     let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
     output::print(&format!(
         "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Try next: \

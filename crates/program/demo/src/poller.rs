@@ -36,7 +36,7 @@ impl Poller {
     }
 
     /// Shuts this connection down when the poller is dropped.
-    pub(super) fn closing(mut self, connection: TcpStream) -> Self {
+    pub(super) fn shut_down_on_drop(mut self, connection: TcpStream) -> Self {
         self.connection = Some(connection);
         self
     }

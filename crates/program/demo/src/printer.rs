@@ -6,15 +6,15 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use quorate_host::output;
-use quorate_host::style::{Mark, Paint};
+use quorate_host::style::{ColourMode, TextStyle};
 
-use super::times::shown;
+use super::times::format_duration;
 
 /// The output width, which fits the narrowest common terminal.
 pub(super) const WIDTH: usize = 80;
 const INDENT: &str = "     ";
 /// A no-break space, as between a number and its unit. Printed as an ordinary space.
-pub(super) const UNBROKEN: char = '\u{a0}';
+pub(super) const NO_BREAK_SPACE: char = '\u{a0}';
 /// The spinner's frames. The frame is chosen by the elapsed time, so the spinner moves only while the demo
 /// makes progress.
 const SPINNER: [&str; 4] = ["◐", "◓", "◑", "◒"];
@@ -24,47 +24,44 @@ const SPINNER_FRAME: Duration = Duration::from_millis(120);
 #[derive(Debug)]
 pub(super) struct Printer {
     is_terminal: bool,
-    pub(super) paint: Paint,
+    pub(super) paint: ColourMode,
     /// The description of the current wait, for the progress line.
     waiting: Option<String>,
-    /// The present text of the progress line.
-    moving: String,
+    progress_line: String,
 }
 
 impl Printer {
     pub(super) fn for_this_process() -> Self {
-        let is_terminal = io::stdout().is_terminal() && !is_dumb();
-        Self { is_terminal, paint: Paint::for_stdout(), waiting: None, moving: String::new() }
+        let is_terminal = io::stdout().is_terminal() && !is_dumb_terminal();
+        Self { is_terminal, paint: ColourMode::for_stdout(), waiting: None, progress_line: String::new() }
     }
 
     pub(super) fn line(&mut self, text: &str) -> io::Result<()> {
-        self.settle()?;
-        output::print(&(text.replace(UNBROKEN, " ") + "\n"))
+        self.clear_progress_line()?;
+        output::print(&(text.replace(NO_BREAK_SPACE, " ") + "\n"))
     }
 
     /// Prints the heading of a step, and its explanation.
-    pub(super) fn step(&mut self, number: usize, title: &str, lesson: &str) -> io::Result<()> {
-        let title = self.paint.on(&format!("{number}  {title}"), Mark::Bold);
+    pub(super) fn step(&mut self, number: usize, title: &str, explanation: &str) -> io::Result<()> {
+        let title = self.paint.on(&format!("{number}  {title}"), TextStyle::Bold);
         self.line(&format!("\n  {title}"))?;
-        for line in wrapped(lesson, WIDTH - INDENT.len()) {
+        for line in wrap_text(explanation, WIDTH - INDENT.len()) {
             self.line(&format!("{INDENT}{line}"))?;
         }
         Ok(())
     }
 
-    /// Prints a passed check.
-    pub(super) fn good(&mut self, text: &str) -> io::Result<()> {
-        self.marked(Mark::Good, "✔", text)
+    pub(super) fn print_pass(&mut self, text: &str) -> io::Result<()> {
+        self.print_marked(TextStyle::Good, "✔", text)
     }
 
-    /// Prints a failed check.
-    pub(super) fn bad(&mut self, text: &str) -> io::Result<()> {
-        self.marked(Mark::Bad, "✘", text)
+    pub(super) fn print_failure(&mut self, text: &str) -> io::Result<()> {
+        self.print_marked(TextStyle::Bad, "✘", text)
     }
 
-    fn marked(&mut self, colour: Mark, mark: &str, text: &str) -> io::Result<()> {
+    fn print_marked(&mut self, colour: TextStyle, mark: &str, text: &str) -> io::Result<()> {
         let mark = self.paint.on(mark, colour);
-        for (n, line) in wrapped(text, WIDTH - INDENT.len() - 2).iter().enumerate() {
+        for (n, line) in wrap_text(text, WIDTH - INDENT.len() - 2).iter().enumerate() {
             let mark = if n == 0 { mark.as_str() } else { " " };
             self.line(&format!("{INDENT}{mark} {line}"))?;
         }
@@ -86,23 +83,22 @@ impl Printer {
         let spinner = SPINNER[usize::try_from(frame).unwrap_or_default() % SPINNER.len()];
         let text = format!("{spinner} {what} … {:.1} s", waited.as_secs_f64());
         let text: String = text.chars().take(WIDTH - INDENT.len() - 1).collect();
-        if text == self.moving {
+        if text == self.progress_line {
             return Ok(());
         }
-        let drawn = self.paint.on(&text.replace(UNBROKEN, " "), Mark::Faint);
-        self.moving = text;
+        let drawn = self.paint.on(&text.replace(NO_BREAK_SPACE, " "), TextStyle::Faint);
+        self.progress_line = text;
         output::print(&format!("\r{INDENT}{drawn}\x1b[K"))
     }
 
-    /// Removes the progress line.
-    fn settle(&mut self) -> io::Result<()> {
-        self.moving.clear();
+    fn clear_progress_line(&mut self) -> io::Result<()> {
+        self.progress_line.clear();
         if self.waiting.take().is_some() && self.is_terminal { output::print("\r\x1b[K") } else { Ok(()) }
     }
 }
 
 /// Whether `TERM` is `dumb`, which means that the terminal has no cursor control.
-pub(super) fn is_dumb() -> bool {
+pub(super) fn is_dumb_terminal() -> bool {
     std::env::var_os("TERM").is_some_and(|term| term == "dumb")
 }
 
@@ -117,12 +113,12 @@ pub(super) struct Row {
 impl Row {
     /// A row for an event that had to happen within `limit`, and took `seen`.
     pub(super) fn within(what: &'static str, limit: Duration, seen: Duration) -> Self {
-        Self { what, promised: format!("within {}", shown(limit)), seen: shown(seen) }
+        Self { what, promised: format!("within {}", format_duration(limit)), seen: format_duration(seen) }
     }
 }
 
 /// Splits a text between words into lines of at most `width` characters.
-pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
+pub(super) fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ').filter(|word| !word.is_empty()) {
         match lines.last_mut() {
@@ -142,9 +138,9 @@ mod tests {
 
     #[test]
     fn lines_break_between_words_and_a_long_word_stands_alone() {
-        assert_eq!(wrapped("D = 2\u{a0}s", 6), ["D =", "2\u{a0}s"]);
+        assert_eq!(wrap_text("D = 2\u{a0}s", 6), ["D =", "2\u{a0}s"]);
         assert_eq!(
-            wrapped("one two  three extraordinarily long", 9),
+            wrap_text("one two  three extraordinarily long", 9),
             ["one two", "three", "extraordinarily", "long"]
         );
     }

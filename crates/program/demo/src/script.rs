@@ -4,15 +4,15 @@ use std::path::Path;
 
 use quorate_config::duration;
 use quorate_host::output;
-use quorate_host::style::Mark;
+use quorate_host::style::TextStyle;
 
 use super::closing;
-use super::cluster::{NAMES, Stop, VOTERS};
+use super::cluster::{CANDIDATE_NAMES, DemoError, VOTERS};
 use super::interrupt::Interrupt;
 use super::printer::{Printer, Row};
 use super::scenario;
 use super::scripted::ScriptedDemo;
-use super::times::{SAMPLE_INTERVAL, TTL, Times, now, shown};
+use super::times::{SAMPLE_INTERVAL, TTL, Times, format_duration, now};
 use crate::Outcome;
 
 /// Runs the scripted demo, which passes only if every observation matches the protocol's guarantees.
@@ -21,13 +21,13 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     let interrupt = Interrupt::listen(|| ())?;
     let printer = Printer::for_this_process();
     let begun = now();
-    let mut demo = ScriptedDemo::set(binary, printer, interrupt)?;
+    let mut demo = ScriptedDemo::start(binary, printer, interrupt)?;
     let mut rows = Vec::new();
-    let played = introduce(&mut demo).and_then(|()| scenario::play(&mut demo, &mut rows));
-    let exit = close(&mut demo, played, &rows)?;
+    let played = print_intro(&mut demo).and_then(|()| scenario::play(&mut demo, &mut rows));
+    let exit = print_verdict(&mut demo, played, &rows)?;
     drop(demo);
     if exit == Outcome::Passed {
-        let took = shown(now().saturating_sub(begun));
+        let took = format_duration(now().saturating_sub(begun));
         output::print(&format!(
             "\n  All of it in {took}; servers, candidates and their files are gone.\n\n"
         ))?;
@@ -35,15 +35,15 @@ pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     Ok(exit)
 }
 
-fn introduce(demo: &mut ScriptedDemo) -> Result<(), Stop> {
+fn print_intro(demo: &mut ScriptedDemo) -> Result<(), DemoError> {
     let Times { renew, .. } = demo.times;
     let title = "Quorate elects one leader by a majority of independent Redis servers";
-    let title = demo.printer.paint.on(title, Mark::Bold);
+    let title = demo.printer.paint.on(title, TextStyle::Bold);
     let server = demo.cluster.server_name()?;
     demo.printer.line(&format!("\n  {title}\n"))?;
     let facts = [
         ("voters", format!("{}: five independent {server} processes", VOTERS.join(" "))),
-        ("candidates", format!("{}: three processes of `quorate run`", NAMES.join(" "))),
+        ("candidates", format!("{}: three processes of `quorate run`", CANDIDATE_NAMES.join(" "))),
         (
             "lease",
             format!(
@@ -66,23 +66,27 @@ fn introduce(demo: &mut ScriptedDemo) -> Result<(), Stop> {
     Ok(())
 }
 
-fn close(demo: &mut ScriptedDemo, played: Result<(), Stop>, rows: &[Row]) -> anyhow::Result<Outcome> {
+fn print_verdict(
+    demo: &mut ScriptedDemo,
+    played: Result<(), DemoError>,
+    rows: &[Row],
+) -> anyhow::Result<Outcome> {
     let message = match played {
         Ok(()) => {
             summarise(demo, rows)?;
             return Ok(Outcome::Passed);
         }
-        Err(Stop::Interrupted) => {
+        Err(DemoError::Interrupted) => {
             demo.printer.line("\n  Interrupted: servers and candidates are being ended.\n")?;
             return Ok(Outcome::Failed);
         }
-        Err(Stop::Broken(message)) => message,
-        Err(Stop::Failed(error)) => format!("{error:#}"),
+        Err(DemoError::GuaranteeViolated(message)) => message,
+        Err(DemoError::Failed(error)) => format!("{error:#}"),
     };
-    demo.printer.bad(&message)?;
+    demo.printer.print_failure(&message)?;
     demo.show_logs()?;
     let verdict = format!("Not as promised: step {} of 8; the later ones were not run.", rows.len() + 1);
-    let verdict = demo.printer.paint.on(&verdict, Mark::Bad);
+    let verdict = demo.printer.paint.on(&verdict, TextStyle::Bad);
     demo.printer.line(&format!("\n  {verdict}"))?;
     demo.printer.line("  On a machine that is very busy, run it again before you suspect Quorate.\n")?;
     Ok(Outcome::Failed)
@@ -93,11 +97,11 @@ fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
     closing::timeline(&mut demo.printer, &leaderships)?;
     closing::table(&mut demo.printer, rows)?;
     let responses = leaderships.total();
-    let leaderships = leaderships.reigns.len();
+    let leaderships = leaderships.observed_terms.len();
     let verdict = format!(
         "{responses} answers, never two leaders at once; {leaderships} terms, each larger than the last."
     );
-    let verdict = demo.printer.paint.on(&verdict, Mark::Bold);
+    let verdict = demo.printer.paint.on(&verdict, TextStyle::Bold);
     demo.printer.line(&format!("\n  {verdict}"))?;
     demo.printer.line("  Try next: `quorate run --help`. What this rests on: docs/reference/guarantees.md.")
 }

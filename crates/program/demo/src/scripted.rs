@@ -10,12 +10,12 @@ use quorate_local_redis::ServerOptions;
 use quorate_proto::Term;
 
 use super::ask::HttpConnection;
-use super::cluster::{Act, Actor, Cluster, MEMORY, NAMES, RECORD, Stop};
+use super::cluster::{Actor, CANDIDATE_NAMES, Cluster, DemoError, MEMORY_KEY, ProcessAction, RECORD_FIELD};
 use super::interrupt::Interrupt;
 use super::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use super::poller::Poller;
 use super::printer::Printer;
-use super::times::{POLL_INTERVAL, SAMPLE_INTERVAL, START_LIMIT, TTL, Times, now, shown};
+use super::times::{POLL_INTERVAL, SAMPLE_INTERVAL, START_TIMEOUT, TTL, Times, format_duration, now};
 
 /// How many lines of each candidate's log are shown after a failure.
 const TAIL_LINES: usize = 12;
@@ -56,7 +56,7 @@ impl SharedLog {
 
 impl ScriptedDemo {
     /// Starts the voters.
-    pub(super) fn set(binary: &Path, printer: Printer, interrupt: Interrupt) -> Result<Self, Stop> {
+    pub(super) fn start(binary: &Path, printer: Printer, interrupt: Interrupt) -> Result<Self, DemoError> {
         let log = SharedLog::default();
         let written = log.clone();
         let pollers = Box::new(move |candidate, address| Ok(vec![written.poll(candidate, address)?]));
@@ -69,85 +69,92 @@ impl ScriptedDemo {
     }
 
     /// Signals or starts a candidate, and returns the time just before the action.
-    pub(super) fn candidate(&mut self, candidate: usize, act: Act) -> Result<Duration, Stop> {
+    pub(super) fn apply_to_candidate(
+        &mut self,
+        candidate: usize,
+        action: ProcessAction,
+    ) -> Result<Duration, DemoError> {
         let at = now();
-        self.cluster.apply(Actor::Candidate(candidate), act)?;
-        if act == Act::Kill {
+        self.cluster.apply(Actor::Candidate(candidate), action)?;
+        if action == ProcessAction::Kill {
             self.leaderships().close(candidate);
         }
         Ok(at)
     }
 
     /// Signals or restarts a voter.
-    pub(super) fn voter(&mut self, voter: usize, act: Act) -> Result<(), Stop> {
-        self.cluster.apply(Actor::Voter(voter), act)
+    pub(super) fn apply_to_voter(&mut self, voter: usize, action: ProcessAction) -> Result<(), DemoError> {
+        self.cluster.apply(Actor::Voter(voter), action)
     }
 
     /// Waits until all candidates are able to take part.
-    pub(super) fn all_ready(&mut self) -> Result<(), Stop> {
-        let mut waiting: Vec<usize> = (0..NAMES.len()).collect();
-        self.until("the candidates find their voters", START_LIMIT, |demo| {
+    pub(super) fn wait_until_all_ready(&mut self) -> Result<(), DemoError> {
+        let mut waiting: Vec<usize> = (0..CANDIDATE_NAMES.len()).collect();
+        self.wait_until("the candidates find their voters", START_TIMEOUT, |demo| {
             waiting.retain(|&candidate| !demo.cluster.is_ready(candidate));
             waiting.is_empty().then_some(())
         })
     }
 
     /// Waits for a candidate that was asked to end.
-    pub(super) fn exit_of(&mut self, candidate: usize) -> Result<ExitStatus, Stop> {
-        let what = format!("{} ends", NAMES[candidate]);
-        let status = self.until(&what, TTL, |demo| demo.cluster.take_exit(candidate))?;
+    pub(super) fn wait_for_exit(&mut self, candidate: usize) -> Result<ExitStatus, DemoError> {
+        let what = format!("{} ends", CANDIDATE_NAMES[candidate]);
+        let status = self.wait_until(&what, TTL, |demo| demo.cluster.take_exit(candidate))?;
         self.leaderships().close(candidate);
         Ok(status)
     }
 
-    /// Polls `seen` until it returns a value. Fails with [`Stop::Broken`] if that takes longer than `limit`,
+    /// Polls `poll` until it returns a value. Fails with [`DemoError::GuaranteeViolated`] if that takes longer than `limit`,
     /// or if two leaders are observed meanwhile.
-    pub(super) fn until<T>(
+    pub(super) fn wait_until<T>(
         &mut self,
         what: &str,
         limit: Duration,
-        mut seen: impl FnMut(&mut Self) -> Option<T>,
-    ) -> Result<T, Stop> {
+        mut poll: impl FnMut(&mut Self) -> Option<T>,
+    ) -> Result<T, DemoError> {
         let begun = now();
-        self.printer.wait_for(&format!("{what}, within {}", shown(limit)));
+        self.printer.wait_for(&format!("{what}, within {}", format_duration(limit)));
         loop {
             // Read the time before the check, so that a slow check cannot turn a timely event into a timeout.
             let waited = now().saturating_sub(begun);
-            if let Some(found) = seen(self) {
+            if let Some(found) = poll(self) {
                 return Ok(found);
             }
-            self.look(waited)?;
+            self.check_and_sleep(waited)?;
             if waited > limit {
-                return Err(Stop::Broken(format!("not within {}: {what}", shown(limit))));
+                return Err(DemoError::GuaranteeViolated(format!(
+                    "not within {}: {what}",
+                    format_duration(limit)
+                )));
             }
         }
     }
 
-    /// Checks that the condition `stays` holds for the whole `duration`.
-    pub(super) fn hold(
+    /// Checks that the condition `invariant` holds for the whole `duration`.
+    pub(super) fn verify_throughout(
         &mut self,
         what: &str,
         duration: Duration,
-        mut stays: impl FnMut(&LeadershipLog) -> Result<(), String>,
-    ) -> Result<(), Stop> {
+        mut invariant: impl FnMut(&LeadershipLog) -> Result<(), String>,
+    ) -> Result<(), DemoError> {
         let begun = now();
-        self.printer.wait_for(&format!("{what}, for {}", shown(duration)));
+        self.printer.wait_for(&format!("{what}, for {}", format_duration(duration)));
         loop {
             let waited = now().saturating_sub(begun);
-            stays(&self.leaderships()).map_err(Stop::Broken)?;
-            self.look(waited)?;
+            invariant(&self.leaderships()).map_err(DemoError::GuaranteeViolated)?;
+            self.check_and_sleep(waited)?;
             if waited > duration {
                 return Ok(());
             }
         }
     }
 
-    fn look(&mut self, waited: Duration) -> Result<(), Stop> {
-        if self.interrupt.has_come() {
-            return Err(Stop::Interrupted);
+    fn check_and_sleep(&mut self, waited: Duration) -> Result<(), DemoError> {
+        if self.interrupt.is_signalled() {
+            return Err(DemoError::Interrupted);
         }
         if let Some(violation) = self.leaderships().violation() {
-            return Err(Stop::Broken(violation));
+            return Err(DemoError::GuaranteeViolated(violation));
         }
         self.printer.tick(waited)?;
         std::thread::sleep(POLL_INTERVAL);
@@ -155,27 +162,34 @@ impl ScriptedDemo {
     }
 
     /// Waits for a leader of a term above `after`.
-    pub(super) fn next_leader(&mut self, after: Term, limit: Duration) -> Result<ObservedTerm, Stop> {
-        let reign = self.until("a new leader", limit, |demo| {
-            demo.leaderships().leader().filter(|reign| reign.term != after)
+    pub(super) fn wait_for_next_leader(
+        &mut self,
+        after: Term,
+        limit: Duration,
+    ) -> Result<ObservedTerm, DemoError> {
+        let leadership = self.wait_until("a new leader", limit, |demo| {
+            demo.leaderships().leader().filter(|leadership| leadership.term != after)
         })?;
-        if reign.term > after {
-            return Ok(reign);
+        if leadership.term > after {
+            return Ok(leadership);
         }
-        Err(Stop::Broken(format!("term {} after term {after}: terms must grow", reign.term)))
+        Err(DemoError::GuaranteeViolated(format!(
+            "term {} after term {after}: terms must grow",
+            leadership.term
+        )))
     }
 
     /// Whether the voter's own record has a holder with this term.
-    pub(super) fn is_member_of(&self, voter: usize, term: Term) -> bool {
-        let record = self.cluster.voters()[voter].command(&["HGET", MEMORY, RECORD]);
+    pub(super) fn voter_holds_term(&self, voter: usize, term: Term) -> bool {
+        let record = self.cluster.voters()[voter].command(&["HGET", MEMORY_KEY, RECORD_FIELD]);
         record.is_ok_and(|record| record.split(' ').skip(1).take(2).eq(["0", term.to_string().as_str()]))
     }
 
     /// Prints the last lines of all logs, to find out what went wrong.
     pub(super) fn show_logs(&mut self) -> std::io::Result<()> {
-        for name in NAMES {
+        for name in CANDIDATE_NAMES {
             self.printer.line(&format!("\n  the last that {name} logged:"))?;
-            for line in self.cluster.last_words(name, TAIL_LINES) {
+            for line in self.cluster.log_tail(name, TAIL_LINES) {
                 self.printer.line(&format!("    {line}"))?;
             }
         }

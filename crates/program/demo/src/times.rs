@@ -7,7 +7,7 @@ use nix::time::{ClockId, clock_gettime};
 use quorate_config::ElectionTiming;
 use quorate_proto::{leader_validity, observer_wait};
 
-use super::printer::UNBROKEN;
+use super::printer::NO_BREAK_SPACE;
 
 /// The demo's TTL: the shortest in whole seconds that was stable on two cores with four busy loops next to the
 /// demo. At 2 s one run of four lost a leader because no voter got CPU time in time.
@@ -21,9 +21,9 @@ pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(5);
 /// Time between two checks of the responses.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a candidate may take from its start to being able to take part; about 30 ms on an idle machine.
-pub(super) const START_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one HTTP response may take; a tenth of a millisecond on an idle machine.
-pub(super) const ASK_LIMIT: Duration = Duration::from_secs(1);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// `CLOCK_MONOTONIC`, which all processes of one host share.
 pub(super) fn now() -> Duration {
@@ -38,22 +38,22 @@ pub(super) struct Times {
     /// How long a leader may rely on a renewal after sending it (D in docs/design/protocol.md).
     pub(super) validity: Duration,
     /// How long standbys must see no renewal before they may take the lease (O in docs/design/protocol.md).
-    pub(super) watch: Duration,
+    pub(super) takeover_wait: Duration,
     /// The interval between renewals: a fifth of the TTL.
     pub(super) renew: Duration,
     /// How long before the end of its validity a leader stops saying that it leads: its work gets that time to stop.
-    pub(super) head_start: Duration,
-    /// The time limit for a first leader, counted from when candidates can campaign: `watch`, two round
+    pub(super) stop_margin: Duration,
+    /// The time limit for a first leader, counted from when candidates can campaign: `takeover_wait`, two round
     /// trips, and a margin for a busy machine. Also applies to the next leader after a crash, counted from
     /// the last renewal.
     pub(super) election_limit: Duration,
     /// The time limit from SIGTERM at the leader until the next leader. Shorter than an expiry of the lease,
-    /// which takes `watch` from the last renewal, at most `renew` before the signal.
+    /// which takes `takeover_wait` from the last renewal, at most `renew` before the signal.
     pub(super) hand_over_limit: Duration,
     /// The time limit from a restarted voter's first response until it votes and stores the lease again: two renewals.
     pub(super) rejoin_limit: Duration,
     /// How long a leader runs undisturbed before a step signals it, so that it has renewed its lease.
-    pub(super) calm: Duration,
+    pub(super) warm_up: Duration,
     /// How long a leader is watched to see that nothing changes: longer than any lease that was granted before.
     pub(super) hold: Duration,
 }
@@ -62,39 +62,39 @@ impl Times {
     pub(super) fn derived() -> Self {
         let timing = ElectionTiming::from_ttl(TTL);
         let validity = leader_validity(TTL);
-        let watch = observer_wait(TTL);
+        let takeover_wait = observer_wait(TTL);
         Self {
             validity,
-            watch,
+            takeover_wait,
             renew: timing.core.renew_interval,
-            head_start: timing.stop_grace + timing.fence_margin,
-            election_limit: watch + TTL,
+            stop_margin: timing.stop_grace + timing.fence_margin,
+            election_limit: takeover_wait + TTL,
             hand_over_limit: TTL / 2,
             rejoin_limit: timing.core.renew_interval * 2,
-            calm: TTL / 2,
+            warm_up: TTL / 2,
             hold: TTL * 3 / 2,
         }
     }
 }
 
 /// Formats a limit as `NAME = VALUE`, with no-break spaces.
-pub(super) fn named(name: &str, limit: Duration) -> String {
-    format!("{name}{UNBROKEN}={UNBROKEN}{}", precise(limit))
+pub(super) fn format_named_limit(name: &str, limit: Duration) -> String {
+    format!("{name}{NO_BREAK_SPACE}={NO_BREAK_SPACE}{}", format_precise_duration(limit))
 }
 
 /// Formats a duration with two or three digits and a unit.
-pub(super) fn shown(duration: Duration) -> String {
+pub(super) fn format_duration(duration: Duration) -> String {
     let ms = duration.as_secs_f64() * 1e3;
     match ms {
-        ..10.0 => format!("{ms:.1}{UNBROKEN}ms"),
-        10.0..1000.0 => format!("{ms:.0}{UNBROKEN}ms"),
-        _ => format!("{:.2}{UNBROKEN}s", ms / 1e3),
+        ..10.0 => format!("{ms:.1}{NO_BREAK_SPACE}ms"),
+        10.0..1000.0 => format!("{ms:.0}{NO_BREAK_SPACE}ms"),
+        _ => format!("{:.2}{NO_BREAK_SPACE}s", ms / 1e3),
     }
 }
 
 /// Formats a duration in seconds, to the millisecond.
-pub(super) fn precise(duration: Duration) -> String {
-    format!("{:.3}{UNBROKEN}s", duration.as_secs_f64())
+pub(super) fn format_precise_duration(duration: Duration) -> String {
+    format!("{:.3}{NO_BREAK_SPACE}s", duration.as_secs_f64())
 }
 
 #[cfg(test)]
@@ -104,20 +104,20 @@ mod tests {
     #[test]
     fn a_handover_within_its_limit_cannot_have_been_a_lapse() {
         let times = Times::derived();
-        assert!(times.hand_over_limit < times.watch.saturating_sub(times.renew));
+        assert!(times.hand_over_limit < times.takeover_wait.saturating_sub(times.renew));
     }
 
     #[test]
     fn a_leader_renews_before_it_is_disturbed_and_is_watched_for_longer_than_a_lease() {
         let times = Times::derived();
-        assert!(times.hold > times.watch);
-        assert!(times.calm > times.renew * 2);
+        assert!(times.hold > times.takeover_wait);
+        assert!(times.warm_up > times.renew * 2);
     }
 
     #[test]
     fn people_read_two_or_three_digits() {
-        let texts =
-            [2_345, 45_600, 2_187_000].map(|us| shown(Duration::from_micros(us)).replace(UNBROKEN, " "));
+        let texts = [2_345, 45_600, 2_187_000]
+            .map(|us| format_duration(Duration::from_micros(us)).replace(NO_BREAK_SPACE, " "));
         assert_eq!(texts, ["2.3 ms", "46 ms", "2.19 s"]);
     }
 }

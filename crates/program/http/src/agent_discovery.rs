@@ -35,7 +35,7 @@ impl PortChoice {
 /// Advertises this agent's address until the returned socket is dropped. On failure, only the log has the
 /// address.
 #[must_use]
-pub fn show(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
+pub fn advertise(address: SocketAddr, choice: PortChoice) -> Option<UnixDatagram> {
     let name = Name::from_abstract_name(format!("{}{address}", choice.prefix())).ok()?;
     UnixDatagram::bind_addr(&name).ok()
 }
@@ -51,12 +51,12 @@ pub fn agents(choice: PortChoice) -> io::Result<Vec<SocketAddr>> {
     let table = fs::read(SOCKET_TABLE)?;
     let table = String::from_utf8_lossy(&table);
     let prefix = format!(" @{}", choice.prefix());
-    let shown = table.lines().filter_map(|line| line.split_once(&prefix)?.1.parse().ok());
-    Ok(shown.map(reachable).filter(|&address| is_of_this_host(address)).collect())
+    let advertised = table.lines().filter_map(|line| line.split_once(&prefix)?.1.parse().ok());
+    Ok(advertised.map(reachable).filter(|&address| is_local_address(address)).collect())
 }
 
 /// Whether the address belongs to this host, tested by binding to it.
-fn is_of_this_host(mut address: SocketAddr) -> bool {
+fn is_local_address(mut address: SocketAddr) -> bool {
     address.set_port(0);
     !UdpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
 }

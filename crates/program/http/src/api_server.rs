@@ -10,7 +10,7 @@ use kube::Config;
 use kube::config::KubeConfigOptions;
 
 /// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API server.
-pub const REQUEST_LIMIT: Duration = Duration::from_secs(2);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The variable that names a file with the address and the credentials, for a process outside of a pod.
 const KUBECONFIG: &str = "KUBECONFIG";
 /// The length at which the text of an underlying error is truncated. That text may quote a file, and a message
@@ -45,8 +45,8 @@ pub async fn config() -> Result<Config, ConfigError> {
         Config::incluster().map_err(|error| unreadable(&error))?
     };
     check_proxy(&mut config, |name| std::env::var(name).ok())?;
-    config.connect_timeout = Some(REQUEST_LIMIT);
-    config.write_timeout = Some(REQUEST_LIMIT);
+    config.connect_timeout = Some(REQUEST_TIMEOUT);
+    config.write_timeout = Some(REQUEST_TIMEOUT);
     // Turn off kube's own retries, which would go on for minutes even if they are pointless.
     config.default_retry = false;
     Ok(config)
@@ -75,16 +75,16 @@ fn check_proxy(config: &mut Config, read: impl Fn(&str) -> Option<String>) -> Re
     let Some(proxy) = &config.proxy_url else { return Ok(()) };
     let variable =
         |names: [&str; 2]| names.iter().find_map(|name| read(name).filter(|value| !value.is_empty()));
-    let is_of_environment = variable(["HTTPS_PROXY", "https_proxy"])
+    let is_from_environment = variable(["HTTPS_PROXY", "https_proxy"])
         .is_some_and(|url| url.parse().is_ok_and(|url: hyper::Uri| url == *proxy));
     let host = config.cluster_url.host().unwrap_or_default();
     let port = config.cluster_url.port_u16().unwrap_or(443);
     let no_proxy = variable(["NO_PROXY", "no_proxy"]).unwrap_or_default();
-    if is_of_environment && proxy::is_direct(host, port, &no_proxy) {
+    if is_from_environment && proxy::bypasses_proxy(host, port, &no_proxy) {
         config.proxy_url = None;
         return Ok(());
     }
-    let remedy = if is_of_environment {
+    let remedy = if is_from_environment {
         format!("HTTPS_PROXY is set: add {host} to NO_PROXY")
     } else {
         "the kubeconfig has a proxy-url: remove it".to_owned()

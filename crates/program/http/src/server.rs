@@ -32,23 +32,23 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 /// The default connection limit per listener: half of the file descriptors that a process usually has.
-pub const CONNECTIONS_LIMIT: usize = 512;
+pub const MAX_CONNECTIONS: usize = 512;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a connection may be idle until its next request's headers are complete. A request that races with
 /// the close fails, so the value avoids common polling intervals.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(103);
 /// The maximum number of request headers. Quorate's own requests have three headers; a browser sends about
 /// fifteen.
-const HEADERS_LIMIT: usize = 64;
+const MAX_HEADERS: usize = 64;
 /// The buffer size for the headers of a request, and for a response; hyper needs at least 8 KiB.
-const BUFFER_LIMIT: usize = 16 * 1024;
+const MAX_BUFFER_BYTES: usize = 16 * 1024;
 /// How long open requests may take when the server closes.
-const CLOSING_LIMIT: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The delay before `accept` is retried after an error, such as running out of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-type Answer = Result<axum::response::Response, Infallible>;
-type Answering = Pin<Box<dyn Future<Output = Answer> + Send>>;
+type ResponseResult = Result<axum::response::Response, Infallible>;
+type ResponseFuture = Pin<Box<dyn Future<Output = ResponseResult> + Send>>;
 
 /// The state of one client connection. Handlers get it as a request extension, in an [`Arc`].
 pub struct Connection {
@@ -92,7 +92,7 @@ pub async fn serve(
 ) -> io::Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
     let socket = socket.map(tokio::net::UnixListener::from_std).transpose()?;
-    let [mut of_port, mut of_socket] =
+    let [mut tcp_connections, mut unix_connections] =
         [(); 2].map(|()| Connections::new(limit, router.clone(), closing.clone()));
     let from_port = || async {
         let (stream, peer) = accept_tcp(&listener).await?;
@@ -104,12 +104,12 @@ pub async fn serve(
     };
     tokio::select! {
         () = closing.cancelled() => {}
-        () = of_port.accept(from_port) => {}
-        () = of_socket.accept(from_socket) => {}
+        () = tcp_connections.accept(from_port) => {}
+        () = unix_connections.accept(from_socket) => {}
     }
     // Requests that are still open are cut off with their tasks.
-    let closed = async { tokio::join!(of_port.all_closed(), of_socket.all_closed()) };
-    let _ = tokio::time::timeout(CLOSING_LIMIT, closed).await;
+    let closed = async { tokio::join!(tcp_connections.all_closed(), unix_connections.all_closed()) };
+    let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, closed).await;
     Ok(())
 }
 
@@ -129,10 +129,10 @@ where
     H: Future<Output = io::Result<S>> + Send + 'static,
 {
     let listener = tokio::net::TcpListener::from_std(listener)?;
-    let mut connections = Connections::new(CONNECTIONS_LIMIT, router, closing.clone());
+    let mut connections = Connections::new(MAX_CONNECTIONS, router, closing.clone());
     let next = || async { accept_tcp(&listener).await.map(|(stream, peer)| (handshake(stream), peer)) };
     closing.run_until_cancelled(connections.accept(next)).await;
-    let _ = tokio::time::timeout(CLOSING_LIMIT, connections.all_closed()).await;
+    let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, connections.all_closed()).await;
     Ok(())
 }
 
@@ -175,7 +175,7 @@ impl Connections {
                 Ok((handshake, peer)) => self.open(handshake, peer),
                 Err(error) => {
                     tracing::debug!(%error, "a connection was not accepted");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                    tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }
@@ -197,7 +197,7 @@ impl Connections {
         let connection = Connection { is_busy: AtomicBool::new(false), end: CancellationToken::new(), peer };
         let connection = Arc::new(connection);
         self.oldest_first.push_back(Arc::clone(&connection));
-        self.tasks.spawn(converse(handshake, self.router.clone(), connection, self.closing.clone()));
+        self.tasks.spawn(serve_connection(handshake, self.router.clone(), connection, self.closing.clone()));
     }
 
     async fn all_closed(&mut self) {
@@ -205,7 +205,7 @@ impl Connections {
     }
 }
 
-async fn converse<S: Stream>(
+async fn serve_connection<S: Stream>(
     handshake: impl Handshake<S>,
     router: Router,
     connection: Arc<Connection>,
@@ -213,8 +213,8 @@ async fn converse<S: Stream>(
 ) {
     let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake);
     let Some(Ok(Ok(stream))) = connection.end.run_until_cancelled(handshake).await else { return };
-    let answers = TowerToHyperService::new(router);
-    let mine = Arc::clone(&connection);
+    let router_service = TowerToHyperService::new(router);
+    let state = Arc::clone(&connection);
     let service = service_fn(move |mut request: Request<Incoming>| {
         connection.is_busy.store(true, Ordering::Relaxed);
         request.extensions_mut().insert(Arc::clone(&connection));
@@ -224,32 +224,33 @@ async fn converse<S: Stream>(
         }
         // hyper drops the future when the client hangs up, even before its first poll. A `DELETE` must end
         // its lease anyway.
-        let outlasts_client = request.method() == Method::DELETE;
-        let answering = answers.call(request);
-        let answering: Answering = if outlasts_client { detached(answering) } else { Box::pin(answering) };
+        let survives_disconnect = request.method() == Method::DELETE;
+        let response_future = router_service.call(request);
+        let response_future: ResponseFuture =
+            if survives_disconnect { detached(response_future) } else { Box::pin(response_future) };
         let connection = Arc::clone(&connection);
         async move {
-            let response = answering.await?;
+            let response = response_future.await?;
             connection.is_busy.store(is_stream(&response), Ordering::Relaxed);
             Ok::<_, Infallible>(response)
         }
     });
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
-    server.max_headers(HEADERS_LIMIT).max_buf_size(BUFFER_LIMIT);
-    let mut conversation = pin!(server.serve_connection(TokioIo::new(stream), service));
+    server.max_headers(MAX_HEADERS).max_buf_size(MAX_BUFFER_BYTES);
+    let mut serving = pin!(server.serve_connection(TokioIo::new(stream), service));
     tokio::select! {
         // It does not matter how the client ended the connection.
-        _ = conversation.as_mut() => return,
-        () = mine.end.cancelled() => return,
-        () = closing.cancelled() => conversation.as_mut().graceful_shutdown(),
+        _ = serving.as_mut() => return,
+        () = state.end.cancelled() => return,
+        () = closing.cancelled() => serving.as_mut().graceful_shutdown(),
     }
-    let _ = conversation.await;
+    let _ = serving.await;
 }
 
 /// Runs a request to its end, also if the returned future is dropped.
-fn detached(answering: impl Future<Output = Answer> + Send + 'static) -> Answering {
-    let task = tokio::spawn(answering);
+fn detached(response_future: impl Future<Output = ResponseResult> + Send + 'static) -> ResponseFuture {
+    let task = tokio::spawn(response_future);
     Box::pin(async { task.await.unwrap_or_else(|_| Ok(StatusCode::INTERNAL_SERVER_ERROR.into_response())) })
 }
 

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 
 use crate::fields::{self, items};
 use crate::handlers::Options;
-use crate::record::{Record, WITH_KEY_PREFIX};
+use crate::record::{InjectionRecord, KEY_PREFIX_SEPARATOR};
 use crate::workload::Workload;
 use crate::{Mode, Report, Settings, Traffic, Voters, health, rollout};
-use parts::Parts;
-pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_VARIABLE, STATE_DIRECTORY, STATE_VOLUME};
+use parts::PodParts;
+pub(crate) use parts::{CONFIGURATION_VOLUME, SHARED_ELECTION_VARIABLE, STATE_DIRECTORY, STATE_VOLUME};
 
 /// The name of the candidate's port, which monitors scrape, and of the container that is added.
 pub(crate) const NAME: &str = "quorate";
@@ -28,7 +28,7 @@ pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
 
 const DEFAULT_PORT: u16 = 9797;
 /// The pod annotation that names the default container for `kubectl logs` and `kubectl exec`.
-const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
+const DEFAULT_CONTAINER_ANNOTATION: &str = "kubectl.kubernetes.io/default-container";
 
 /// The image that [`add`] would look up in [`Settings::images`] for a pod of this template.
 pub(crate) fn needed_image(template: &Value, settings: &Settings) -> Option<String> {
@@ -42,7 +42,7 @@ pub(crate) fn add(
     object: &mut Value,
     settings: &Settings,
     report: &mut Report,
-) -> Result<Record, String> {
+) -> Result<InjectionRecord, String> {
     let before = object.clone();
     let pod = &workload.template(&before)["spec"];
     if workload.name.is_empty() {
@@ -52,22 +52,26 @@ pub(crate) fn add(
         return Err("its pods are for Windows, and Quorate runs on Linux: leave it out with --only".into());
     }
     let work = choose_container(workload.template(&before), settings)?;
-    let parts = Parts::new(workload, settings, &before, work, choose_port(pod, settings.port)?);
+    let parts = PodParts::new(workload, settings, &before, work, choose_port(pod, settings.port)?);
     let volumes = parts.volumes();
-    let mut record = Record { voters: voters(settings), volumes: names(&volumes), ..Record::default() };
+    let mut record = InjectionRecord {
+        voters: describe_voters(settings),
+        volumes: names(&volumes),
+        ..InjectionRecord::default()
+    };
     match settings.mode {
         Mode::Agent => agent::add(&parts, object, &mut record, report)?,
         Mode::Exec | Mode::Sidecar => add_candidate(&parts, object, &mut record, report)?,
     }
     refuse_taken_names(pod, &record.volumes)?;
-    let spec = workload.in_template(object, &["spec"])?;
+    let spec = workload.template_mapping_mut(object, &["spec"])?;
     fields::append(spec, "volumes", volumes)?;
     pod::add_pull_secrets(spec, settings, &mut record, report)?;
     if settings.is_supervised() {
         pod::allow_eviction(workload, object, &mut record)?;
     }
     if let Voters::Release { name, .. } = &settings.voters {
-        let labels = workload.in_template(object, &["metadata", "labels"])?;
+        let labels = workload.template_mapping_mut(object, &["metadata", "labels"])?;
         labels.insert(RELEASE_LABEL.into(), name.as_str().into());
         report.change(format!(
             "the label {RELEASE_LABEL}={name} admits the pods to the voters and the monitors"
@@ -83,19 +87,24 @@ pub(crate) fn add(
     }
     rollout::warn_of_canaries(workload, settings, report);
     if settings.traffic == Traffic::Leader {
-        leader_label::note(&parts, &workload.template(&before)["metadata"]["labels"], &mut record, report)?;
+        leader_label::record_key(
+            &parts,
+            &workload.template(&before)["metadata"]["labels"],
+            &mut record,
+            report,
+        )?;
     }
     Ok(record)
 }
 
 /// Adds a candidate for the workload's election, as a wrapper of the command or as a sidecar.
 fn add_candidate(
-    parts: &Parts,
+    parts: &PodParts,
     object: &mut Value,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
-    let Parts { workload, work, .. } = parts;
+    let PodParts { workload, work, .. } = parts;
     record.container = fields::name(work).into();
     record.election.clone_from(&parts.election);
     let election =
@@ -111,17 +120,17 @@ fn add_candidate(
     } else {
         (vec![parts.address()], sidecar(parts, report))
     };
-    let env = without_own(env, work)?;
+    let env = without_existing_env(env, work)?;
     record.env = names(&env);
     fields::append(container, "env", env)?;
     // The new init container goes last: a sidecar must not lead while other init containers still delay the
     // work.
-    fields::append(workload.in_template(object, &["spec"])?, "initContainers", vec![added])
+    fields::append(workload.template_mapping_mut(object, &["spec"])?, "initContainers", vec![added])
 }
 
 /// Warns if the election's name lacks the namespace, because a copy of the manifest in another namespace
 /// would compete for the lease. `charts/quorate/templates/injector/hints.yaml` has the same rule.
-fn warn_of_sharing(parts: &Parts, record: &Record, report: &mut Report) {
+fn warn_of_sharing(parts: &PodParts, record: &InjectionRecord, report: &mut Report) {
     let name = &record.election;
     let namespace = parts.workload.namespace.as_deref();
     let has_namespace = [name, &record.voters].iter().any(|text| text.contains("$(POD_NAMESPACE)"))
@@ -154,20 +163,20 @@ fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
     }
 }
 
-/// Describes the voters and any key prefix, for the report and for [`Record::voters`].
-fn voters(settings: &Settings) -> String {
+/// Describes the voters and any key prefix, for the report and for [`InjectionRecord::describe_voters`].
+fn describe_voters(settings: &Settings) -> String {
     let voters = match &settings.voters {
         Voters::Release { name, .. } => format!("the voters of the release {name}"),
         Voters::Own(voters) => format!("the voters {}", voters.join(",")),
     };
     let mut words = settings.options.iter().flat_map(|word| word.splitn(2, '='));
     let prefix = words.find(|word| *word == "--key-prefix").and(words.next());
-    voters + &prefix.map(|prefix| format!("{WITH_KEY_PREFIX}{prefix}")).unwrap_or_default()
+    voters + &prefix.map(|prefix| format!("{KEY_PREFIX_SEPARATOR}{prefix}")).unwrap_or_default()
 }
 
 /// Warns if a variable of the container differs from a flag in `--options`. The candidate follows the flag,
 /// but `quorate status` follows the variable.
-fn warn_of_shadowed_options(parts: &Parts, report: &mut Report) {
+fn warn_of_shadowed_options(parts: &PodParts, report: &mut Report) {
     for (name, value) in parts.option_variables() {
         if items(&parts.work["env"]).iter().any(|own| fields::name(own) == name && own["value"] != *value) {
             report.warn(format!(
@@ -178,7 +187,7 @@ fn warn_of_shadowed_options(parts: &Parts, report: &mut Report) {
     }
 }
 
-fn sidecar(parts: &Parts, report: &mut Report) -> Value {
+fn sidecar(parts: &PodParts, report: &mut Report) -> Value {
     report.change(format!(
         "the sidecar {NAME} campaigns for container {}, on port {}",
         fields::name(parts.work),
@@ -189,7 +198,7 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
     let host =
         if parts.settings.is_at_least_0_2() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
     let mut derived = health::options(parts.work, parts.settings, &host, report);
-    if crate::handlers::is_any_given(&derived, parts.settings) {
+    if crate::handlers::has_probe_or_hook(&derived, parts.settings) {
         derived.push(("--probe-host", parts.pod_ip()));
     }
     report.warn(
@@ -207,9 +216,9 @@ fn options(derived: Options, settings: &Settings) -> Vec<Value> {
 
 fn choose_container<'a>(template: &'a Value, settings: &Settings) -> Result<&'a Value, String> {
     let all = items(&template["spec"]["containers"]);
-    let default = all
-        .iter()
-        .find(|container| container["name"] == template["metadata"]["annotations"][DEFAULT_CONTAINER]);
+    let default = all.iter().find(|container| {
+        container["name"] == template["metadata"]["annotations"][DEFAULT_CONTAINER_ANNOTATION]
+    });
     let is_named =
         |container: &&Value| settings.containers.iter().any(|name| name == fields::name(container));
     let named: Vec<&Value> = all.iter().filter(is_named).collect();
@@ -236,15 +245,15 @@ fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
 /// Chooses the candidate's port, which no container may declare and no probe may use.
 pub(crate) fn choose_port(pod: &Value, given: Option<u16>) -> Result<u16, String> {
     let is_free = |port: &u16| {
-        let is_it = |used: &Value| *used == json!(port);
+        let is_same_port = |used: &Value| *used == json!(port);
         !containers(pod).any(|container| {
             let handlers = health::PROBES.iter().filter_map(|key| container[key].as_object());
-            items(&container["ports"]).iter().any(|declared| is_it(&declared["containerPort"]))
-                || handlers.flat_map(|probe| probe.values()).any(|handler| is_it(&handler["port"]))
+            items(&container["ports"]).iter().any(|declared| is_same_port(&declared["containerPort"]))
+                || handlers.flat_map(|probe| probe.values()).any(|handler| is_same_port(&handler["port"]))
         })
     };
-    let mut wanted = given.map_or(DEFAULT_PORT..=u16::MAX, |port| port..=port);
-    wanted
+    let mut possible_ports = given.map_or(DEFAULT_PORT..=u16::MAX, |port| port..=port);
+    possible_ports
         .find(is_free)
         .ok_or_else(|| "its pods use the candidate's port already: give another --port".into())
 }
@@ -266,14 +275,14 @@ fn refuse_taken_names(pod: &Value, volumes: &[String]) -> Result<(), String> {
 
 /// Removes from `env` the variables that the work's container already sets. Fails if such a variable would
 /// override a setting on which the rest of the manifest depends.
-fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> {
+fn without_existing_env(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> {
     for own in items(&work["env"]).iter().map(fields::name) {
         let flag = match own {
             "QUORATE_ELECTION" => Some("--election"),
             "QUORATE_VOTERS" => Some("--voter"),
             "QUORATE_TRUST_SERVERS" => Some("--trust-servers"),
             "QUORATE_READINESS" => Some("--readiness"),
-            leader_label::SWITCH_VARIABLE => Some("--traffic"),
+            leader_label::ENABLE_VARIABLE => Some("--traffic"),
             "QUORATE_HTTP_LISTEN" | "QUORATE_ADDRESS" => Some("--port"),
             _ => None,
         };

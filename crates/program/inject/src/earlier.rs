@@ -9,44 +9,44 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::candidate::{self, NAME, RELEASE_LABEL, SHARED_VARIABLE};
+use crate::candidate::{self, NAME, RELEASE_LABEL, SHARED_ELECTION_VARIABLE};
 use crate::fields::{self, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping, health};
 
 /// The pod of a workload, with its candidate.
-struct Injected<'a> {
+struct InjectedTemplate<'a> {
     workload: &'a Workload,
     template: &'a Value,
-    record: &'a Record,
+    record: &'a InjectionRecord,
 }
 
 /// Recovers the settings of the workload's injection. Returns `None` if there is no injection, or if later
 /// edits have made it unrecognisable.
 pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> {
-    let record = Record::of(workload, object).ok()??;
+    let record = InjectionRecord::of(workload, object).ok()??;
     let mut original = object.clone();
-    Record::undo(workload, &mut original).ok()?;
-    let injected = Injected { workload, template: workload.template(object), record: &record };
-    let mut settings = injected.plain_settings()?;
+    InjectionRecord::undo(workload, &mut original).ok()?;
+    let injected = InjectedTemplate { workload, template: workload.template(object), record: &record };
+    let mut settings = injected.base_settings()?;
     let free_port = candidate::choose_port(&workload.template(&original)["spec"], None).ok();
     settings.port = settings.port.filter(|port| Some(*port) != free_port);
 
     // File the recorded image configuration under the container's current image name, which may have changed since
     // the injection.
-    if let Some(noted) = &record.image {
+    if let Some(recorded) = &record.image {
         let image = candidate::needed_image(workload.template(&original), &settings);
-        settings.images.extend(image.map(|name| (name, Ok(noted.config.clone()))));
+        settings.images.extend(image.map(|name| (name, Ok(recorded.config.clone()))));
     }
     let words = injected.options();
-    settings.wrapping = wrapping(workload, &original, &settings, &words);
+    settings.wrapping = detect_wrapping(workload, &original, &settings, &words);
     let mut derived = derived_options(workload, &original, &settings)?;
     if settings.mode == Mode::Sidecar {
         // Do not mistake `--probe-host` for a user's option: the injection adds it if the user gives `--health-probe`.
         derived.push("--probe-host=$(POD_IP)".into());
     }
-    let later_words = words[surely_derived(&words)..].iter();
+    let later_words = words[derived_prefix_len(&words)..].iter();
     // `--workload` with the recorded name is not a user's option either: the workload may have been renamed since
     // the injection.
     let former_name = format!("--workload={}", record.election);
@@ -65,13 +65,13 @@ pub(crate) fn settings(workload: &Workload, object: &Value) -> Option<Settings> 
     }
     // Detect the manifest's Quorate version again: under `exec`, a probe becomes a health check only with the
     // user's options, which are known now.
-    settings.wrapping = wrapping(workload, &original, &settings, &words);
+    settings.wrapping = detect_wrapping(workload, &original, &settings, &words);
     Some(settings)
 }
 
 /// Detects the Quorate version that the manifest was written for. Version 0.2.0 lacks `--health-probe`, so its
 /// manifests have another health check in that place.
-fn wrapping(workload: &Workload, original: &Value, settings: &Settings, words: &[String]) -> Wrapping {
+fn detect_wrapping(workload: &Workload, original: &Value, settings: &Settings, words: &[String]) -> Wrapping {
     let first_word = |wrapping| {
         derived_options(workload, original, &Settings { wrapping, ..settings.clone() })?.into_iter().next()
     };
@@ -85,26 +85,26 @@ fn wrapping(workload: &Workload, original: &Value, settings: &Settings, words: &
 /// The options that the candidate gets if the user gives none.
 fn derived_options(workload: &Workload, original: &Value, settings: &Settings) -> Option<Vec<String>> {
     let mut object = original.clone();
-    let record = candidate::add(workload, &mut object, settings, &mut Report::about(workload)).ok()?;
-    Some(Injected { workload, template: workload.template(&object), record: &record }.options())
+    let record = candidate::add(workload, &mut object, settings, &mut Report::new(workload)).ok()?;
+    Some(InjectedTemplate { workload, template: workload.template(&object), record: &record }.options())
 }
 
 /// How many of the candidate's first arguments certainly came from the injection and not from the user, even if the
 /// workload has changed since. These include all arguments for probes and hooks, because the API server alone may
 /// change those fields.
-fn surely_derived(words: &[String]) -> usize {
-    const AFTER_THE_CHECK: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
+fn derived_prefix_len(words: &[String]) -> usize {
+    const HEALTH_TIMING_FLAGS: [&str; 3] = ["--health-interval=", "--health-timeout=", "--health-failures="];
     let state_directory = format!("--state-dir={}", candidate::STATE_DIRECTORY);
-    let begins_with_check = words.len() > AFTER_THE_CHECK.len()
-        && words[1..].iter().zip(AFTER_THE_CHECK).all(|(word, flag)| word.starts_with(flag));
+    let begins_with_check = words.len() > HEALTH_TIMING_FLAGS.len()
+        && words[1..].iter().zip(HEALTH_TIMING_FLAGS).all(|(word, flag)| word.starts_with(flag));
     match words.iter().position(|word| *word == state_directory) {
         Some(index) => index + 1,
-        None if begins_with_check => 1 + AFTER_THE_CHECK.len(),
+        None if begins_with_check => 1 + HEALTH_TIMING_FLAGS.len(),
         None => 0,
     }
 }
 
-impl Injected<'_> {
+impl InjectedTemplate<'_> {
     fn container(&self, list: &str, name: &str) -> &Value {
         let found =
             items(&self.template["spec"][list]).iter().find(|container| fields::name(container) == name);
@@ -112,14 +112,14 @@ impl Injected<'_> {
     }
 
     /// The injected container: the sidecar, or the init container that copies the `quorate` binary.
-    fn added(&self) -> &Value {
+    fn added_container(&self) -> &Value {
         self.container("initContainers", NAME)
     }
 
     fn mode(&self) -> Mode {
         if self.record.is_agent() {
             Mode::Agent
-        } else if self.added()["restartPolicy"] == "Always" {
+        } else if self.added_container()["restartPolicy"] == "Always" {
             Mode::Sidecar
         } else {
             Mode::Exec
@@ -131,7 +131,7 @@ impl Injected<'_> {
         if self.mode() == Mode::Exec {
             self.container("containers", &self.record.container)
         } else {
-            self.added()
+            self.added_container()
         }
     }
 
@@ -160,23 +160,23 @@ impl Injected<'_> {
     }
 
     /// Recovers the settings that do not depend on the candidate's command-line options.
-    fn plain_settings(&self) -> Option<Settings> {
+    fn base_settings(&self) -> Option<Settings> {
         let Self { record, .. } = self;
         let mode = self.mode();
-        let image = self.added()["image"].as_str()?;
+        let image = self.added_container()["image"].as_str()?;
         let is_version_0_1 =
             mode == Mode::Exec && !record.volumes.iter().any(|name| name == candidate::STATE_VOLUME);
         let is_command_given = record.former_container.contains_key("command") && record.image.is_none();
         let command = self.words("command").skip_while(|word| word != "--").skip(1);
-        let is_own_election = record.is_agent() || record.election == self.workload.own_election();
+        let is_default_election = record.is_agent() || record.election == self.workload.default_election();
         Some(Settings {
             voters: self.voters()?,
             secrets: self.secrets(),
             trust_servers: self.variable("QUORATE_TRUST_SERVERS").map(Into::into),
             image: image.to_owned(),
-            pull_policy: self.added()["imagePullPolicy"]
+            pull_policy: self.added_container()["imagePullPolicy"]
                 .as_str()
-                .filter(|policy| *policy != default_policy(image))
+                .filter(|policy| *policy != default_pull_policy(image))
                 .map(Into::into),
             pull_secrets: record.pull_secrets.clone(),
             wrapping: if is_version_0_1 { Wrapping::Version01 } else { Wrapping::Current },
@@ -187,8 +187,8 @@ impl Injected<'_> {
                 Readiness::Candidate
             },
             traffic: if record.leader_label.is_some() { Traffic::Leader } else { Traffic::All },
-            election: (!is_own_election).then(|| record.election.clone()),
-            is_election_shared: self.variable(SHARED_VARIABLE).is_some(),
+            election: (!is_default_election).then(|| record.election.clone()),
+            is_election_shared: self.variable(SHARED_ELECTION_VARIABLE).is_some(),
             replicas: None,
             containers: self.containers(),
             command: if is_command_given { command.collect() } else { Vec::new() },
@@ -240,7 +240,7 @@ impl Injected<'_> {
 }
 
 /// The `imagePullPolicy` that the API server fills in for this image.
-fn default_policy(image: &str) -> &'static str {
+fn default_pull_policy(image: &str) -> &'static str {
     let (name, digest) = image.split_once('@').unwrap_or((image, ""));
     let tag = name.rsplit('/').next().and_then(|last| last.split_once(':')).map(|(_, tag)| tag);
     if tag == Some("latest") || tag.is_none() && digest.is_empty() { "Always" } else { "IfNotPresent" }

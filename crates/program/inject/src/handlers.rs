@@ -8,9 +8,9 @@ pub(crate) mod known;
 use serde_json::Value;
 
 use crate::fields::{self, Object, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::{Report, Settings, Wrapping, health, other_containers};
-use known::Known;
+use known::SupportedHandler;
 
 /// Flags with their values.
 pub(crate) type Options = Vec<(&'static str, String)>;
@@ -37,7 +37,7 @@ pub(crate) fn hooks(
     work: &Value,
     settings: &Settings,
     container: &mut Object,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<Options, String> {
     let lifecycle = &work["lifecycle"];
@@ -70,7 +70,7 @@ pub(crate) fn hooks(
 
 /// Whether the hook has an action, or a value in its action, that the candidate does not know.
 fn is_unknown_hook(hook: &Value) -> bool {
-    Known::of(hook, false)
+    SupportedHandler::of(hook, false)
         .ok()
         .is_none_or(|known| action(&known.handler).is_none() && !known.warnings.is_empty())
 }
@@ -80,7 +80,7 @@ fn action(handler: &Value) -> Option<&'static str> {
 }
 
 /// Whether the candidate gets a probe or a hook, from the container or from the user's options.
-pub(crate) fn is_any_given(derived: &Options, settings: &Settings) -> bool {
+pub(crate) fn has_probe_or_hook(derived: &Options, settings: &Settings) -> bool {
     let is_derived = |flag: &str| derived.iter().any(|(derived, _)| *derived == flag);
     let mut flags = PROBES
         .iter()
@@ -111,7 +111,7 @@ fn convert(
     let mut keys = Vec::new();
     let mut options = Vec::new();
     for &(key, flag) in handlers.iter().filter(|(key, _)| parent[key].is_object()) {
-        match argument(key, &parent[key], work, settings) {
+        match handler_json(key, &parent[key], work, settings) {
             _ if settings.has_option(flag) => report.change(format!("{flag} replaces its {key}")),
             Ok((json, warnings)) => {
                 (settings.validate_handler)(flag, &json).map_err(|why| {
@@ -133,7 +133,7 @@ fn convert(
 /// Warns if the command of a probe or hook behaves differently once the container runs a candidate.
 fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Report) {
     let line = command.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
-    if line.split([';', '|', '&', '(', ')', '`', '\n']).any(finds_candidate) {
+    if line.split([';', '|', '&', '(', ')', '`', '\n']).any(may_match_candidate_process) {
         report.warn(format!(
             "the {key} may mistake the candidate for the work: the candidate is process 1, and has the work's command \
              among its arguments. Find the work by `pgrep -x`, `pkill -x` or a pid file"
@@ -152,7 +152,7 @@ fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Repo
 
 /// Whether a shell command could mistake the candidate for the work, by searching full command lines or by
 /// signalling process 1.
-fn finds_candidate(command: &str) -> bool {
+fn may_match_candidate_process(command: &str) -> bool {
     let words = || command.split_whitespace();
     let runs = |program: &str| words().any(|word| word.rsplit('/').next() == Some(program));
     let is_full = words().any(|word| word.starts_with('-') && word.contains('f'));
@@ -161,18 +161,18 @@ fn finds_candidate(command: &str) -> bool {
         || runs("kill") && words().any(|word| word == "1")
 }
 
-/// The handler as JSON, with port numbers, and its [`Known::warnings`]. The error says why the candidate cannot run it.
-pub(crate) fn argument(
+/// The handler as JSON, with port numbers, and its [`SupportedHandler::warnings`]. The error says why the candidate cannot run it.
+pub(crate) fn handler_json(
     key: &str,
     handler: &Value,
     work: &Value,
     settings: &Settings,
 ) -> Result<(String, Vec<String>), String> {
-    let mut known = Known::of(handler, key.ends_with("Probe"))?;
+    let mut known = SupportedHandler::of(handler, key.ends_with("Probe"))?;
     if settings.wrapping < Wrapping::Version03 {
-        known.fit_version_0_2();
+        known.downgrade_for_0_2();
     }
-    let Known { mut handler, warnings } = known;
+    let SupportedHandler { mut handler, warnings } = known;
     let action = action(&handler).ok_or("has no action that this version of Quorate knows")?;
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
         *port = port_number(port, work)?.into();

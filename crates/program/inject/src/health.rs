@@ -8,7 +8,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use crate::fields::items;
-use crate::handlers::known::Known;
+use crate::handlers::known::SupportedHandler;
 use crate::handlers::{self, Options};
 use crate::{Mode, Report, Settings, Wrapping};
 
@@ -18,13 +18,13 @@ pub(crate) const PROBE_FLAG: &str = "--health-probe";
 
 /// The start period for work that has only a readiness probe, for which Kubernetes has no limit. Equals a
 /// Deployment's default progress deadline.
-const START_WITHOUT_LIMIT_SECONDS: u64 = 600;
+const DEFAULT_START_PERIOD_SECONDS: u64 = 600;
 
 const UNKNOWN_VALUE: &str = "has an unknown scheme, protocol or mode";
 
 /// The characters to percent-encode in a probe's path. Braces would be mistaken for the placeholder
 /// `{election}`.
-const NOT_IN_URL: &AsciiSet =
+const PATH_ENCODE_SET: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'<').add(b'>').add(b'`').add(b'{').add(b'}');
 
 /// Derives the `--health-*` options from the work's probes. `host` is the default for a probe without a host.
@@ -33,14 +33,15 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
         return Vec::new();
     }
     let probes = PROBES[..2].iter().filter(|key| work[key].is_object());
-    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, host, settings))).collect();
+    let checks: Vec<_> =
+        probes.map(|key| (key, equivalent_check(&work[key], work, host, settings))).collect();
     let obstacles: Vec<_> = checks
         .iter()
         .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
         .collect();
     let exact = checks.iter().find_map(|(key, check)| Some((*key, check.clone().ok()?)));
     // The fallback is a TCP check of the probe's port, which at least notices work that has crashed.
-    let weaker = || {
+    let tcp_fallback = || {
         let (key, address) =
             checks.iter().find_map(|(key, _)| Some((*key, address(&work[key], work, host).ok()?)))?;
         Some((key, ("--health-tcp", address)))
@@ -50,7 +51,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
     } else {
         "--health-http URL"
     };
-    if let Some((key, check)) = exact.clone().or_else(weaker) {
+    if let Some((key, check)) = exact.clone().or_else(tcp_fallback) {
         let probe = &work[key];
         warn_of_unknown_fields(key, probe, report);
         report.change(match &check {
@@ -75,9 +76,9 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
         }
         let mut options = vec![
             check,
-            ("--health-interval", format!("{}s", period(probe))),
+            ("--health-interval", format!("{}s", period_seconds(probe))),
             ("--health-timeout", format!("{}s", number(probe, "timeoutSeconds", 1))),
-            ("--health-failures", failures(probe).to_string()),
+            ("--health-failures", failure_threshold(probe).to_string()),
         ];
         if settings.mode == Mode::Exec {
             options.push(("--health-start-period", format!("{}s", start_period(work, key))));
@@ -96,7 +97,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mu
 }
 
 fn warn_of_unknown_fields(key: &str, probe: &Value, report: &mut Report) {
-    for warning in Known::of(probe, true).into_iter().flat_map(|known| known.warnings) {
+    for warning in SupportedHandler::of(probe, true).into_iter().flat_map(|known| known.warnings) {
         report.warn(format!("as a health check, the {key} {warning}"));
     }
 }
@@ -119,7 +120,7 @@ fn warn_of_readiness(work: &Value, checked: &str, report: &mut Report) {
 
 /// The flag and value of a health check that is equivalent to the probe. The error says why no such check
 /// exists.
-fn check(
+fn equivalent_check(
     probe: &Value,
     work: &Value,
     host: &str,
@@ -131,7 +132,7 @@ fn check(
         if settings.wrapping < Wrapping::Version03 {
             return Err(obstacle);
         }
-        let json = request(probe, work)?;
+        let json = request_json(probe, work)?;
         (settings.validate_handler)(PROBE_FLAG, &json).or(Err("has an invalid request"))?;
         Ok((PROBE_FLAG, json))
     };
@@ -144,15 +145,15 @@ fn check(
     } else if settings.mode == Mode::Sidecar {
         Err("runs a command, which a sidecar cannot do")
     } else {
-        Ok(("--health-cmd", command.iter().map(quoted).collect::<Vec<_>>().join(" ")))
+        Ok(("--health-cmd", command.iter().map(shell_quote).collect::<Vec<_>>().join(" ")))
     }
 }
 
 /// The `httpGet` or `grpc` of a probe as JSON. Defaults are omitted, so the result is the same after the API
 /// server has filled them in.
-fn request(probe: &Value, work: &Value) -> Result<String, &'static str> {
+fn request_json(probe: &Value, work: &Value) -> Result<String, &'static str> {
     const DEFAULTS: [(&str, &str); 4] = [("path", "/"), ("path", ""), ("scheme", "HTTP"), ("service", "")];
-    let known = Known::of(probe, true).or(Err(UNKNOWN_VALUE))?.handler;
+    let known = SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE))?.handler;
     let action = if known["httpGet"].is_object() { "httpGet" } else { "grpc" };
     let mut fields = known[action].as_object().cloned().unwrap_or_default();
     fields.retain(|name, value| !value.as_str().is_some_and(|text| DEFAULTS.contains(&(name, text))));
@@ -164,7 +165,7 @@ fn request(probe: &Value, work: &Value) -> Result<String, &'static str> {
 fn address(probe: &Value, work: &Value, default_host: &str) -> Result<String, &'static str> {
     let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
     let handler = handler.ok_or("checks nothing")?;
-    Known::of(probe, true).or(Err(UNKNOWN_VALUE))?;
+    SupportedHandler::of(probe, true).or(Err(UNKNOWN_VALUE))?;
     let port = handlers::port_number(&handler["port"], work)?;
     Ok(match handler["host"].as_str().unwrap_or_default() {
         "" => format!("{default_host}:{port}"),
@@ -185,14 +186,14 @@ fn url(probe: &Value, work: &Value, host: &str) -> Result<String, &'static str> 
         return Err("sends headers");
     }
     let path = http["path"].as_str().unwrap_or_default();
-    let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), NOT_IN_URL).to_string();
+    let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), PATH_ENCODE_SET).to_string();
     // Escape `$`: the path moves from a probe, where Kubernetes does not expand $(NAME), into a command, where it does.
     Ok(format!("http://{}/{}", address(probe, work, host)?, path.replace('$', "$$")))
 }
 
 /// Quotes one argument for `sh`. A `$(NAME)` stays intact, so that Kubernetes expands it as in the original
 /// probe.
-fn quoted(word: &Value) -> String {
+fn shell_quote(word: &Value) -> String {
     let word = word.as_str().map_or_else(|| word.to_string(), str::to_owned);
     if !word.is_empty() && word.chars().all(|one| one.is_ascii_alphanumeric() || "-_./:".contains(one)) {
         word
@@ -206,18 +207,18 @@ fn start_period(work: &Value, key: &str) -> u64 {
     let startup = &work["startupProbe"];
     let delay = |probe| number(probe, "initialDelaySeconds", 0);
     let of_startup = match (startup.is_object(), key) {
-        (true, _) => delay(startup) + period(startup) * failures(startup),
-        (false, "readinessProbe") => START_WITHOUT_LIMIT_SECONDS,
+        (true, _) => delay(startup) + period_seconds(startup) * failure_threshold(startup),
+        (false, "readinessProbe") => DEFAULT_START_PERIOD_SECONDS,
         (false, _) => 0,
     };
     of_startup + delay(&work[key])
 }
 
-fn period(probe: &Value) -> u64 {
+fn period_seconds(probe: &Value) -> u64 {
     number(probe, "periodSeconds", 10)
 }
 
-fn failures(probe: &Value) -> u64 {
+fn failure_threshold(probe: &Value) -> u64 {
     number(probe, "failureThreshold", 3)
 }
 

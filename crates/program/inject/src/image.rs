@@ -29,7 +29,7 @@ pub struct ImageConfig {
 
 /// The image from which an injection has read the work's command.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(crate) struct ReadImage {
+pub(crate) struct RecordedImage {
     /// The image's name, as written in the container.
     pub(crate) name: String,
     #[serde(flatten)]
@@ -51,7 +51,7 @@ impl ImageConfig {
     /// injection, and with or without the image's own `quorate exec --`.
     pub(crate) fn has_command(&self, words: &[Value]) -> bool {
         let commands = [self.command(true), self.command(false)];
-        commands.iter().any(|command| command == words || own_wrapper::removed(command) == words)
+        commands.iter().any(|command| command == words || own_wrapper::without_exec_wrapper(command) == words)
     }
 }
 

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::image::ReadImage;
+use crate::image::RecordedImage;
 use crate::neighbours::Neighbours;
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::standbys::{Standbys, Tool};
 use crate::workload::Workload;
 use crate::{
@@ -52,16 +52,19 @@ impl<'a> Injection<'a> {
         report: &mut Report,
     ) -> Result<(), String> {
         let before = object.clone();
-        let former = Record::undo(workload, object)?;
+        let former = InjectionRecord::undo(workload, object)?;
         let earlier = earlier::settings(workload, &before);
         let settings = self.source.settings(earlier.as_ref())?;
         if former.is_some() && earlier.is_none() {
             report.warn("the settings of the last injection cannot be read, because its pods were changed: give all of them");
         }
         let needed = candidate::needed_image(workload.template(object), &settings);
-        let noted = former.as_ref().and_then(|former| former.image.as_ref());
-        let known =
-            with_noted_image(&settings, noted.filter(|noted| Some(&noted.name) == needed.as_ref()), report);
+        let recorded = former.as_ref().and_then(|former| former.image.as_ref());
+        let known = with_recorded_image(
+            &settings,
+            recorded.filter(|recorded| Some(&recorded.name) == needed.as_ref()),
+            report,
+        );
         let original = object.clone();
         let mut record = candidate::add(workload, object, &known, report)?;
         labelled::check_annotations(workload.template(object), &record, report)?;
@@ -77,15 +80,15 @@ impl<'a> Injection<'a> {
             );
         }
         if let Some((earlier, now)) = earlier.as_ref().zip(earlier::settings(workload, object)) {
-            earlier::changes::report(earlier, &now, self.source.reuses(), report);
+            earlier::changes::report(earlier, &now, self.source.reuses_values(), report);
         }
         if former.is_some()
             && !rollout::has_revision(workload, &before)
             && rollout::has_revision(workload, object)
         {
-            rollout::warn_of_untried_upgrade(&settings, report);
+            rollout::warn_of_rollout_without_trial(&settings, report);
         }
-        let is_continued = |former: &Record| {
+        let is_continued = |former: &InjectionRecord| {
             (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
         };
         // Skip the check of old pods during a change of voters: with `--former-voter`, old and new pods share one election.
@@ -94,7 +97,7 @@ impl<'a> Injection<'a> {
         }
         let services = &self.neighbours.services(workload, object);
         let standbys = Standbys { workload, object, record: &record, neighbours: self.neighbours, services };
-        let tool = Tool::Filter { is_live: live::is_live(&before) };
+        let tool = Tool::InjectCommand { is_live: live::is_live(&before) };
         standbys.advise(&settings, tool, Some(&self.neighbours.workloads), report);
         keep_usable_advice(workload, original, &known, report);
         if let Some(port) = settings.port
@@ -108,7 +111,7 @@ impl<'a> Injection<'a> {
             self.check_command(workload, workload.container(object, &record.container)?.get("image"))?;
         }
         report.containers = record.clients.into_iter().chain([record.container]).collect();
-        self.count(&settings, former.as_ref(), &report.containers);
+        self.record_usage(&settings, former.as_ref(), &report.containers);
         Ok(())
     }
 
@@ -134,7 +137,7 @@ impl<'a> Injection<'a> {
         ))
     }
 
-    fn count(&mut self, settings: &Settings, former: Option<&Record>, containers: &[String]) {
+    fn record_usage(&mut self, settings: &Settings, former: Option<&InjectionRecord>, containers: &[String]) {
         if let Some(name) = &settings.election
             && !settings.is_election_shared
         {
@@ -180,12 +183,12 @@ fn keep_usable_advice(workload: &Workload, mut original: Value, settings: &Setti
 
 /// Adds the image configuration that the last injection recorded to the settings, unless this run has read
 /// the image.
-fn with_noted_image<'a>(
+fn with_recorded_image<'a>(
     settings: &'a Settings,
-    noted: Option<&ReadImage>,
+    recorded: Option<&RecordedImage>,
     report: &mut Report,
 ) -> Cow<'a, Settings> {
-    let Some(ReadImage { name, config }) = noted else { return Cow::Borrowed(settings) };
+    let Some(RecordedImage { name, config }) = recorded else { return Cow::Borrowed(settings) };
     match settings.images.get(name) {
         Some(Ok(_)) => return Cow::Borrowed(settings),
         Some(Err(why)) => {

@@ -4,19 +4,19 @@
 use serde_json::Value;
 
 use crate::Report;
-use crate::record::Record;
+use crate::record::InjectionRecord;
 
 /// The prefix of the annotations that the injector reads.
 pub const ANNOTATION_PREFIX: &str = "quorate.dev/";
 /// Annotations under [`ANNOTATION_PREFIX`] that are not options: Quorate writes them, or only
 /// `quorate inject` reads them.
-pub const NOT_OPTIONS: [&str; 4] = ["configuration", "inject", "injected", "warnings"];
+pub const RESERVED_ANNOTATIONS: [&str; 4] = ["configuration", "inject", "injected", "warnings"];
 
 /// Fails if an annotation names another election, because pods from the injector would then lead alongside
 /// the new pods. Warns that the other annotations are ignored.
 pub(crate) fn check_annotations(
     template: &Value,
-    record: &Record,
+    record: &InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
     if template["metadata"]["labels"]["quorate.dev/inject"] != "enabled" {
@@ -27,7 +27,7 @@ pub(crate) fn check_annotations(
         let value = value.as_str().unwrap_or_default().trim();
         match key
             .strip_prefix(ANNOTATION_PREFIX)
-            .filter(|name| !NOT_OPTIONS.contains(name) && !value.is_empty())
+            .filter(|name| !RESERVED_ANNOTATIONS.contains(name) && !value.is_empty())
         {
             Some("election") if value != record.election => {
                 return Err(format!(

@@ -41,15 +41,15 @@ use serde_json::Value;
 pub use default_image::default_image;
 pub use handlers::known::field_unknown_to_0_2;
 pub use image::ImageConfig;
-pub use labelled::{ANNOTATION_PREFIX, NOT_OPTIONS};
+pub use labelled::{ANNOTATION_PREFIX, RESERVED_ANNOTATIONS};
 pub use neighbours::Neighbours;
-pub use pod::{InjectedPod, Owner, Pod, has_candidate, noted_image};
+pub use pod::{InjectedPod, Owner, Pod, has_candidate, recorded_image};
 pub use pod_group::PodGroup;
 pub use report::{Advice, Report};
 pub use settings::{Mode, Readiness, Settings, SettingsSource, Traffic, Voters, Wrapping, option_groups};
 
 use injection::Injection;
-use record::Record;
+use record::InjectionRecord;
 use workload::Workload;
 
 /// The changed manifests, and a report for each workload.
@@ -60,7 +60,7 @@ pub struct Output {
     /// The reports, in the order of the workloads in the input.
     pub reports: Vec<Report>,
     /// How many objects with pods have no report, because `only` does not name them.
-    pub unnamed: usize,
+    pub unselected_count: usize,
 }
 
 /// Why an injection or a removal has failed.
@@ -108,13 +108,13 @@ pub fn needed_images(
     let mut images = BTreeSet::new();
     change(manifests, only, false, &Neighbours::default(), |workload, object, _| {
         let mut original = object.clone();
-        let noted = Record::undo(workload, &mut original)?.and_then(|former| former.image);
+        let recorded = InjectionRecord::undo(workload, &mut original)?.and_then(|former| former.image);
         let settings = source.settings(earlier::settings(workload, object).as_ref())?;
         let needed = candidate::needed_image(workload.template(&original), &settings);
         // An image that is pinned by digest cannot have changed since it was recorded.
-        images.extend(
-            needed.filter(|image| !noted.is_some_and(|noted| noted.name == *image && image.contains('@'))),
-        );
+        images.extend(needed.filter(|image| {
+            !recorded.is_some_and(|recorded| recorded.name == *image && image.contains('@'))
+        }));
         Ok(())
     })?;
     Ok(images)
@@ -127,7 +127,7 @@ pub fn needed_images(
 /// The input is not a list of manifests, or a flag is missing or does not fit.
 pub fn inject(manifests: &str, only: &[String], source: &dyn SettingsSource) -> Result<Output, Error> {
     let neighbours = Neighbours::of(manifests, |workload, object| {
-        is_chosen(workload, only) && why_left_alone(workload, object, only) == Ok(None)
+        is_selected(workload, only) && skip_reason(workload, object, only) == Ok(None)
     })?;
     let mut injection = Injection::new(source, &neighbours);
     let output = change(manifests, only, false, &neighbours, |workload, object, report| {
@@ -146,7 +146,7 @@ pub fn remove(manifests: &str, only: &[String], replicas: Option<u16>) -> Result
     let neighbours = Neighbours::of(manifests, |_, _| false)?;
     change(manifests, only, only.is_empty(), &neighbours, |workload, object, report| {
         let before = object.clone();
-        let Some(record) = Record::undo(workload, object)? else {
+        let Some(record) = InjectionRecord::undo(workload, object)? else {
             report.change("left alone: nothing was injected");
             if replicas.is_some() {
                 report.change("--replicas does not apply to it");
@@ -176,27 +176,27 @@ fn change(
 ) -> Result<Output, Error> {
     let mut reports = Vec::new();
     let mut found = Vec::new();
-    let mut unnamed = 0;
-    let mut surroundings = traffic::Surroundings::default();
+    let mut unselected_count = 0;
+    let mut related = traffic::RelatedObjects::default();
     let manifests = manifests::map_objects(manifests, |object| {
         let Some(workload) = Workload::of(object) else {
-            surroundings.see_other(object);
+            related.add_other_object(object);
             match other_kinds::report(object) {
-                Some(_) if !only.is_empty() => unnamed += 1,
+                Some(_) if !only.is_empty() => unselected_count += 1,
                 report => reports.extend(report),
             }
             return Ok(Vec::new());
         };
         found.push(workload.clone());
-        if !is_chosen(&workload, only) {
-            unnamed += 1;
-            surroundings.see_workload(workload, object, object, None);
+        if !is_selected(&workload, only) {
+            unselected_count += 1;
+            related.add_workload(workload, object, object, None);
             return Ok(Vec::new());
         }
         let refused = |problem| Error::Workload { workload: workload.to_string(), problem };
-        let mut report = Report::about(&workload);
+        let mut report = Report::new(&workload);
         let before = object.clone();
-        let left_alone = why_left_alone(&workload, object, only).map_err(refused)?;
+        let left_alone = skip_reason(&workload, object, only).map_err(refused)?;
         if let Some(why) = &left_alone {
             report.change(format!("left alone: {why}"));
         } else {
@@ -207,31 +207,31 @@ fn change(
                 *object = edited;
             }
         }
-        surroundings.see_workload(workload, &before, object, left_alone.is_none().then_some(reports.len()));
+        related.add_workload(workload, &before, object, left_alone.is_none().then_some(reports.len()));
         reports.push(report);
         Ok(Vec::new())
     })?;
-    if let Some(name) = only.iter().find(|name| !found.iter().any(|workload| workload.is_called(name))) {
+    if let Some(name) = only.iter().find(|name| !found.iter().any(|workload| workload.matches_name(name))) {
         let found: Vec<String> = found.iter().map(ToString::to_string).collect();
         let found = if found.is_empty() { "none".to_owned() } else { found.join(", ") };
         return Err(Error::Flag(format!("--only {name}: there is no such workload; the input has {found}")));
     }
-    let manifests = surroundings.apply(manifests, removes_all, neighbours, &mut reports)?;
-    Ok(Output { manifests, reports, unnamed })
+    let manifests = related.apply(manifests, removes_all, neighbours, &mut reports)?;
+    Ok(Output { manifests, reports, unselected_count })
 }
 
-fn is_chosen(workload: &Workload, only: &[String]) -> bool {
-    only.is_empty() || only.iter().any(|name| workload.is_called(name))
+fn is_selected(workload: &Workload, only: &[String]) -> bool {
+    only.is_empty() || only.iter().any(|name| workload.matches_name(name))
 }
 
 /// The reason to skip a workload, if any. Fails if `only` explicitly names a workload that cannot be
 /// injected.
-fn why_left_alone(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
+fn skip_reason(workload: &Workload, object: &Value, only: &[String]) -> Result<Option<String>, String> {
     if let Some(why) = workload.borrows_template(object) {
         // Fail only for `KIND/NAME`. A bare name may mean the Rollout's Deployment, which often has the same name.
-        let is_meant = only.iter().any(|name| name.contains('/') && workload.is_called(name));
+        let is_meant = only.iter().any(|name| name.contains('/') && workload.matches_name(name));
         return if is_meant { Err(why) } else { Ok(Some(why)) };
     }
-    let exemption = if only.is_empty() { workload.is_exempt(object) } else { None };
+    let exemption = if only.is_empty() { workload.exemption_reason(object) } else { None };
     Ok(workload.runs_quorate(object).or(exemption).map(str::to_owned))
 }

@@ -12,22 +12,22 @@ use crate::workload::{Kind, Workload};
 
 /// The metadata fields that the API server writes. If a `resourceVersion` gets into the last applied
 /// configuration, every later `apply` of a manifest without that field fails.
-const OF_THE_SERVER: [&str; 6] =
+const SERVER_SET_METADATA: [&str; 6] =
     ["creationTimestamp", "generation", "managedFields", "resourceVersion", "selfLink", "uid"];
-const OF_CONTROLLERS: [&str; 3] = [
+const CONTROLLER_ANNOTATIONS: [&str; 3] = [
     "deployment.kubernetes.io/revision",
     "rollout.argoproj.io/revision",
     "deprecated.daemonset.template.generation",
 ];
-const OF_A_JOB: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
+const GENERATED_JOB_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 
 pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
     let is_live = is_live(before);
     if is_live {
-        strip(after);
+        strip_server_fields(after);
         match workload.kind {
-            Kind::Job => make_anew(workload, after, report),
-            Kind::StatefulSet => keep_policy(workload, before, after, report),
+            Kind::Job => prepare_job_for_recreation(workload, after, report),
+            Kind::StatefulSet => keep_pod_management_policy(workload, before, after, report),
             _ => {}
         }
         warn_of_helm(workload, after, report);
@@ -67,16 +67,16 @@ fn warn_of_helm(workload: &Workload, object: &Value, report: &mut Report) {
     }
 }
 
-pub(crate) fn strip(object: &mut Value) {
+pub(crate) fn strip_server_fields(object: &mut Value) {
     let Some(object) = object.as_object_mut() else { return };
     object.remove("status");
-    fields::remove_named(object, "metadata", &OF_THE_SERVER);
+    fields::remove_named(object, "metadata", &SERVER_SET_METADATA);
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-        fields::remove_named(metadata, "annotations", &OF_CONTROLLERS);
+        fields::remove_named(metadata, "annotations", &CONTROLLER_ANNOTATIONS);
     }
 }
 
-fn make_anew(workload: &Workload, job: &mut Value, report: &mut Report) {
+fn prepare_job_for_recreation(workload: &Workload, job: &mut Value, report: &mut Report) {
     report.warn(
         "the pods of a Job cannot be changed: `kubectl replace --force -f -` deletes it and runs it again",
     );
@@ -87,16 +87,16 @@ fn make_anew(workload: &Workload, job: &mut Value, report: &mut Report) {
         spec.remove("selector");
     }
     if let Ok(metadata) = fields::mapping(job, &["metadata"]) {
-        fields::remove_named(metadata, "labels", &OF_A_JOB);
+        fields::remove_named(metadata, "labels", &GENERATED_JOB_LABELS);
     }
-    if let Ok(metadata) = workload.in_template(job, &["metadata"]) {
-        fields::remove_named(metadata, "labels", &OF_A_JOB);
+    if let Ok(metadata) = workload.template_mapping_mut(job, &["metadata"]) {
+        fields::remove_named(metadata, "labels", &GENERATED_JOB_LABELS);
     }
 }
 
 /// Handles the immutable `podManagementPolicy` of a `StatefulSet`: keeps `Parallel`, or explains how to
 /// switch to it.
-fn keep_policy(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
+fn keep_pod_management_policy(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
     let is_parallel = |object: &Value| object["spec"]["podManagementPolicy"] == "Parallel";
     match (is_parallel(before), is_parallel(after), fields::mapping(after, &["spec"])) {
         (true, false, Ok(spec)) => {

@@ -21,10 +21,10 @@ pub(crate) fn map_objects(
     text: &str,
     mut change: impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
 ) -> Result<String, Error> {
-    map(text, |document| objects(document, &mut change))
+    map(text, |document| visit_objects(document, &mut change))
 }
 
-fn objects(
+fn visit_objects(
     document: &mut Value,
     change: &mut impl FnMut(&mut Value) -> Result<Vec<Value>, Error>,
 ) -> Result<Vec<Value>, Error> {
@@ -34,13 +34,13 @@ fn objects(
         Value::Array(items) => {
             for mut item in std::mem::take(items) {
                 let was_null = item.is_null();
-                let following = objects(&mut item, change)?;
+                let following = visit_objects(&mut item, change)?;
                 items.extend((was_null || !item.is_null()).then_some(item).into_iter().chain(following));
             }
             Ok(Vec::new())
         }
         Value::Object(map) => match map.get_mut("items") {
-            Some(items @ Value::Array(_)) if is_list => objects(items, change),
+            Some(items @ Value::Array(_)) if is_list => visit_objects(items, change),
             _ => change(document),
         },
         _ => Err(Error::NoManifest),
@@ -85,7 +85,7 @@ pub(crate) fn map(
             let (new, following) = changed(&old)?;
             let own = match new {
                 Some(Value::Null) => String::new(),
-                Some(new) => rewritten(source, &node, &old, &new),
+                Some(new) => rewrite_document(source, &node, &old, &new),
                 None => source.to_owned(),
             };
             let line_end = if following.is_empty() || own.ends_with('\n') { "" } else { "\n" };
@@ -150,7 +150,7 @@ fn yaml_documents(text: &str) -> Vec<(Range<usize>, usize)> {
     documents
 }
 
-fn rewritten(source: &str, node: &Node, old: &Value, new: &Value) -> String {
+fn rewrite_document(source: &str, node: &Node, old: &Value, new: &Value) -> String {
     let is_right = |text: &String| matches!(tree::read(text, 1), Ok(Some((_, read))) if read == *new);
     edit::in_place(source, node, old, new).filter(is_right).unwrap_or_else(|| {
         // Keep the separator and the comments above the document, such as Helm's `# Source:`.

@@ -96,7 +96,7 @@ impl Neighbours {
         self.of_kind(AUTOSCALER).find(|autoscaler| {
             let target = &autoscaler["spec"]["scaleTargetRef"];
             let called = format!("{}/{}", target["kind"].as_str().unwrap_or_default(), fields::name(target));
-            workload.is_called(&called) && may_share_namespace(workload, autoscaler)
+            workload.matches_name(&called) && may_share_namespace(workload, autoscaler)
         })
     }
 }
@@ -111,7 +111,7 @@ pub(crate) fn kind(object: &Value) -> Option<&'static str> {
 }
 
 /// The object's kind and name for messages, such as `service/billing`.
-pub(crate) fn title(object: &Value) -> String {
+pub(crate) fn kind_and_name(object: &Value) -> String {
     format!(
         "{}/{}",
         object["kind"].as_str().unwrap_or_default().to_lowercase(),
@@ -133,7 +133,7 @@ pub(crate) fn selects(
     let counts = |key: &str| added != Some(key) && !ignored.contains(&Some(key)) && !is_of_revision(key);
     let selector = service["spec"]["selector"].as_object().into_iter().flatten();
     let mut selector = selector.filter(|(key, value)| !value.is_null() && counts(key)).peekable();
-    may_be_same(pod_namespace, namespace(service))
+    namespaces_may_match(pod_namespace, namespace(service))
         && selector.peek().is_some()
         && selector.all(|(key, value)| labels[key] == *value)
 }
@@ -141,14 +141,14 @@ pub(crate) fn selects(
 /// Whether the object may end up in the workload's namespace. A missing namespace matches any, because a
 /// chart may set the namespace on only some objects.
 fn may_share_namespace(workload: &Workload, object: &Value) -> bool {
-    may_be_same(workload.namespace.as_deref(), namespace(object))
+    namespaces_may_match(workload.namespace.as_deref(), namespace(object))
 }
 
 pub(crate) fn namespace(object: &Value) -> Option<&str> {
     object["metadata"]["namespace"].as_str().filter(|namespace| !namespace.is_empty())
 }
 
-pub(crate) fn may_be_same(namespace: Option<&str>, other: Option<&str>) -> bool {
+pub(crate) fn namespaces_may_match(namespace: Option<&str>, other: Option<&str>) -> bool {
     namespace.zip(other).is_none_or(|(namespace, other)| namespace == other)
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mu
 fn usable_probe(container: &Value, settings: &Settings) -> Option<(&'static str, String, Vec<String>)> {
     PROBES.into_iter().find_map(|key| {
         let probe = container.get(key).filter(|probe| uses_network(probe))?;
-        let (json, warnings) = handlers::argument(key, probe, container, settings).ok()?;
+        let (json, warnings) = handlers::handler_json(key, probe, container, settings).ok()?;
         (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json, warnings))
     })
 }

@@ -16,7 +16,7 @@ pub(crate) fn report(object: &Value) -> Option<Report> {
     let metadata = &object["metadata"];
     let kind = object["kind"].as_str().unwrap_or("object");
     let name = metadata["name"].as_str().or(metadata["generateName"].as_str()).unwrap_or_default();
-    let mut report = Report::about(&format!("{}/{name}", kind.to_lowercase()));
+    let mut report = Report::new(&format!("{}/{name}", kind.to_lowercase()));
     report.change(if items(&metadata["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
         "left alone: another object controls it; inject that one".to_owned()
     } else {

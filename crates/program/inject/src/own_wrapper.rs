@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::Report;
 
 /// Removes the first `quorate exec --` from a command. An `exec` with settings of its own, in flags or by `env`, stays.
-pub(crate) fn removed(command: &[Value]) -> Vec<Value> {
+pub(crate) fn without_exec_wrapper(command: &[Value]) -> Vec<Value> {
     let words: Vec<&str> = command.iter().map(|word| word.as_str().unwrap_or_default()).collect();
     let start = words.windows(3).position(|three| is_exec(three) && three[2] == "--");
     match start.filter(|start| !words[..*start].iter().any(|word| word.starts_with("QUORATE_"))) {

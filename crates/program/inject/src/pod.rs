@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::candidate::{self, NAME};
 use crate::fields::{self, items};
 use crate::own_wrapper::is_exec;
-use crate::record::{ANNOTATION, Record};
+use crate::record::{ANNOTATION, InjectionRecord};
 use crate::standbys::{Standbys, Tool};
 use crate::workload::{Kind, Workload};
 use crate::{ImageConfig, Mode, Neighbours, PodGroup, Readiness, Report, Settings, rollout};
@@ -35,8 +35,9 @@ pub fn has_candidate(pod: &Value) -> bool {
 
 /// The name and configuration of the image from which an injected pod's command was read.
 #[must_use]
-pub fn noted_image(pod: &Value) -> Option<(String, ImageConfig)> {
-    let record: Record = serde_json::from_str(pod["metadata"]["annotations"][ANNOTATION].as_str()?).ok()?;
+pub fn recorded_image(pod: &Value) -> Option<(String, ImageConfig)> {
+    let record: InjectionRecord =
+        serde_json::from_str(pod["metadata"]["annotations"][ANNOTATION].as_str()?).ok()?;
     record.image.map(|image| (image.name, image.config))
 }
 
@@ -69,7 +70,9 @@ impl<'a> Pod<'a> {
     pub fn new(pod: &'a Value, owners: &[Value], mut settings: Settings) -> Result<Self, String> {
         let workload = match owner::workload(pod, owners) {
             Ok(workload) => workload,
-            Err(_) if settings.election.is_some() || settings.mode == Mode::Agent => owner::by_itself(pod),
+            Err(_) if settings.election.is_some() || settings.mode == Mode::Agent => {
+                owner::standalone_workload(pod)
+            }
             Err(cause) => {
                 return Err(format!(
                     "{cause}, so it is not known with which other pods it shares an election: name that with --election"
@@ -78,7 +81,7 @@ impl<'a> Pod<'a> {
         };
         let controller_spec = owners.first().map_or(&Value::Null, |controller| &controller["spec"]);
         if settings.containers.is_empty() {
-            settings.containers = own_containers(pod, &controller_spec["template"], settings.mode);
+            settings.containers = template_containers(pod, &controller_spec["template"], settings.mode);
         }
         let mut spec = controller_spec.as_object().cloned().unwrap_or_default();
         spec.extend(
@@ -98,7 +101,9 @@ impl<'a> Pod<'a> {
         };
         // Undo what is left of an earlier `quorate inject`. Applying the original manifest may have restored only
         // the command.
-        if let Some(record) = Record::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent()) {
+        if let Some(record) =
+            InjectionRecord::undo(&workload, &mut stand_in)?.filter(|record| !record.is_agent())
+        {
             let work =
                 items(&pod["spec"]["containers"]).iter().find(|work| fields::name(work) == record.container);
             let command = work.map(|work| work["command"].clone()).unwrap_or_default();
@@ -134,7 +139,7 @@ impl<'a> Pod<'a> {
         let images = self.needed_image().zip(image);
         self.settings.images.extend(images);
         let Self { original, workload, mut stand_in, settings } = self;
-        let mut report = Report::about(&workload);
+        let mut report = Report::new(&workload);
         let record = candidate::add(&workload, &mut stand_in, &settings, &mut report)?;
         let is_used = |name: &&String| **name == record.container || record.clients.contains(name);
         if let Some(name) = settings.containers.iter().find(|name| !is_used(name)) {
@@ -163,7 +168,7 @@ impl<'a> Pod<'a> {
 
 /// The containers that `quorate inject` would choose from the owner's template, ignoring containers that
 /// other webhooks have added. Empty if the choice is ambiguous.
-fn own_containers(pod: &Value, template: &Value, mode: Mode) -> Vec<String> {
+fn template_containers(pod: &Value, template: &Value, mode: Mode) -> Vec<String> {
     let is_own =
         |name: &&str| items(&template["spec"]["containers"]).iter().any(|own| fields::name(own) == *name);
     let own = items(&pod["spec"]["containers"]).iter().map(fields::name).filter(is_own);

@@ -6,12 +6,12 @@
 use serde_json::Value;
 
 use crate::candidate::leader_label::LEADER;
-use crate::record::{ANNOTATION, Record};
+use crate::record::{ANNOTATION, InjectionRecord};
 use crate::workload::Workload;
 use crate::{fields, neighbours};
 
 /// The fields of a Rollout's strategy that name a Service.
-const OF_A_ROLLOUT: [&str; 6] = [
+const ROLLOUT_SERVICE_FIELDS: [&str; 6] = [
     "/canary/stableService",
     "/canary/canaryService",
     "/canary/pingPong/pingService",
@@ -30,7 +30,7 @@ pub struct PodGroup {
     /// The key of the label that the leader puts on its pod.
     pub(crate) leader_label: Option<String>,
     /// The Service that gives the pods of a `StatefulSet` their names.
-    naming_service: Value,
+    governing_service: Value,
     /// The Services whose selector Argo Rollouts compares with the pod template.
     rollout_services: Vec<Value>,
 }
@@ -41,8 +41,8 @@ impl PodGroup {
         Self {
             workload: workload.to_string(),
             namespace: workload.namespace.clone(),
-            naming_service: object["spec"]["serviceName"].clone(),
-            rollout_services: OF_A_ROLLOUT
+            governing_service: object["spec"]["serviceName"].clone(),
+            rollout_services: ROLLOUT_SERVICE_FIELDS
                 .iter()
                 .filter_map(|path| strategy.pointer(path).cloned())
                 .collect(),
@@ -70,7 +70,8 @@ impl PodGroup {
         Self {
             workload: format!("{}/{name}", kind.to_lowercase()),
             labels: metadata["labels"].clone(),
-            leader_label: record.and_then(|text| serde_json::from_str::<Record>(text).ok()?.leader_label),
+            leader_label: record
+                .and_then(|text| serde_json::from_str::<InjectionRecord>(text).ok()?.leader_label),
             ..Self::default()
         }
     }
@@ -90,7 +91,7 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
     });
     let is_managed_by = |group: &PodGroup| {
         group.rollout_services.contains(name)
-            && neighbours::may_be_same(group.namespace.as_deref(), neighbours::namespace(service))
+            && neighbours::namespaces_may_match(group.namespace.as_deref(), neighbours::namespace(service))
     };
     let why = if let Some(other) = selected.clone().find(|group| group.leader_label.as_deref() != Some(key)) {
         format!("it also selects the pods of {}", other.workload)
@@ -98,7 +99,7 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
         "Argo Rollouts refuses a Service of its strategy that selects by a label which the template lacks"
             .into()
     } else if service["spec"]["publishNotReadyAddresses"] == true
-        || service["spec"]["clusterIP"] == "None" && selected.any(|group| group.naming_service == *name)
+        || service["spec"]["clusterIP"] == "None" && selected.any(|group| group.governing_service == *name)
     {
         "the pods use it to find each other, or for their DNS names".into()
     } else if !service["spec"]["selector"][key].is_null() {
@@ -109,6 +110,6 @@ pub(crate) fn warning_against_narrowing(service: &Value, key: &str, groups: &[Po
     Some(format!(
         "{} stays as it is, and routes to standbys, too, because {why}. For the leader, add a Service whose selector also \
          has {key}: {LEADER}",
-        neighbours::title(service)
+        neighbours::kind_and_name(service)
     ))
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, capabilities, pod};
 use crate::fields::{self, Object};
-use crate::image::ReadImage;
+use crate::image::RecordedImage;
 use crate::rollout;
 use crate::termination::CANDIDATE_SIGNAL;
 use crate::workload::Workload;
@@ -18,7 +18,7 @@ pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
 
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Record {
+pub(crate) struct InjectionRecord {
     /// The name of the work's container. For an agent, this field and `election` are empty.
     pub(crate) container: String,
     /// The containers that got the socket of an agent.
@@ -47,7 +47,7 @@ pub(crate) struct Record {
     pub(crate) is_evictable: bool,
     /// The work's image, if the command was read from the registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) image: Option<ReadImage>,
+    pub(crate) image: Option<RecordedImage>,
     /// The key of the label that the leader puts on its pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) leader_label: Option<String>,
@@ -56,18 +56,20 @@ pub(crate) struct Record {
     pub(crate) has_added_kill: bool,
 }
 
-/// Precedes a key prefix in [`Record::voters`].
-pub(crate) const WITH_KEY_PREFIX: &str = ", with the key prefix ";
+/// Precedes a key prefix in [`InjectionRecord::voters`].
+pub(crate) const KEY_PREFIX_SEPARATOR: &str = ", with the key prefix ";
 
-impl Record {
+impl InjectionRecord {
     /// The key prefix, if the options give one.
     pub(crate) fn key_prefix(&self) -> Option<&str> {
-        self.voters.split_once(WITH_KEY_PREFIX).map(|(_, prefix)| prefix)
+        self.voters.split_once(KEY_PREFIX_SEPARATOR).map(|(_, prefix)| prefix)
     }
 
     pub(crate) fn store(&self, workload: &Workload, object: &mut Value) -> Result<(), String> {
         let text = serde_json::to_string(self).map_err(|error| error.to_string())?;
-        workload.in_template(object, &["metadata", "annotations"])?.insert(ANNOTATION.into(), text.into());
+        workload
+            .template_mapping_mut(object, &["metadata", "annotations"])?
+            .insert(ANNOTATION.into(), text.into());
         Ok(())
     }
 
@@ -83,23 +85,23 @@ impl Record {
     pub(crate) fn undo(workload: &Workload, object: &mut Value) -> Result<Option<Self>, String> {
         let Some(record) = Self::of(workload, object)? else { return Ok(None) };
         if record.is_agent() {
-            agent::remove_from_clients(workload.in_template(object, &["spec"])?);
+            agent::remove_from_clients(workload.template_mapping_mut(object, &["spec"])?);
         } else {
             record.restore_work(workload.container(object, &record.container)?);
         }
 
-        let spec = workload.in_template(object, &["spec"])?;
+        let spec = workload.template_mapping_mut(object, &["spec"])?;
         fields::remove_named(spec, "initContainers", &[NAME]);
         fields::remove_named(spec, "volumes", &record.volumes);
         fields::remove_named(spec, "imagePullSecrets", &record.pull_secrets);
-        let metadata = workload.in_template(object, &["metadata"])?;
+        let metadata = workload.template_mapping_mut(object, &["metadata"])?;
         if record.is_evictable {
             pod::undo_eviction(metadata);
         }
         fields::remove_named(metadata, "labels", &[RELEASE_LABEL]);
         fields::remove_named(metadata, "annotations", &[ANNOTATION]);
         if metadata.is_empty() {
-            workload.in_template(object, &[])?.remove("metadata");
+            workload.template_mapping_mut(object, &[])?.remove("metadata");
         }
         restore(fields::mapping(object, &["spec"])?, &record.former_spec);
         rollout::remove_annotation(object);

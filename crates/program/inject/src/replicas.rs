@@ -7,14 +7,14 @@
 use serde_json::Value;
 
 use crate::neighbours::{self, Neighbours};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Report, Settings, fields};
 
 const KEY: &str = "replicas";
-/// The workload annotation that marks an injection at 0 replicas. It is not part of the [`Record`], because the pod
+/// The workload annotation that marks an injection at 0 replicas. It is not part of the [`InjectionRecord`], because the pod
 /// templates written for released Quorate versions must stay the same.
-const FROM_ZERO: &str = "quorate.dev/injected-from-zero";
+const FROM_ZERO_ANNOTATION: &str = "quorate.dev/injected-from-zero";
 
 /// Applies `--replicas`, or keeps the count of `before`, the workload as it was read. In `object`, undoing
 /// the `former` injection has restored an older count.
@@ -23,29 +23,30 @@ pub(crate) fn set(
     before: &Value,
     object: &mut Value,
     settings: &Settings,
-    former: Option<&Record>,
-    record: &mut Record,
+    former: Option<&InjectionRecord>,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
-    let present = &before["spec"][KEY];
-    let wanted = applicable(workload, settings.replicas, report);
+    let current = &before["spec"][KEY];
+    let desired = applicable_replicas(workload, settings.replicas, report);
     let mut original = former.and_then(|former| former.former_spec.get(KEY));
-    if let Some(wanted) = wanted.as_ref().filter(|wanted| *wanted != present) {
-        report.change(format!("{KEY}: {wanted}"));
-        original = original.or((*present != 0).then_some(present));
+    if let Some(desired) = desired.as_ref().filter(|desired| *desired != current) {
+        report.change(format!("{KEY}: {desired}"));
+        original = original.or((*current != 0).then_some(current));
     }
-    if wanted.is_some() || original.is_some() {
-        fields::replace(fields::mapping(object, &["spec"])?, KEY, wanted.unwrap_or_else(|| present.clone()));
+    if desired.is_some() || original.is_some() {
+        fields::replace(fields::mapping(object, &["spec"])?, KEY, desired.unwrap_or_else(|| current.clone()));
     }
     record.former_spec.extend(original.map(|original| (KEY.to_owned(), original.clone())));
 
-    if *present == 0 && original.is_none() && !record.is_agent() {
-        fields::mapping(object, &["metadata", "annotations"])?.insert(FROM_ZERO.into(), "true".into());
-        if former.is_none() && count(object) > 1 {
+    if *current == 0 && original.is_none() && !record.is_agent() {
+        fields::mapping(object, &["metadata", "annotations"])?
+            .insert(FROM_ZERO_ANNOTATION.into(), "true".into());
+        if former.is_none() && replica_count(object) > 1 {
             report.note(format!(
                 "`kubectl rollout undo` would remove the candidate, and all {} pods would work at once: go back with \
                  inject --remove",
-                count(object)
+                replica_count(object)
             ));
         }
     } else if former.is_none() {
@@ -56,30 +57,30 @@ pub(crate) fn set(
 }
 
 /// Whether the workload was scaled to 0 when it was injected, so that all its pods have a candidate.
-pub(crate) fn is_from_zero(object: &Value) -> bool {
-    object["metadata"]["annotations"][FROM_ZERO] == "true"
+pub(crate) fn was_injected_at_zero_replicas(object: &Value) -> bool {
+    object["metadata"]["annotations"][FROM_ZERO_ANNOTATION] == "true"
 }
 
 /// Sets the replica count of `object` after its injection was undone. A workload at 0 replicas stays at 0
-/// unless `wanted` is given.
+/// unless `desired` is given.
 pub(crate) fn finish_removal(
     workload: &Workload,
     before: &Value,
     object: &mut Value,
-    wanted: Option<u16>,
+    desired: Option<u16>,
     report: &mut Report,
 ) {
     remove_annotation(object);
-    if let Some(wanted) = applicable(workload, wanted, report) {
-        report.change(format!("{KEY}: {wanted}"));
-        object["spec"][KEY] = wanted;
-    } else if count(before) == 0 {
+    if let Some(desired) = applicable_replicas(workload, desired, report) {
+        report.change(format!("{KEY}: {desired}"));
+        object["spec"][KEY] = desired;
+    } else if replica_count(before) == 0 {
         object["spec"][KEY] = 0.into();
-    } else if is_from_zero(before) {
+    } else if was_injected_at_zero_replicas(before) {
         report.change(format!("{KEY}: 1, because it was injected at 0; --replicas sets another number"));
         object["spec"][KEY] = 1.into();
-    } else if count(object) != count(before) {
-        report.change(format!("{KEY}: {}, as before --replicas", count(object)));
+    } else if replica_count(object) != replica_count(before) {
+        report.change(format!("{KEY}: {}, as before --replicas", replica_count(object)));
     }
 }
 
@@ -106,7 +107,7 @@ pub(crate) fn warn_of_parallel_work(
          --replicas 1",
         workload.for_kubectl()
     );
-    match count(object) {
+    match replica_count(object) {
         0 => report.note("it stays at 0 replicas, and each pod that you start will work"),
         1 if is_stopped(before) || object["spec"]["strategy"]["type"] == "Recreate" => {}
         1 => {
@@ -117,31 +118,31 @@ pub(crate) fn warn_of_parallel_work(
     if let Some(autoscaler) = neighbours.autoscaler(workload).filter(|one| one["spec"]["maxReplicas"] != 1) {
         report.warn(format!(
             "{} may start more pods, and all of them would work: delete it first if only one may",
-            neighbours::title(autoscaler)
+            neighbours::kind_and_name(autoscaler)
         ));
     }
 }
 
 /// Whether the workload is scaled to 0, and its status shows no pods.
 pub(crate) fn is_stopped(object: &Value) -> bool {
-    count(object) == 0 && object["status"][KEY].as_u64().unwrap_or(0) == 0
+    replica_count(object) == 0 && object["status"][KEY].as_u64().unwrap_or(0) == 0
 }
 
-fn count(object: &Value) -> u64 {
+fn replica_count(object: &Value) -> u64 {
     object["spec"][KEY].as_u64().unwrap_or(1)
 }
 
 /// The value of `--replicas`, if this kind of workload has replicas.
-fn applicable(workload: &Workload, wanted: Option<u16>, report: &mut Report) -> Option<Value> {
-    if wanted.is_some() && !workload.has_replicas() {
+fn applicable_replicas(workload: &Workload, desired: Option<u16>, report: &mut Report) -> Option<Value> {
+    if desired.is_some() && !workload.has_replicas() {
         report.note(format!("--replicas does not apply to a {}", workload.kind));
         return None;
     }
-    wanted.map(Value::from)
+    desired.map(Value::from)
 }
 
 fn remove_annotation(object: &mut Value) {
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-        fields::remove_named(metadata, "annotations", &[FROM_ZERO]);
+        fields::remove_named(metadata, "annotations", &[FROM_ZERO_ANNOTATION]);
     }
 }

@@ -30,7 +30,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn about(workload: &impl fmt::Display) -> Self {
+    pub(crate) fn new(workload: &impl fmt::Display) -> Self {
         Self { workload: workload.to_string(), ..Self::default() }
     }
 

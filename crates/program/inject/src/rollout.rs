@@ -3,15 +3,15 @@
 
 use serde_json::{Value, json};
 
-use crate::record::{self, Record};
+use crate::record::{self, InjectionRecord};
 use crate::workload::{Kind, Workload};
 use crate::{Mode, Readiness, Report, Settings, Wrapping, fields, live, replicas};
 
 /// The largest replica count for which `maxUnavailable: 99%` rounds down to all pods but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
 /// The annotation that makes Argo CD ignore the workload's health. With unready standbys it would show Progressing for ever.
-const IGNORE_HEALTH: &str = "argocd.argoproj.io/ignore-healthcheck";
-/// The annotation that shows that the injection added [`IGNORE_HEALTH`]. A field in the [`Record`] would change the
+const IGNORE_HEALTH_ANNOTATION: &str = "argocd.argoproj.io/ignore-healthcheck";
+/// The annotation that shows that the injection added [`IGNORE_HEALTH_ANNOTATION`]. A field in the [`InjectionRecord`] would change the
 /// pod template, and so replace the pods.
 const ADDED_ANNOTATION: &str = "quorate.dev/injected-annotation";
 
@@ -19,7 +19,7 @@ pub(crate) fn allow_unready_pods(
     workload: &Workload,
     object: &mut Value,
     settings: &Settings,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
     let spec = &object["spec"];
@@ -35,7 +35,7 @@ pub(crate) fn allow_unready_pods(
         Kind::DaemonSet if spec["updateStrategy"]["type"] == "OnDelete" => {}
         Kind::DaemonSet => {
             changes
-                .push(("updateStrategy", all_at_once(&spec["updateStrategy"], &0.into(), settings, report)));
+                .push(("updateStrategy", replace_all_strategy(&spec["updateStrategy"], &0.into(), settings, report)));
         }
         // A StatefulSet's rolling update would hang on the first unready standby, and its maxUnavailable needs a
         // feature gate. So use OnDelete.
@@ -47,7 +47,7 @@ pub(crate) fn allow_unready_pods(
             );
             report.warn(format!(
                 "to roll out this and each later change, run `{}`",
-                delete_pods(workload, spec)
+                delete_pods_command(workload, spec)
             ));
             if settings.has_trials() {
                 report.warn("that deletes the last good pod, too: first delete one standby, and see that its successor gets Ready");
@@ -68,11 +68,15 @@ pub(crate) fn allow_unready_pods(
     for (key, value) in changes {
         record::replace(spec, key, value, &mut record.former_spec);
     }
-    if settings.wrapping > Wrapping::Version03 && object["metadata"]["annotations"][IGNORE_HEALTH].is_null() {
+    if settings.wrapping > Wrapping::Version03
+        && object["metadata"]["annotations"][IGNORE_HEALTH_ANNOTATION].is_null()
+    {
         let annotations = fields::mapping(object, &["metadata", "annotations"])?;
-        annotations.insert(IGNORE_HEALTH.into(), "true".into());
-        annotations.insert(ADDED_ANNOTATION.into(), IGNORE_HEALTH.into());
-        report.change(format!("Argo CD leaves it out of the application's health ({IGNORE_HEALTH})"));
+        annotations.insert(IGNORE_HEALTH_ANNOTATION.into(), "true".into());
+        annotations.insert(ADDED_ANNOTATION.into(), IGNORE_HEALTH_ANNOTATION.into());
+        report.change(format!(
+            "Argo CD leaves it out of the application's health ({IGNORE_HEALTH_ANNOTATION})"
+        ));
     }
     Ok(())
 }
@@ -80,8 +84,10 @@ pub(crate) fn allow_unready_pods(
 /// Removes the annotation for Argo CD, unless the workload's owner has set or changed it.
 pub(crate) fn remove_annotation(object: &mut Value) {
     let annotations = &object["metadata"]["annotations"];
-    let is_added = annotations[ADDED_ANNOTATION] == IGNORE_HEALTH && annotations[IGNORE_HEALTH] == "true";
-    let names: &[&str] = if is_added { &[ADDED_ANNOTATION, IGNORE_HEALTH] } else { &[ADDED_ANNOTATION] };
+    let is_added = annotations[ADDED_ANNOTATION] == IGNORE_HEALTH_ANNOTATION
+        && annotations[IGNORE_HEALTH_ANNOTATION] == "true";
+    let names: &[&str] =
+        if is_added { &[ADDED_ANNOTATION, IGNORE_HEALTH_ANNOTATION] } else { &[ADDED_ANNOTATION] };
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
         fields::remove_named(metadata, "annotations", names);
     }
@@ -104,7 +110,7 @@ pub(crate) fn warn_of_needed_strategy(
     };
     report.warn(format!(
         "only one pod is ever Ready, so rollouts hang unless the workload has {strategy}, which the injector cannot \
-         set. Under Argo CD the workload also needs the annotation {IGNORE_HEALTH}: \"true\". --traffic leader \
+         set. Under Argo CD the workload also needs the annotation {IGNORE_HEALTH_ANNOTATION}: \"true\". --traffic leader \
          needs no such change"
     ));
 }
@@ -118,15 +124,15 @@ fn can_keep_old_leader(spec: &Value, settings: &Settings) -> bool {
 fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -> Value {
     let surge = &spec["strategy"]["rollingUpdate"]["maxSurge"];
     if !can_keep_old_leader(spec, settings) {
-        return all_at_once(&spec["strategy"], surge, settings, report);
+        return replace_all_strategy(&spec["strategy"], surge, settings, report);
     }
     report.change("a rollout keeps the old leader until a new pod is Ready (maxUnavailable: 99%)");
     // Keep a maxSurge of 0, because the cluster may have no room for an extra pod.
     let allows_surge = *surge != 0 && *surge != "0%";
-    rolling("99%", &u8::from(allows_surge).into())
+    rolling_update("99%", &u8::from(allows_surge).into())
 }
 
-fn all_at_once(former: &Value, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
+fn replace_all_strategy(former: &Value, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
     report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
     if settings.is_at_least_0_2() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
         report.warn(
@@ -134,15 +140,15 @@ fn all_at_once(former: &Value, surge: &Value, settings: &Settings, report: &mut 
              until you roll back",
         );
     }
-    rolling("100%", surge)
+    rolling_update("100%", surge)
 }
 
-fn rolling(unavailable: &str, surge: &Value) -> Value {
+fn rolling_update(unavailable: &str, surge: &Value) -> Value {
     let rolling = fields::without_nulls(&json!({"maxUnavailable": unavailable, "maxSurge": surge}));
     json!({"type": "RollingUpdate", "rollingUpdate": rolling})
 }
 
-fn delete_pods(workload: &Workload, spec: &Value) -> String {
+fn delete_pods_command(workload: &Workload, spec: &Value) -> String {
     let pods = pod_selector(spec).unwrap_or_else(|| format!("{}-0 …", workload.name));
     format!("kubectl delete pods {pods}{}", workload.namespace_flag())
 }
@@ -174,8 +180,8 @@ pub(crate) fn check_old_pods(
     workload: &Workload,
     before: &Value,
     settings: &Settings,
-    former: Option<&Record>,
-    record: &Record,
+    former: Option<&InjectionRecord>,
+    record: &InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
     let old = match former {
@@ -191,9 +197,9 @@ pub(crate) fn check_old_pods(
     let spec = &before["spec"];
     let named = workload.for_kubectl();
     let replicas = spec["replicas"].as_u64().unwrap_or(1);
-    let wanted = if workload.has_replicas() { settings.replicas.map(u64::from) } else { None };
+    let desired = if workload.has_replicas() { settings.replicas.map(u64::from) } else { None };
     // More replicas mean more old pods, because a Deployment scales up its old revision first, whatever its strategy.
-    let adds_old_pods = wanted.is_some_and(|wanted| wanted > replicas);
+    let adds_old_pods = desired.is_some_and(|desired| desired > replicas);
     let remedy = match workload.kind {
         Kind::Job | Kind::Pod => return Ok(()),
         _ if replicas::is_stopped(before) => {
@@ -206,7 +212,7 @@ pub(crate) fn check_old_pods(
         _ if spec["strategy"]["type"] == "Recreate" && !adds_old_pods => return Ok(()),
         Kind::Deployment | Kind::StatefulSet | Kind::Rollout => format!(
             "first run `kubectl scale {named} --replicas 0`, wait until they are gone, and give --replicas {}",
-            wanted.unwrap_or(replicas.max(2))
+            desired.unwrap_or(replicas.max(2))
         ),
         Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),
         Kind::CronJob => "apply this while none of its Jobs runs".to_owned(),
@@ -234,7 +240,7 @@ pub(crate) fn has_revision(workload: &Workload, object: &Value) -> bool {
 
 /// Warns that the first rollout with revisions has no trial. A leader without a revision could be in another
 /// cluster, so the new pods must not interrupt it.
-pub(crate) fn warn_of_untried_upgrade(settings: &Settings, report: &mut Report) {
+pub(crate) fn warn_of_rollout_without_trial(settings: &Settings, report: &mut Report) {
     if settings.readiness != Readiness::Leader {
         report.warn(
             "its present pods have no revision, so this one rollout has no trial unless `cluster` is set. Change \

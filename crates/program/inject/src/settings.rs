@@ -69,7 +69,7 @@ pub trait SettingsSource {
 
     /// Whether this source carries earlier settings over, as `--reuse-values` does. A dropped setting is then
     /// intentional.
-    fn reuses(&self) -> bool {
+    fn reuses_values(&self) -> bool {
         false
     }
 }
@@ -168,7 +168,7 @@ impl Settings {
     pub fn has_trials(&self) -> bool {
         self.allows_trials
             && self.is_supervised()
-            && !self.promotes()
+            && !self.has_promote_option()
             && !self.has_option("--acquire-timeout")
     }
 
@@ -188,7 +188,7 @@ impl Settings {
         self.mode == Mode::Exec && self.is_at_least_0_2()
     }
 
-    pub(crate) fn promotes(&self) -> bool {
+    pub(crate) fn has_promote_option(&self) -> bool {
         self.has_option("--promote")
     }
 }

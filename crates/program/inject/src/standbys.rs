@@ -12,7 +12,7 @@ use crate::candidate::{NAME, PROGRAM};
 use crate::fields::{self, items};
 use crate::neighbours::{self, Neighbours};
 use crate::pod_group::{self, PodGroup};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Advice, Readiness, Report, Settings, replicas};
 
@@ -20,7 +20,7 @@ use crate::{Advice, Readiness, Report, Settings, replicas};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tool {
     /// `quorate inject`, which can also change the workload, its Services and its monitors.
-    Filter {
+    InjectCommand {
         /// Whether the workload was read from a cluster, which may have Services that the input lacks.
         is_live: bool,
     },
@@ -32,7 +32,7 @@ pub(crate) enum Tool {
 pub(crate) struct Standbys<'a> {
     pub(crate) workload: &'a Workload,
     pub(crate) object: &'a Value,
-    pub(crate) record: &'a Record,
+    pub(crate) record: &'a InjectionRecord,
     pub(crate) neighbours: &'a Neighbours,
     /// The Services that select the workload's pods, from [`Neighbours::services`].
     pub(crate) services: &'a [&'a Value],
@@ -64,12 +64,12 @@ impl Standbys<'_> {
             return;
         }
         // With --traffic leader, `quorate inject` itself adjusts the Services and monitors in its input.
-        let has_fixed_them = self.record.leader_label.is_some() && tool != Tool::Injector;
-        if !has_fixed_them && settings.readiness == Readiness::Candidate {
+        let adjusts_services = self.record.leader_label.is_some() && tool != Tool::Injector;
+        if !adjusts_services && settings.readiness == Readiness::Candidate {
             self.warn_of_services(tool, groups, report);
         }
         if self.are_idle() {
-            if !has_fixed_them {
+            if !adjusts_services {
                 scrapes::warn_of_monitors(self, report);
             }
             scrapes::warn_of_annotation(self, report);
@@ -96,10 +96,11 @@ impl Standbys<'_> {
     fn declared_port(&self, port: &Value) -> Option<(&Value, &Value)> {
         let spec = &self.template()["spec"];
         let mut containers = items(&spec["initContainers"]).iter().chain(items(&spec["containers"]));
-        let is_it = |declared: &&Value| {
+        let matches_port = |declared: &&Value| {
             !port.is_null() && [&declared["name"], &declared["containerPort"]].contains(&port)
         };
-        containers.find_map(|container| Some((container, items(&container["ports"]).iter().find(is_it)?)))
+        containers
+            .find_map(|container| Some((container, items(&container["ports"]).iter().find(matches_port)?)))
     }
 
     fn is_candidates_port(&self, port: &Value) -> bool {
@@ -117,19 +118,19 @@ impl Standbys<'_> {
         }
         let remedy = match (autoscaler, tool) {
             (Some(autoscaler), _) => {
-                format!("let {} keep at least 2 replicas", neighbours::title(autoscaler))
+                format!("let {} keep at least 2 replicas", neighbours::kind_and_name(autoscaler))
             }
             (None, Tool::Injector) => "give the workload 2 replicas".to_owned(),
-            (None, Tool::Filter { .. }) if replicas::is_from_zero(self.object) => {
+            (None, Tool::InjectCommand { .. }) if replicas::was_injected_at_zero_replicas(self.object) => {
                 format!(
                     "once its pod works, run `kubectl scale {} --replicas 2`",
                     self.workload.for_kubectl()
                 )
             }
-            (None, Tool::Filter { is_live: true }) => {
+            (None, Tool::InjectCommand { is_live: true }) => {
                 "once no pod without a candidate runs, give --replicas 2".to_owned()
             }
-            (None, Tool::Filter { is_live: false }) => {
+            (None, Tool::InjectCommand { is_live: false }) => {
                 report.advice.insert(Advice::TwoReplicas);
                 "give --replicas 2".to_owned()
             }
@@ -148,7 +149,7 @@ impl Standbys<'_> {
     }
 
     /// The pod groups as they will be after the rollout, when this workload's leader sets the label `key`.
-    fn after_rollout(&self, groups: &[PodGroup], key: &str) -> Vec<PodGroup> {
+    fn groups_after_rollout(&self, groups: &[PodGroup], key: &str) -> Vec<PodGroup> {
         let mut own = PodGroup::of(self.workload, self.object);
         own.leader_label = Some(key.to_owned());
         let names = [own.workload.clone(), PodGroup::of_pod(self.template()).workload];
@@ -176,13 +177,13 @@ impl Standbys<'_> {
             services.iter().filter(|service| !is_only_for_candidate(service) && !is_narrowed(service))
         {
             self.advise_leader_label(report);
-            let groups = self.after_rollout(groups.unwrap_or_default(), key);
+            let groups = self.groups_after_rollout(groups.unwrap_or_default(), key);
             report.warn(match pod_group::warning_against_narrowing(service, key, &groups) {
                 Some(warning) if has_label => warning,
                 Some(warning) => format!("{warning}, and give --traffic leader"),
                 None => format!(
                     "standbys are Ready, too, so {} sends them traffic. If only the leader serves, {remedy}",
-                    neighbours::title(service)
+                    neighbours::kind_and_name(service)
                 ),
             });
         }
@@ -193,7 +194,7 @@ impl Standbys<'_> {
             let has_ports = self
                 .work()
                 .is_some_and(|work| items(&work["ports"]).iter().any(|port| fields::name(port) != NAME));
-            if has_ports && tool != (Tool::Filter { is_live: false }) {
+            if has_ports && tool != (Tool::InjectCommand { is_live: false }) {
                 report.warn(text);
             } else {
                 report.note(text);

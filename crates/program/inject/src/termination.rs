@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::fields::{self, Object, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::{Mode, Report, Settings, image};
 
 pub(crate) const DRAIN_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
@@ -20,7 +20,8 @@ const MAX_DRAIN_SECONDS: u64 = 3600;
 pub(crate) fn drain_seconds(pod: &Value, work: &Value, settings: &Settings) -> u64 {
     // With `--promote` the kubelet runs preStop before it signals the candidate, so the hook's sleep uses up part
     // of the grace period.
-    let is_hook_first = settings.mode == Mode::Exec && settings.is_at_least_0_2() && settings.promotes();
+    let is_hook_first =
+        settings.mode == Mode::Exec && settings.is_at_least_0_2() && settings.has_promote_option();
     let grace = grace_seconds(pod).saturating_sub(if is_hook_first { sleep_seconds(work) } else { 0 });
     grace.saturating_sub(RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
 }
@@ -38,7 +39,7 @@ pub(crate) fn stop_signal(
     work: &Value,
     settings: &Settings,
     container: &mut Object,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Option<String> {
     let is_given = settings.has_option("--stop-signal");
@@ -60,7 +61,11 @@ pub(crate) fn stop_signal(
 }
 
 /// The value of `--stop-signal`, if the image was read and has a `STOPSIGNAL`.
-pub(crate) fn signal_of_image(settings: &Settings, record: &Record, report: &mut Report) -> Option<String> {
+pub(crate) fn signal_of_image(
+    settings: &Settings,
+    record: &InjectionRecord,
+    report: &mut Report,
+) -> Option<String> {
     let signal = record.image.as_ref()?.config.stop_signal.as_deref()?;
     if settings.has_option("--stop-signal") {
         report.change("--stop-signal replaces its image's STOPSIGNAL");
@@ -96,7 +101,7 @@ pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, re
         report.warn(format!(
             "terminationGracePeriodSeconds is {grace}, but the work gets at most an hour to stop"
         ));
-    } else if !settings.promotes() && sleep_seconds(work) >= drain.max(1) {
+    } else if !settings.has_promote_option() && sleep_seconds(work) >= drain.max(1) {
         report.warn(format!(
             "the preStop hook sleeps for {} s, and hook and work together have {drain} s to stop: raise \
              terminationGracePeriodSeconds",
@@ -112,7 +117,7 @@ pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, re
         }
     }
     let hook = &work["lifecycle"]["preStop"];
-    if settings.promotes() && hook.is_object() {
+    if settings.has_promote_option() && hook.is_object() {
         report.warn(
             "with --promote the kubelet runs the preStop hook, within the grace period and not at a handover: use \
              --demote for that",

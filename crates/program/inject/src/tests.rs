@@ -20,8 +20,8 @@ use serde_json::{Value, json};
 
 use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping, inject, manifests, remove};
 
-/// As a person writes it.
-const BILLING: &str = include_str!("tests/billing.yaml");
+/// A manifest in the style that people write, with comments.
+const BILLING_MANIFEST: &str = include_str!("tests/billing.yaml");
 
 fn settings() -> Settings {
     Settings {
@@ -54,11 +54,11 @@ fn sidecar() -> Settings {
     Settings { mode: Mode::Sidecar, ..settings() }
 }
 
-fn former() -> Settings {
+fn settings_for_0_1() -> Settings {
     Settings { wrapping: Wrapping::Version01, ..settings() }
 }
 
-fn for_leader() -> Settings {
+fn leader_readiness() -> Settings {
     Settings { readiness: Readiness::Leader, ..settings() }
 }
 

@@ -12,13 +12,13 @@ mod services;
 use serde_json::Value;
 
 use crate::neighbours::Neighbours;
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Error, PodGroup, Report, live, manifests};
 
 /// The workloads, and the objects of earlier injections, that the first pass over the input has collected.
 #[derive(Default)]
-pub(crate) struct Surroundings {
+pub(crate) struct RelatedObjects {
     backends: Vec<Backend>,
     /// Kinds, namespaces and names of the objects that an injection has added.
     rights: Vec<rights::Identity>,
@@ -31,9 +31,9 @@ struct Backend {
     /// The workload as this run has edited it.
     object: Value,
     /// The description of the workload's injection after this run has edited the workload; `None` if it is not injected.
-    record: Option<Record>,
+    record: Option<InjectionRecord>,
     /// The description of the workload's injection as found in the input; `None` if it was not injected.
-    former_record: Option<Record>,
+    former_record: Option<InjectionRecord>,
     /// Whether the workload had 0 replicas in the input.
     was_scaled_down: bool,
     /// Whether the workload was read from a cluster.
@@ -44,15 +44,15 @@ struct Backend {
     has_service: bool,
 }
 
-impl Surroundings {
-    pub(crate) fn see_workload(
+impl RelatedObjects {
+    pub(crate) fn add_workload(
         &mut self,
         workload: Workload,
         before: &Value,
         after: &Value,
         report: Option<usize>,
     ) {
-        let record = |object| Record::of(&workload, object).ok().flatten();
+        let record = |object| InjectionRecord::of(&workload, object).ok().flatten();
         self.backends.push(Backend {
             record: record(after),
             former_record: record(before),
@@ -65,7 +65,7 @@ impl Surroundings {
         });
     }
 
-    pub(crate) fn see_other(&mut self, object: &Value) {
+    pub(crate) fn add_other_object(&mut self, object: &Value) {
         self.rights.extend(rights::identity(object));
         self.has_marked_object |= services::is_marked(object) || monitors::is_marked(object);
     }

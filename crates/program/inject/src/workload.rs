@@ -8,7 +8,7 @@ use crate::fields::{self, Object, items};
 use crate::record::ANNOTATION;
 
 /// The label or annotation by which a workload opts in to injection, or out of it.
-const WISH: &str = "quorate.dev/inject";
+const INJECT_KEY: &str = "quorate.dev/inject";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -55,7 +55,7 @@ impl Workload {
 
     /// Whether `called` names this workload, as `NAME` or `KIND/NAME`. The kind may be spelled as for
     /// kubectl.
-    pub(crate) fn is_called(&self, called: &str) -> bool {
+    pub(crate) fn matches_name(&self, called: &str) -> bool {
         let Some((kind, name)) = called.split_once('/') else { return called == self.name };
         let short = match self.kind {
             Kind::Deployment => "deploy",
@@ -81,7 +81,7 @@ impl Workload {
 
     /// The default election name. Names are global on the voters, so the name includes the namespace. The
     /// kubelet fills that in, because a manifest may lack it.
-    pub(crate) fn own_election(&self) -> String {
+    pub(crate) fn default_election(&self) -> String {
         format!("$(POD_NAMESPACE)/{self}")
     }
 
@@ -117,7 +117,7 @@ impl Workload {
     }
 
     /// The mapping at `path` within the pod template, created if missing.
-    pub(crate) fn in_template<'a>(
+    pub(crate) fn template_mapping_mut<'a>(
         &self,
         object: &'a mut Value,
         path: &[&str],
@@ -127,7 +127,7 @@ impl Workload {
 
     pub(crate) fn container<'a>(&self, object: &'a mut Value, name: &str) -> Result<&'a mut Object, String> {
         let containers =
-            self.in_template(object, &["spec"])?.get_mut("containers").and_then(Value::as_array_mut);
+            self.template_mapping_mut(object, &["spec"])?.get_mut("containers").and_then(Value::as_array_mut);
         let found = containers.into_iter().flatten().find(|container| fields::name(container) == name);
         found.and_then(Value::as_object_mut).ok_or_else(|| {
             format!("the container {name}, which was injected, is gone: give it this name again, or start from the original manifest")
@@ -152,16 +152,18 @@ impl Workload {
     }
 
     /// The reason to skip the workload unless `--only` names it, if there is such a reason.
-    pub(crate) fn is_exempt(&self, object: &Value) -> Option<&'static str> {
+    pub(crate) fn exemption_reason(&self, object: &Value) -> Option<&'static str> {
         if items(&object["metadata"]["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
             Some("another object controls it; inject that one, or name this one with --only")
         } else if !self.template(object)["metadata"]["annotations"][ANNOTATION].is_null() {
             None
-        } else if self.wishes(object, "annotations", "disabled") {
+        } else if self.has_inject_setting(object, "annotations", "disabled") {
             Some("it has the annotation quorate.dev/inject: disabled")
-        } else if self.wishes(object, "labels", "disabled") {
+        } else if self.has_inject_setting(object, "labels", "disabled") {
             Some("it has the label quorate.dev/inject: disabled")
-        } else if self.wishes(object, "labels", "enabled") || self.wishes(object, "annotations", "enabled") {
+        } else if self.has_inject_setting(object, "labels", "enabled")
+            || self.has_inject_setting(object, "annotations", "enabled")
+        {
             None
         } else if object["metadata"]["annotations"]["helm.sh/hook"].is_string() {
             Some("it is a hook of Helm; name it with --only to inject it")
@@ -175,12 +177,12 @@ impl Workload {
 
     /// Whether the pod template has the label that the injector selects.
     pub(crate) fn is_for_injector(&self, object: &Value) -> bool {
-        self.template(object)["metadata"]["labels"][WISH] == "enabled"
+        self.template(object)["metadata"]["labels"][INJECT_KEY] == "enabled"
     }
 
-    fn wishes(&self, object: &Value, place: &str, wish: &str) -> bool {
-        let values = [object, self.template(object)].map(|of| of["metadata"][place][WISH].as_str());
-        values.into_iter().flatten().any(|value| value.trim().eq_ignore_ascii_case(wish))
+    fn has_inject_setting(&self, object: &Value, place: &str, setting: &str) -> bool {
+        let values = [object, self.template(object)].map(|of| of["metadata"][place][INJECT_KEY].as_str());
+        values.into_iter().flatten().any(|value| value.trim().eq_ignore_ascii_case(setting))
     }
 
     /// The reason to skip the workload, if it is a Rollout that takes its pod template from another workload.

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use quorate_inject::{ANNOTATION_PREFIX as PREFIX, NOT_OPTIONS};
+use quorate_inject::{ANNOTATION_PREFIX as PREFIX, RESERVED_ANNOTATIONS};
 
 /// The annotation in which the injector stores its warnings, for `kubectl describe pod`.
 pub(crate) const WARNINGS: &str = "quorate.dev/warnings";
 
 #[derive(Clone, Copy)]
-enum Shape {
+enum ValueKind {
     Text,
     /// A list separated by commas or whitespace. The flag is repeated for each item.
     List,
@@ -19,27 +19,27 @@ enum Shape {
     Switch,
 }
 
-const OPTIONS: [(&str, Shape); 20] = [
-    ("agent", Shape::Switch),
-    ("command", Shape::Text),
-    ("container", Shape::List),
-    ("election", Shape::Text),
-    ("health-cmd", Shape::Text),
-    ("health-http", Shape::Text),
-    ("image", Shape::Text),
-    ("image-pull-policy", Shape::Text),
-    ("image-pull-secret", Shape::List),
-    ("mode", Shape::Text),
-    ("no-health", Shape::Switch),
-    ("no-trials", Shape::Switch),
-    ("once", Shape::Switch),
-    ("options", Shape::Text),
-    ("port", Shape::Text),
-    ("readiness", Shape::Text),
-    ("secret", Shape::List),
-    ("shared-election", Shape::Switch),
-    ("traffic", Shape::Text),
-    ("wrapping", Shape::Text),
+const OPTIONS: [(&str, ValueKind); 20] = [
+    ("agent", ValueKind::Switch),
+    ("command", ValueKind::Text),
+    ("container", ValueKind::List),
+    ("election", ValueKind::Text),
+    ("health-cmd", ValueKind::Text),
+    ("health-http", ValueKind::Text),
+    ("image", ValueKind::Text),
+    ("image-pull-policy", ValueKind::Text),
+    ("image-pull-secret", ValueKind::List),
+    ("mode", ValueKind::Text),
+    ("no-health", ValueKind::Switch),
+    ("no-trials", ValueKind::Switch),
+    ("once", ValueKind::Switch),
+    ("options", ValueKind::Text),
+    ("port", ValueKind::Text),
+    ("readiness", ValueKind::Text),
+    ("secret", ValueKind::List),
+    ("shared-election", ValueKind::Switch),
+    ("traffic", ValueKind::Text),
+    ("wrapping", ValueKind::Text),
 ];
 
 /// The flags that can be given as annotations, without their dashes.
@@ -53,29 +53,32 @@ pub fn flag_names() -> impl Iterator<Item = &'static str> {
 pub(crate) fn to_flags(annotations: &BTreeMap<String, String>) -> Result<Vec<String>, String> {
     let mut flags = Vec::new();
     for (key, value) in annotations {
-        let Some(name) = key.strip_prefix(PREFIX).filter(|name| !NOT_OPTIONS.contains(name)) else {
+        let Some(name) = key.strip_prefix(PREFIX).filter(|name| !RESERVED_ANNOTATIONS.contains(name)) else {
             continue;
         };
-        let (_, shape) = OPTIONS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown(name))?;
+        let (_, shape) = OPTIONS
+            .iter()
+            .find(|(known, _)| *known == name)
+            .ok_or_else(|| unknown_annotation_message(name))?;
         // Trim, and expect empty values: a YAML block scalar ends with a line break, and a chart renders an unset
         // value as an empty string.
         let value = value.trim();
         match shape {
             _ if value.is_empty() => {}
-            Shape::Text => flags.push(format!("--{name}={value}")),
-            Shape::List => {
+            ValueKind::Text => flags.push(format!("--{name}={value}")),
+            ValueKind::List => {
                 let items = value.split(|one: char| one == ',' || one.is_whitespace());
                 flags.extend(items.filter(|item| !item.is_empty()).map(|item| format!("--{name}={item}")));
             }
-            Shape::Switch if value.eq_ignore_ascii_case("true") => flags.push(format!("--{name}")),
-            Shape::Switch if value.eq_ignore_ascii_case("false") => {}
-            Shape::Switch => return Err(format!("the annotation {key} must be \"true\" or \"false\"")),
+            ValueKind::Switch if value.eq_ignore_ascii_case("true") => flags.push(format!("--{name}")),
+            ValueKind::Switch if value.eq_ignore_ascii_case("false") => {}
+            ValueKind::Switch => return Err(format!("the annotation {key} must be \"true\" or \"false\"")),
         }
     }
     Ok(flags)
 }
 
-fn unknown(name: &str) -> String {
+fn unknown_annotation_message(name: &str) -> String {
     let distance = |known: &&str| strsim::damerau_levenshtein(known, &name.to_lowercase());
     let remedy = match flag_names().min_by_key(distance).filter(|known| distance(known) <= 2) {
         Some(known) => format!("did you mean {PREFIX}{known}?"),
@@ -85,7 +88,7 @@ fn unknown(name: &str) -> String {
 }
 
 /// Extends a message of `quorate inject` with the equivalent annotation for each flag that the message names.
-pub(crate) fn translate(message: &str) -> String {
+pub(crate) fn append_annotation_hints(message: &str) -> String {
     let words: Vec<&str> = message.split(|one: char| !one.is_ascii_alphanumeric() && one != '-').collect();
     let named = flag_names().filter(|name| words.iter().any(|word| word.strip_prefix("--") == Some(name)));
     let named: Vec<String> = named.map(|name| format!("--{name} is the annotation {PREFIX}{name}")).collect();
@@ -135,10 +138,10 @@ mod tests {
     #[test]
     fn a_message_names_the_annotations_of_its_flags() {
         assert_eq!(
-            translate("give --image-pull-secret, too"),
+            append_annotation_hints("give --image-pull-secret, too"),
             "give --image-pull-secret, too (in a pod, --image-pull-secret is the annotation quorate.dev/image-pull-secret)"
         );
-        assert_eq!(translate("--ttl is too short"), "--ttl is too short");
+        assert_eq!(append_annotation_hints("--ttl is too short"), "--ttl is too short");
     }
 
     proptest! {

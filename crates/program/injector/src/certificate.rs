@@ -33,7 +33,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 /// The time between refreshes after a failure, and until the webhook's configuration exists.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The key in the Secret under which the self-signed certificates are stored.
-const OWN_KEY: &str = "certificates.json";
+const SELF_SIGNED_KEY: &str = "certificates.json";
 /// The name under which the API server records who wrote a field.
 const FIELD_MANAGER: &str = "quorate-injector";
 
@@ -60,22 +60,22 @@ pub struct SelfSigning {
 
 /// The certificate for new connections. Without one, handshakes fail.
 #[derive(Debug, Default)]
-struct Served(ArcSwapOption<CertifiedKey>);
+struct ServedCertificate(ArcSwapOption<CertifiedKey>);
 
-impl ResolvesServerCert for Served {
+impl ResolvesServerCert for ServedCertificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         self.0.load_full()
     }
 }
 
-pub(crate) struct CertificateKeeper {
+pub(crate) struct CertificateManager {
     secrets: Api<Secret>,
     webhooks: Api<MutatingWebhookConfiguration>,
     settings: CertificateSettings,
-    served: Arc<Served>,
+    served: Arc<ServedCertificate>,
 }
 
-impl CertificateKeeper {
+impl CertificateManager {
     pub(crate) fn new(api: ApiServer, settings: CertificateSettings) -> Self {
         Self {
             secrets: Api::default_namespaced(api.client.clone()),
@@ -108,7 +108,7 @@ impl CertificateKeeper {
 
     async fn refresh(&self) -> anyhow::Result<()> {
         if let Some(signing) = &self.settings.self_signing {
-            return self.refresh_own(signing).await;
+            return self.refresh_self_signed(signing).await;
         }
         let data = self.read_secret().await?.data.unwrap_or_default();
         let (Some(chain), Some(key)) = (data.get("tls.crt"), data.get("tls.key")) else {
@@ -117,17 +117,17 @@ impl CertificateKeeper {
         self.serve(&chain.0, &key.0)
     }
 
-    async fn refresh_own(&self, signing: &SelfSigning) -> anyhow::Result<()> {
+    async fn refresh_self_signed(&self, signing: &SelfSigning) -> anyhow::Result<()> {
         // Read the webhook before the Secret. A replica with an outdated Secret then also has an outdated
         // `resourceVersion` of the webhook, and cannot overwrite a newer `caBundle`.
         let name = &signing.webhook_configuration;
         let webhook = api::send(self.webhooks.get(name)).await.map_err(|error| anyhow!(error.message))?;
         let secret = self.read_secret().await?;
-        let stored = secret.data.as_ref().and_then(|data| data.get(OWN_KEY));
+        let stored = secret.data.as_ref().and_then(|data| data.get(SELF_SIGNED_KEY));
         let mut certificates = Certificates::parse(stored.map_or(&[], |json| &json.0));
         let now = Duration::from_micros(clock::now().wall_us);
         if certificates.renew(&signing.host, signing.lifetime, now)? {
-            let data = json!({OWN_KEY: ByteString(serde_json::to_vec(&certificates)?)});
+            let data = json!({SELF_SIGNED_KEY: ByteString(serde_json::to_vec(&certificates)?)});
             let patch = json!({"metadata": {"resourceVersion": secret.resource_version()}, "data": data});
             if !is_written(
                 api::send(self.secrets.patch(&self.settings.secret, &params(), &Patch::Merge(patch))).await,
@@ -135,7 +135,7 @@ impl CertificateKeeper {
                 return Ok(());
             }
         }
-        if !self.publish(&webhook, certificates.bundle()).await? {
+        if !self.publish_ca_bundle(&webhook, certificates.bundle()).await? {
             return Ok(());
         }
         let current = certificates.current(signing.lifetime, now).context("there is no certificate")?;
@@ -144,7 +144,7 @@ impl CertificateKeeper {
 
     /// Writes the bundle to the webhook's `caBundle` if it differs. Returns whether the webhook now trusts
     /// the bundle.
-    async fn publish(
+    async fn publish_ca_bundle(
         &self,
         configuration: &MutatingWebhookConfiguration,
         bundle: String,

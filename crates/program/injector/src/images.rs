@@ -14,7 +14,7 @@ use quorate_registry::{CachedRegistries, Credentials, Error};
 use serde_json::Value;
 
 use crate::api::{self, ApiServer};
-use crate::load::Turn;
+use crate::load::ReviewPermit;
 use crate::namespace::Namespace;
 
 /// The total timeout of all registry requests for one image. The rest of the webhook's timeout is reserved
@@ -24,7 +24,7 @@ pub const REGISTRY_TIMEOUT: Duration = Duration::from_secs(8);
 /// The keys under which pull secrets store their credentials.
 const LOGIN_KEYS: [&str; 2] = [".dockerconfigjson", ".dockercfg"];
 
-const GIVE_COMMAND: &str =
+const COMMAND_REMEDY: &str =
     "the image's command, without the container's args, as the annotation quorate.dev/command";
 
 /// The names of the pull secrets that the injector may read; `*` stands for all.
@@ -37,7 +37,7 @@ impl PullSecrets {
     }
 }
 
-pub(crate) struct Images {
+pub(crate) struct ImageReader {
     pub(crate) api: ApiServer,
     pub(crate) registries: Option<CachedRegistries>,
     pub(crate) pull_secrets: PullSecrets,
@@ -45,14 +45,13 @@ pub(crate) struct Images {
 
 /// Why an image's command could not be determined. Each message includes a remedy.
 enum ReadError {
-    /// The image cannot be read.
-    Unread(String),
+    Unreadable(String),
     /// The image was read but is unusable, so a command that another pod recorded for the same tag is
     /// outdated.
-    Unfit(String),
+    Unusable(String),
 }
 
-impl Images {
+impl ImageReader {
     /// Reads the image's configuration, or reuses the configuration of another pod with a warning. The error
     /// gives cause and remedy.
     pub(crate) async fn find<'a>(
@@ -60,22 +59,24 @@ impl Images {
         namespace: &'a Namespace,
         pod: &Value,
         image: &str,
-        turn: &mut Turn<'a>,
+        permit: &mut ReviewPermit<'a>,
         warnings: &mut Vec<String>,
     ) -> Result<ImageConfig, String> {
-        let read = if turn.begin_wait(&namespace.registry_waits) {
+        let read = if permit.try_begin_registry_wait(&namespace.registry_waits) {
             self.read(&namespace.name, pod, image).await
         } else {
-            Err(ReadError::Unread(format!(
-                "too many pods of this namespace wait for registries. Wait for those, or give {GIVE_COMMAND}"
+            Err(ReadError::Unreadable(format!(
+                "too many pods of this namespace wait for registries. Wait for those, or give {COMMAND_REMEDY}"
             )))
         };
         let problem = match read {
             Ok(config) => return Ok(config),
-            Err(ReadError::Unfit(problem)) => return Err(problem),
-            Err(ReadError::Unread(problem)) => problem,
+            Err(ReadError::Unusable(problem)) => return Err(problem),
+            Err(ReadError::Unreadable(problem)) => problem,
         };
-        let Some((sibling, config)) = of_sibling(namespace, pod, image).await else { return Err(problem) };
+        let Some((sibling, config)) = config_from_sibling_pod(namespace, pod, image).await else {
+            return Err(problem);
+        };
         warnings.push(format!(
             "the command is that of the pod {sibling}, because {image} cannot be read: {problem}"
         ));
@@ -86,7 +87,9 @@ impl Images {
     /// could not be used.
     async fn read(&self, namespace: &str, pod: &Value, image: &str) -> Result<ImageConfig, ReadError> {
         let registries = self.registries.as_ref().ok_or_else(|| {
-            ReadError::Unread(format!("the value injector.registry.enabled is false. Give {GIVE_COMMAND}"))
+            ReadError::Unreadable(format!(
+                "the value injector.registry.enabled is false. Give {COMMAND_REMEDY}"
+            ))
         })?;
         let mut credentials = Credentials::default();
         let mut unused = Vec::new();
@@ -99,10 +102,10 @@ impl Images {
             }
         }
         registries.read(image, &credentials).await.map_err(|error| {
-            let problem = format!("{error}{}. {} {GIVE_COMMAND}", unused.concat(), remedy(&error));
+            let problem = format!("{error}{}. {} {COMMAND_REMEDY}", unused.concat(), remedy(&error));
             match error {
-                Error::NotForLinux | Error::PlatformsDiffer(..) => ReadError::Unfit(problem),
-                _ => ReadError::Unread(problem),
+                Error::NotForLinux | Error::PlatformsDiffer(..) => ReadError::Unusable(problem),
+                _ => ReadError::Unreadable(problem),
             }
         })
     }
@@ -129,7 +132,11 @@ impl Images {
 
 /// Finds another pod whose command was read from this image, and returns its name and the recorded
 /// configuration. A tag may have moved, so pods of the same owner are preferred, and then the newest pod.
-async fn of_sibling(namespace: &Namespace, pod: &Value, image: &str) -> Option<(String, ImageConfig)> {
+async fn config_from_sibling_pod(
+    namespace: &Namespace,
+    pod: &Value,
+    image: &str,
+) -> Option<(String, ImageConfig)> {
     let pods = namespace.labelled_pods().await;
     let owner = &pod["metadata"]["ownerReferences"][0]["uid"];
     let siblings = pods.iter().flatten().filter_map(|other| {
@@ -140,7 +147,7 @@ async fn of_sibling(namespace: &Namespace, pod: &Value, image: &str) -> Option<(
     Some((sibling.name.clone(), config.clone()))
 }
 
-/// The remedy for a registry error, worded to be followed by [`GIVE_COMMAND`].
+/// The remedy for a registry error, worded to be followed by [`COMMAND_REMEDY`].
 fn remedy(error: &Error) -> &'static str {
     match error {
         Error::NoLogin(_) | Error::Denied => "Check the image's name and the pod's pull secrets, or give",

@@ -36,8 +36,8 @@ pub use certificate::{CertificateSettings, SelfSigning};
 pub use images::{PullSecrets, REGISTRY_TIMEOUT};
 
 use api::ApiServer;
-use certificate::CertificateKeeper;
-use images::Images;
+use certificate::CertificateManager;
+use images::ImageReader;
 use metrics::Metrics;
 use namespace::Namespace;
 use review::Reviewer;
@@ -75,8 +75,8 @@ impl Injector {
     /// There are no credentials for an API server, or the listener cannot be used.
     pub async fn serve(self, listener: TcpListener, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
         let api = ApiServer::connect().await?;
-        let keeper = CertificateKeeper::new(api.clone(), self.certificate);
-        let tls = TlsAcceptor::from(Arc::new(keeper.server_config()));
+        let certificates = CertificateManager::new(api.clone(), self.certificate);
+        let tls = TlsAcceptor::from(Arc::new(certificates.server_config()));
         let metrics = Metrics::new()?;
         let namespaces: Arc<[Namespace]> =
             self.namespaces.into_iter().map(|name| Namespace::new(name, api.clone())).collect();
@@ -85,14 +85,14 @@ impl Injector {
             traffic_accounts: self.traffic_accounts,
             trust_servers: self.trust_servers,
             parse_settings: self.parse_settings,
-            images: Images { api, registries: self.registries, pull_secrets: self.pull_secrets },
+            images: ImageReader { api, registries: self.registries, pull_secrets: self.pull_secrets },
             metrics: metrics.clone(),
         });
         let closing = CancellationToken::new();
         let close_after_stop = async {
             tokio::select! {
                 () = stop => {}
-                _ = async { tokio::join!(keeper.run(), survey::run(&namespaces, &metrics)) } => {}
+                _ = async { tokio::join!(certificates.run(), survey::run(&namespaces, &metrics)) } => {}
             }
             tracing::info!(delay = ?self.shutdown_delay, "stopping");
             tokio::time::sleep(self.shutdown_delay).await;

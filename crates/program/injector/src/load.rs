@@ -10,48 +10,54 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 pub(crate) const MAX_REQUEST_BYTES: u32 = 2 << 20;
 /// The maximum number of concurrent reviews of small requests. Further requests wait, at most until the API
 /// server cancels them.
-const MAX_IN_REVIEW: u32 = 64;
+const MAX_CONCURRENT_REVIEWS: u32 = 64;
 /// The maximum number of small requests per namespace that wait for registries. The server accepts 512
 /// connections.
-const MAX_WAITING: u32 = 128;
+const MAX_REGISTRY_WAITERS: u32 = 128;
 
 /// The global limit on concurrent reviews, with one permit per byte of a request.
-pub(crate) struct Turns(Semaphore);
+pub(crate) struct ReviewLimiter(Semaphore);
 
 /// One namespace's limit on reviews that wait for registries, with one permit per byte of a request.
-pub(crate) struct RegistryWaits(Semaphore);
+pub(crate) struct RegistryWaitLimiter(Semaphore);
 
-pub(crate) struct Turn<'a> {
+pub(crate) struct ReviewPermit<'a> {
     bytes: u32,
     permit: Option<SemaphorePermit<'a>>,
 }
 
-impl Default for Turns {
+impl Default for ReviewLimiter {
     fn default() -> Self {
         Self(Semaphore::new(MAX_REQUEST_BYTES as usize))
     }
 }
 
-impl Turns {
-    /// Waits until the memory budget allows another admission review. `announced` is the request's content length, if known.
-    pub(crate) async fn take(&self, announced: Option<u64>) -> Turn<'_> {
-        let bytes =
-            announced.and_then(|bytes| u32::try_from(bytes).ok()).unwrap_or(u32::MAX).min(MAX_REQUEST_BYTES);
-        Turn { bytes, permit: self.0.acquire_many(bytes.max(MAX_REQUEST_BYTES / MAX_IN_REVIEW)).await.ok() }
+impl ReviewLimiter {
+    /// Waits until the memory budget allows another admission review. `content_length` is the request's content length, if known.
+    pub(crate) async fn acquire(&self, content_length: Option<u64>) -> ReviewPermit<'_> {
+        let bytes = content_length
+            .and_then(|bytes| u32::try_from(bytes).ok())
+            .unwrap_or(u32::MAX)
+            .min(MAX_REQUEST_BYTES);
+        ReviewPermit {
+            bytes,
+            permit: self.0.acquire_many(bytes.max(MAX_REQUEST_BYTES / MAX_CONCURRENT_REVIEWS)).await.ok(),
+        }
     }
 }
 
-impl Default for RegistryWaits {
+impl Default for RegistryWaitLimiter {
     fn default() -> Self {
         Self(Semaphore::new(MAX_REQUEST_BYTES as usize))
     }
 }
 
-impl<'a> Turn<'a> {
+impl<'a> ReviewPermit<'a> {
     /// Moves this review from the global limit to its namespace's limit on registry waits. Returns `false` if
     /// that limit is reached.
-    pub(crate) fn begin_wait(&mut self, waits: &'a RegistryWaits) -> bool {
-        let Ok(place) = waits.0.try_acquire_many(self.bytes.max(MAX_REQUEST_BYTES / MAX_WAITING)) else {
+    pub(crate) fn try_begin_registry_wait(&mut self, waits: &'a RegistryWaitLimiter) -> bool {
+        let Ok(place) = waits.0.try_acquire_many(self.bytes.max(MAX_REQUEST_BYTES / MAX_REGISTRY_WAITERS))
+        else {
             return false;
         };
         self.permit = Some(place);

@@ -15,7 +15,7 @@ pub(crate) enum Outcome {
 }
 
 impl Outcome {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Injected => "injected",
             Self::Unchanged => "unchanged",
@@ -56,13 +56,13 @@ impl Metrics {
         metrics.registry.register(Box::new(metrics.pods_listed.clone()))?;
         // Export each counter at 0, or `increase` would miss the first review.
         for outcome in [Outcome::Injected, Outcome::Unchanged, Outcome::Refused] {
-            metrics.reviews.with_label_values(&[outcome.word()]).reset();
+            metrics.reviews.with_label_values(&[outcome.as_str()]).reset();
         }
         Ok(metrics)
     }
 
     pub(crate) fn count(&self, outcome: Outcome) {
-        self.reviews.with_label_values(&[outcome.word()]).inc();
+        self.reviews.with_label_values(&[outcome.as_str()]).inc();
     }
 
     pub(crate) fn text(&self) -> prometheus::Result<String> {

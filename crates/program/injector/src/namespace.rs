@@ -9,8 +9,8 @@ use quorate_inject::{ImageConfig, Neighbours, PodGroup};
 use serde_json::{Value, json};
 
 use crate::api::{self, ApiError, ApiServer};
-use crate::load::RegistryWaits;
-use crate::recent::Recent;
+use crate::load::RegistryWaitLimiter;
+use crate::recent::ShortLivedCache;
 
 /// The number of objects per page of a list request. Only the needed fields of each page are kept.
 const PAGE_SIZE: u32 = 100;
@@ -19,11 +19,11 @@ const NEIGHBOURS_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Namespace {
     pub(crate) name: String,
-    pub(crate) registry_waits: RegistryWaits,
+    pub(crate) registry_waits: RegistryWaitLimiter,
     api: ApiServer,
-    pods: Recent<Result<Vec<LabelledPod>, String>>,
-    neighbours: Recent<Neighbours>,
-    pod_groups: Recent<Option<Vec<PodGroup>>>,
+    pods: ShortLivedCache<Result<Vec<LabelledPod>, String>>,
+    neighbours: ShortLivedCache<Neighbours>,
+    pod_groups: ShortLivedCache<Option<Vec<PodGroup>>>,
 }
 
 /// A pod that has the label `quorate.dev/inject: enabled`.
@@ -45,11 +45,11 @@ impl Namespace {
     pub(crate) fn new(name: String, api: ApiServer) -> Self {
         Self {
             name,
-            registry_waits: RegistryWaits::default(),
+            registry_waits: RegistryWaitLimiter::default(),
             api,
-            pods: Recent::default(),
-            neighbours: Recent::default(),
-            pod_groups: Recent::default(),
+            pods: ShortLivedCache::default(),
+            neighbours: ShortLivedCache::default(),
+            pod_groups: ShortLivedCache::default(),
         }
     }
 
@@ -141,7 +141,7 @@ impl LabelledPod {
             owner: metadata["ownerReferences"][0]["uid"].clone(),
             created: metadata["creationTimestamp"].as_str().unwrap_or_default().to_owned(),
             lacks_candidate: !has_ended && !quorate_inject::has_candidate(pod),
-            image: quorate_inject::noted_image(pod),
+            image: quorate_inject::recorded_image(pod),
         })
     }
 }

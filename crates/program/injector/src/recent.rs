@@ -8,22 +8,22 @@ use quorate_proto::Moment;
 use tokio::sync::Mutex;
 
 /// How long a value is reused: long enough for a batch of pods that a controller creates.
-const FRESHNESS: Duration = Duration::from_secs(1);
+const CACHE_TTL: Duration = Duration::from_secs(1);
 
-pub(crate) struct Recent<T>(Mutex<Option<(Moment, Arc<T>)>>);
+pub(crate) struct ShortLivedCache<T>(Mutex<Option<(Moment, Arc<T>)>>);
 
-impl<T> Default for Recent<T> {
+impl<T> Default for ShortLivedCache<T> {
     fn default() -> Self {
         Self(Mutex::new(None))
     }
 }
 
-impl<T> Recent<T> {
+impl<T> ShortLivedCache<T> {
     /// Returns the cached value, or awaits `read` if that value is missing or too old.
     pub(crate) async fn get(&self, read: impl Future<Output = T>) -> Arc<T> {
-        let asked = clock::now().at;
+        let requested_at = clock::now().at;
         let mut last = self.0.lock().await;
-        if let Some((_, value)) = last.as_ref().filter(|(at, _)| asked.is_before(at.plus(FRESHNESS))) {
+        if let Some((_, value)) = last.as_ref().filter(|(at, _)| requested_at.is_before(at.plus(CACHE_TTL))) {
             return Arc::clone(value);
         }
         let value = Arc::new(read.await);

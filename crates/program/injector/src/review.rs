@@ -11,8 +11,8 @@ use kube::core::admission::{AdmissionRequest, AdmissionResponse, Operation};
 use quorate_inject::{InjectedPod, Owner, Pod, Traffic};
 use serde_json::Value;
 
-use crate::images::Images;
-use crate::load::Turn;
+use crate::images::ImageReader;
+use crate::load::ReviewPermit;
 use crate::metrics::{Metrics, Outcome};
 use crate::namespace::Namespace;
 use crate::{SettingsParser, annotations, api, trust};
@@ -26,7 +26,7 @@ pub(crate) struct Reviewer {
     pub(crate) traffic_accounts: Vec<String>,
     pub(crate) trust_servers: Option<String>,
     pub(crate) parse_settings: SettingsParser,
-    pub(crate) images: Images,
+    pub(crate) images: ImageReader,
     pub(crate) metrics: Metrics,
 }
 
@@ -34,15 +34,15 @@ impl Reviewer {
     pub(crate) async fn review<'a>(
         &'a self,
         request: &AdmissionRequest<DynamicObject>,
-        mut turn: Turn<'a>,
+        mut permit: ReviewPermit<'a>,
     ) -> AdmissionResponse {
-        let response = tokio::time::timeout(REVIEW_TIMEOUT, self.admit(request, &mut turn)).await;
+        let response = tokio::time::timeout(REVIEW_TIMEOUT, self.admit(request, &mut permit)).await;
         let response = response.unwrap_or_else(|_| {
             Err(format!("the API server and the registry have not answered within {REVIEW_TIMEOUT:?}"))
         });
         response.unwrap_or_else(|problem| {
             self.metrics.count(Outcome::Refused);
-            let problem = annotations::translate(&problem);
+            let problem = annotations::append_annotation_hints(&problem);
             tracing::warn!(namespace = request.namespace, pod = pod_name(request), problem, "pod refused");
             AdmissionResponse::from(request).deny(format!("this pod cannot get a candidate: {problem}"))
         })
@@ -51,7 +51,7 @@ impl Reviewer {
     async fn admit<'a>(
         &'a self,
         request: &AdmissionRequest<DynamicObject>,
-        turn: &mut Turn<'a>,
+        permit: &mut ReviewPermit<'a>,
     ) -> Result<AdmissionResponse, String> {
         let is_new_pod = request.kind.kind == "Pod" && request.operation == Operation::Create;
         let object = if is_new_pod { request.object.as_ref() } else { None };
@@ -72,8 +72,9 @@ impl Reviewer {
 
         let flags = annotations::to_flags(object.annotations())?;
         let InjectedPod { mut pod, election, warnings } =
-            Box::pin(self.inject(served, &before, flags, turn)).await?;
-        let warnings: Vec<String> = warnings.iter().map(|warning| annotations::translate(warning)).collect();
+            Box::pin(self.inject(served, &before, flags, permit)).await?;
+        let warnings: Vec<String> =
+            warnings.iter().map(|warning| annotations::append_annotation_hints(warning)).collect();
         // Also store the warnings in the pod. The API server shows them only to the pod's creator, which is
         // usually a controller.
         if !warnings.is_empty() {
@@ -98,7 +99,7 @@ impl Reviewer {
         namespace: &'a Namespace,
         object: &Value,
         flags: Vec<String>,
-        turn: &mut Turn<'a>,
+        permit: &mut ReviewPermit<'a>,
     ) -> Result<InjectedPod, String> {
         let settings = (self.parse_settings)(flags)?;
         let mut warnings = Vec::new();
@@ -108,15 +109,15 @@ impl Reviewer {
         let (owners, neighbours) = tokio::join!(read_owners(namespace, object), namespace.neighbours());
         let pod = Pod::new(object, &owners?, settings.clone())?;
         let image = async {
-            Some(self.images.find(namespace, object, &pod.needed_image()?, turn, &mut warnings).await)
+            Some(self.images.find(namespace, object, &pod.needed_image()?, permit, &mut warnings).await)
         };
         let others = async {
             if pod.has_service(&neighbours) { namespace.pod_groups().await } else { Arc::default() }
         };
         let (image, others) = tokio::join!(image, others);
         let mut injected = pod.inject(image, &neighbours, others.as_deref())?;
-        if let Some(of_release) = &self.trust_servers {
-            warnings.extend(trust::warning(of_release, &injected.pod, &settings));
+        if let Some(release_trust) = &self.trust_servers {
+            warnings.extend(trust::warning(release_trust, &injected.pod, &settings));
         }
         injected.warnings.extend(warnings);
         Ok(injected)

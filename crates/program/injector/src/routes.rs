@@ -17,21 +17,21 @@ use kube::api::DynamicObject;
 use kube::core::admission::{AdmissionRequest, AdmissionReview};
 use tokio::time::timeout;
 
-use crate::load::{MAX_REQUEST_BYTES, Turns};
+use crate::load::{MAX_REQUEST_BYTES, ReviewLimiter};
 use crate::review::Reviewer;
 
 /// The timeout for reading a request's body, which an API server sends without delay.
 const BODY_TIMEOUT: Duration = Duration::from_secs(5);
 
-struct Shared {
+struct RouterState {
     reviewer: Reviewer,
-    turns: Turns,
+    limiter: ReviewLimiter,
 }
 
 type Refusal = (StatusCode, String);
 
 pub(crate) fn router(reviewer: Reviewer) -> Router {
-    let shared = Shared { reviewer, turns: Turns::default() };
+    let shared = RouterState { reviewer, limiter: ReviewLimiter::default() };
     Router::new()
         .route("/inject", post(inject))
         .route("/livez", get("ok\n"))
@@ -41,15 +41,15 @@ pub(crate) fn router(reviewer: Reviewer) -> Router {
 }
 
 async fn inject(
-    State(shared): State<Arc<Shared>>,
+    State(shared): State<Arc<RouterState>>,
     body: Body,
 ) -> Result<Json<AdmissionReview<DynamicObject>>, Refusal> {
-    let turn = shared.turns.take(body.size_hint().upper()).await;
+    let permit = shared.limiter.acquire(body.size_hint().upper()).await;
     let request = read_request(body).await?;
-    Ok(Json(shared.reviewer.review(&request, turn).await.into_review()))
+    Ok(Json(shared.reviewer.review(&request, permit).await.into_review()))
 }
 
-async fn scrape(State(shared): State<Arc<Shared>>) -> Result<impl IntoResponse, Refusal> {
+async fn scrape(State(shared): State<Arc<RouterState>>) -> Result<impl IntoResponse, Refusal> {
     let text = shared
         .reviewer
         .metrics

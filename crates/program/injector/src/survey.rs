@@ -19,25 +19,25 @@ const INTERVAL: Duration = Duration::from_mins(1);
 /// exist.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of pod names per workload in a log line.
-const MAX_NAMED: usize = 5;
+const MAX_LOGGED_PODS: usize = 5;
 
 /// The names of the pods without a candidate, by their workload.
-type Found = BTreeMap<String, Vec<String>>;
+type PodsByWorkload = BTreeMap<String, Vec<String>>;
 
 /// Periodically reports the pods without a candidate in each namespace. Never returns.
 pub(crate) async fn run(namespaces: &[Namespace], metrics: &Metrics) {
     // One namespace is listed at a time, which bounds the memory.
     let listing = Mutex::new(());
-    join_all(namespaces.iter().map(|namespace| follow(namespace, &listing, metrics))).await;
+    join_all(namespaces.iter().map(|namespace| poll_namespace(namespace, &listing, metrics))).await;
 }
 
-async fn follow(namespace: &Namespace, listing: &Mutex<()>, metrics: &Metrics) {
-    let mut known = Found::new();
+async fn poll_namespace(namespace: &Namespace, listing: &Mutex<()>, metrics: &Metrics) {
+    let mut known = PodsByWorkload::new();
     let mut last_problem = None;
     loop {
-        let turn = listing.lock().await;
+        let guard = listing.lock().await;
         let pods = namespace.labelled_pods().await;
-        drop(turn);
+        drop(guard);
         let problem = pods.as_ref().as_ref().err().cloned();
         metrics.pods_listed.with_label_values(&[&namespace.name]).set(problem.is_none().into());
         match &*pods {
@@ -54,8 +54,13 @@ async fn follow(namespace: &Namespace, listing: &Mutex<()>, metrics: &Metrics) {
     }
 }
 
-fn report(namespace: &str, pods: &[LabelledPod], known: &Found, metrics: &Metrics) -> Found {
-    let mut found = Found::new();
+fn report(
+    namespace: &str,
+    pods: &[LabelledPod],
+    known: &PodsByWorkload,
+    metrics: &Metrics,
+) -> PodsByWorkload {
+    let mut found = PodsByWorkload::new();
     for pod in pods.iter().filter(|pod| pod.lacks_candidate) {
         found.entry(pod.workload.clone()).or_default().push(pod.name.clone());
     }
@@ -66,7 +71,7 @@ fn report(namespace: &str, pods: &[LabelledPod], known: &Found, metrics: &Metric
             tracing::warn!(
                 namespace,
                 workload,
-                pods = names[..names.len().min(MAX_NAMED)].join(","),
+                pods = names[..names.len().min(MAX_LOGGED_PODS)].join(","),
                 count,
                 "these labelled pods have no candidate, so they all work: delete them, and their successors get one"
             );

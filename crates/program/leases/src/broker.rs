@@ -13,25 +13,25 @@ use quorate_host::{clock, task};
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
 use quorate_runtime::Leader;
-use quorate_runtime::admission::{Full, Places};
-use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
+use quorate_runtime::admission::{LimitExceeded, RequestLimiter};
+use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockMetricsSink};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
-use super::campaigns::{Campaigns, Turn};
-use super::chosen_ids::ChosenIds;
-use super::held::{Held, LeaseId};
+use super::campaigns::{Campaigns, CandidateGuard};
+use super::chosen_ids::ClientChosenIds;
+use super::held::{HeldLease, LeaseId};
 use super::min_hold::MinHold;
-use super::other_namespaces::OtherNamespaces;
+use super::other_namespaces::NamespaceConflictMonitor;
 use super::refusal::Refusal;
-use super::request::{Named, Wanted};
+use super::request::{HolderQuery, LeaseRequest};
 use super::{LeaseContext, LeaseLimits};
 
 /// How long shutdown waits for a cancelled lock request to leave its queue at the voters. A fixed time,
 /// because there is no task to await.
-const LEAVING_TIME: Duration = Duration::from_millis(50);
+const DEQUEUE_TIMEOUT: Duration = Duration::from_millis(50);
 /// The maximum number of lock slots whose holders are polled at once. More would delay renewals. Must be at least
 /// `MAX_SLOTS`.
 const MAX_POLLED_SLOTS: usize = 256;
@@ -43,13 +43,13 @@ pub(super) struct Leases(Arc<Shared>);
 struct Shared {
     host: Host,
     campaigns: Arc<Campaigns>,
-    other_namespaces: Option<OtherNamespaces>,
+    other_namespaces: Option<NamespaceConflictMonitor>,
     table: Mutex<Table>,
-    chosen_ids: ChosenIds,
+    chosen_ids: ClientChosenIds,
     limits: LeaseLimits,
-    lease_places: Arc<Semaphore>,
-    waiting_places: Places,
-    polling_places: Semaphore,
+    lease_permits: Arc<Semaphore>,
+    waiting_limiter: RequestLimiter,
+    polling_permits: Semaphore,
     ttl: Duration,
     drain_timeout: Duration,
     planted: Mutation,
@@ -63,26 +63,26 @@ struct Shared {
 /// The leases that the agent still holds, by ID and by name.
 #[derive(Default)]
 struct Table {
-    by_id: HashMap<LeaseId, Arc<Held>>,
-    by_name: HashMap<String, Arc<Held>>,
+    by_id: HashMap<LeaseId, Arc<HeldLease>>,
+    by_name: HashMap<String, Arc<HeldLease>>,
 }
 
 /// A leadership that has been won, but not yet granted to a client.
-struct Won {
+struct WonLeadership {
     leadership: Leadership,
     slot: usize,
-    turn: Option<Turn>,
+    candidate_guard: Option<CandidateGuard>,
 }
 
 /// A lease on its way to the client. Dropping it deletes the lease: without the response no work has begun.
 pub(super) struct Grant {
-    held: Arc<Held>,
+    held: Arc<HeldLease>,
     promise: Promise,
     is_delivered: bool,
 }
 
 /// A guard that counts a waiting request in the metrics, and records the request's failure on drop.
-struct Waiting<'a> {
+struct WaitingGuard<'a> {
     metrics: &'a LeaseMetrics,
     kind: LeaseKind,
     failure: Option<LeaseFailure>,
@@ -103,22 +103,22 @@ impl Leases {
             shutdown,
             planted,
         } = context;
-        let lock_sink = Arc::new(LockSink(directory.metrics_sink()));
+        let lock_sink = Arc::new(LockMetricsSink(directory.metrics_sink()));
         let tasks = TaskTracker::new();
-        let lease_places = Arc::new(Semaphore::new(limits.leases.into()));
+        let lease_permits = Arc::new(Semaphore::new(limits.leases.into()));
         Self(Arc::new(Shared {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
             planted,
-            other_namespaces: OtherNamespaces::new(&settings.candidate_info),
+            other_namespaces: NamespaceConflictMonitor::new(&settings.candidate_info),
             host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
-            campaigns: Campaigns::new(directory, tasks.clone(), Arc::clone(&lease_places), shutdown.clone()),
+            campaigns: Campaigns::new(directory, tasks.clone(), Arc::clone(&lease_permits), shutdown.clone()),
             table: Mutex::default(),
-            chosen_ids: ChosenIds::default(),
+            chosen_ids: ClientChosenIds::default(),
             limits,
-            lease_places,
-            waiting_places: Places::new(limits.waiting.into(), limits.waiting_for_name().into()),
-            polling_places: Semaphore::new(MAX_POLLED_SLOTS),
+            lease_permits,
+            waiting_limiter: RequestLimiter::new(limits.waiting.into(), limits.max_waiting_per_name().into()),
+            polling_permits: Semaphore::new(MAX_POLLED_SLOTS),
             metrics,
             shutdown,
             runtime: Handle::current(),
@@ -126,20 +126,22 @@ impl Leases {
         }))
     }
 
-    pub(super) fn find(&self, id: LeaseId) -> Option<Arc<Held>> {
+    pub(super) fn find(&self, id: LeaseId) -> Option<Arc<HeldLease>> {
         self.0.table().by_id.get(&id).cloned()
     }
 
-    /// Waits for a lease. `received` is the arrival time of the request. Dropping the future cancels the
+    /// Waits for a lease. `received_at` is the arrival time of the request. Dropping the future cancels the
     /// request.
     pub(super) async fn take(
         &self,
-        wanted: Wanted,
+        lease_request: LeaseRequest,
         chosen: Option<LeaseId>,
-        received: Moment,
+        received_at: Moment,
     ) -> Result<Grant, Refusal> {
         let Some(id) = chosen else {
-            return self.take_counted(LeaseId::new().map_err(Refusal::internal)?, wanted, received).await;
+            return self
+                .take_with_metrics(LeaseId::new().map_err(Refusal::internal)?, lease_request, received_at)
+                .await;
         };
         let open = match self.0.chosen_ids.open(id) {
             Some(open) if self.find(id).is_none() => open,
@@ -149,8 +151,8 @@ impl Leases {
                 ));
             }
         };
-        let taken = open.unless_deleted(self.take_counted(id, wanted, received)).await;
-        taken.ok_or_else(|| Refusal::over("this lease was deleted before it was granted"))?
+        let taken = open.unless_deleted(self.take_with_metrics(id, lease_request, received_at)).await;
+        taken.ok_or_else(|| Refusal::gone("this lease was deleted before it was granted"))?
     }
 
     /// Ends the lease with this ID, or cancels the pending request for it. Waits until the name is released,
@@ -164,17 +166,19 @@ impl Leases {
             held.min_hold.end();
         }
         held.delete();
-        if !held.min_hold.lasts() {
+        if !held.min_hold.is_active() {
             held.released().await;
         }
     }
 
     /// Asks the voters who holds each slot of a name.
-    pub(super) async fn holders(&self, named: &Named) -> Result<Vec<Option<Leader>>, Refusal> {
-        let Shared { host, ttl, polling_places, runtime, .. } = &*self.0;
-        let _places = polling_places.acquire_many(named.slots.into()).await.map_err(Refusal::internal)?;
-        let lock = host.lock(&named.name, *ttl).limit(named.slots.into());
-        let polling = AbortOnDropHandle::new(runtime.spawn(task::own(async move { lock.holders().await })));
+    pub(super) async fn holders(&self, holder_query: &HolderQuery) -> Result<Vec<Option<Leader>>, Refusal> {
+        let Shared { host, ttl, polling_permits, runtime, .. } = &*self.0;
+        let _permits =
+            polling_permits.acquire_many(holder_query.slots.into()).await.map_err(Refusal::internal)?;
+        let lock = host.lock(&holder_query.name, *ttl).limit(holder_query.slots.into());
+        let polling =
+            AbortOnDropHandle::new(runtime.spawn(task::bind_to_process(async move { lock.holders().await })));
         Ok(polling.await.map_err(Refusal::internal)??)
     }
 
@@ -184,9 +188,14 @@ impl Leases {
         self.0.tasks.wait().await;
     }
 
-    async fn take_counted(&self, id: LeaseId, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
-        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind);
-        let taken = self.take_within_limits(id, wanted, received).await;
+    async fn take_with_metrics(
+        &self,
+        id: LeaseId,
+        lease_request: LeaseRequest,
+        received_at: Moment,
+    ) -> Result<Grant, Refusal> {
+        let mut waiting = WaitingGuard::begin(&self.0.metrics, lease_request.kind);
+        let taken = self.take_within_limits(id, lease_request, received_at).await;
         waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
         taken
     }
@@ -194,11 +203,11 @@ impl Leases {
     async fn take_within_limits(
         &self,
         id: LeaseId,
-        wanted: Wanted,
-        received: Moment,
+        lease_request: LeaseRequest,
+        received_at: Moment,
     ) -> Result<Grant, Refusal> {
-        let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
-        let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
+        let Shared { limits, lease_permits, waiting_limiter, runtime, tasks, .. } = &*self.0;
+        let permit = Arc::clone(lease_permits).try_acquire_owned().map_err(|_| {
             let message = format!(
                 "this agent holds or waits for {} leases: release some, or raise --max-leases and the limits of memory and open files",
                 limits.leases
@@ -206,29 +215,37 @@ impl Leases {
             Refusal::failed(LeaseFailure::TooManyLeases, message)
         })?;
         // A request counts as one waiter per slot.
-        let _waiting = waiting_places.take(&wanted.name, wanted.slots().into()).map_err(|full| {
-            let is_of_name = matches!(full, Full::Name(_));
-            let which = if is_of_name { " for this name" } else { "" };
-            let flag =
-                if is_of_name && limits.leases < limits.waiting { "--max-leases" } else { "--max-waiting" };
-            let message =
-                format!("too many requests{which} wait at this agent: try again later, or raise {flag}");
-            Refusal::failed(LeaseFailure::TooManyWaiting, message)
-        })?;
+        let _waiting =
+            waiting_limiter.take(&lease_request.name, lease_request.slots().into()).map_err(|full| {
+                let is_name_limit = matches!(full, LimitExceeded::Name(_));
+                let which = if is_name_limit { " for this name" } else { "" };
+                let flag = if is_name_limit && limits.leases < limits.waiting {
+                    "--max-leases"
+                } else {
+                    "--max-waiting"
+                };
+                let message =
+                    format!("too many requests{which} wait at this agent: try again later, or raise {flag}");
+                Refusal::failed(LeaseFailure::TooManyWaiting, message)
+            })?;
         let shared = Arc::clone(&self.0);
         let taking = async move {
-            if let Some(taken) =
-                shared.shutdown.run_until_cancelled(shared.take(id, &wanted, received, place)).await
+            if let Some(taken) = shared
+                .shutdown
+                .run_until_cancelled(shared.take(id, &lease_request, received_at, permit))
+                .await
             {
                 return taken;
             }
-            shared.tasks.spawn(task::own(tokio::time::sleep(LEAVING_TIME)));
+            shared.tasks.spawn(task::bind_to_process(tokio::time::sleep(DEQUEUE_TIMEOUT)));
             Err(Refusal::failed(
                 LeaseFailure::ShuttingDown,
                 "this agent is shutting down: try again when it has restarted",
             ))
         };
-        AbortOnDropHandle::new(tasks.spawn_on(task::own(taking), runtime)).await.map_err(Refusal::internal)?
+        AbortOnDropHandle::new(tasks.spawn_on(task::bind_to_process(taking), runtime))
+            .await
+            .map_err(Refusal::internal)?
     }
 }
 
@@ -236,29 +253,30 @@ impl Shared {
     async fn take(
         self: &Arc<Self>,
         id: LeaseId,
-        wanted: &Wanted,
-        received: Moment,
-        place: OwnedSemaphorePermit,
+        lease_request: &LeaseRequest,
+        received_at: Moment,
+        permit: OwnedSemaphorePermit,
     ) -> Result<Grant, Refusal> {
-        let ttl = self.ttl_of(wanted);
-        let elapsed = || clock::now().at.observer_elapsed(received);
-        let mut wait = wanted.wait;
+        let ttl = self.ttl_of(lease_request);
+        let elapsed = || clock::now().at.observer_elapsed(received_at);
+        let mut wait = lease_request.wait;
         loop {
-            let won = self.win_or_warn(wanted, ttl, wait).await?;
+            let won = self.win_or_warn(lease_request, ttl, wait).await?;
             // Do not grant the lease while another client of this agent has it. The voters may have lost that
             // client's lease, but the client may still work until its promised deadline.
             let earlier = self.table().by_name.get(won.leadership.election()).cloned();
-            if let Some((held, promise)) = self.begin(id, &won, wanted, received)
+            if let Some((held, promise)) = self.create_lease(id, &won, lease_request, received_at)
                 && earlier.is_none()
             {
-                self.metrics.granted(wanted.kind, elapsed());
-                self.hold(&held, won, wanted.kind, place);
+                self.metrics.granted(lease_request.kind, elapsed());
+                self.hold(&held, won, lease_request.kind, permit);
                 return Ok(Grant { held, promise, is_delivered: false });
             }
             won.leadership.resign().await;
-            let left = || wanted.wait.map(|limit| limit.saturating_sub(elapsed()));
-            let timeout = left().unwrap_or(if wanted.only_if_free { Duration::ZERO } else { Duration::MAX });
-            let lock = wanted.name.clone();
+            let left = || lease_request.wait.map(|limit| limit.saturating_sub(elapsed()));
+            let timeout =
+                left().unwrap_or(if lease_request.only_if_free { Duration::ZERO } else { Duration::MAX });
+            let lock = lease_request.name.clone();
             match earlier {
                 Some(earlier) => tokio::time::timeout(timeout, earlier.released())
                     .await
@@ -270,84 +288,107 @@ impl Shared {
         }
     }
 
-    fn ttl_of(&self, wanted: &Wanted) -> Duration {
-        wanted.ttl.unwrap_or(self.ttl)
+    fn ttl_of(&self, lease_request: &LeaseRequest) -> Duration {
+        lease_request.ttl.unwrap_or(self.ttl)
     }
 
     /// Waits as [`Self::win`] does, and warns if a pod of another Kubernetes namespace holds the lease.
     async fn win_or_warn(
         &self,
-        wanted: &Wanted,
+        lease_request: &LeaseRequest,
         ttl: Duration,
         wait: Option<Duration>,
-    ) -> Result<Won, Refusal> {
-        let Some(others) = &self.other_namespaces else { return self.win(wanted, ttl, wait).await };
-        let lock = || self.host.lock(&wanted.name, ttl).limit(wanted.slots().into());
+    ) -> Result<WonLeadership, Refusal> {
+        let Some(others) = &self.other_namespaces else { return self.win(lease_request, ttl, wait).await };
+        let lock = || self.host.lock(&lease_request.name, ttl).limit(lease_request.slots().into());
         let won = tokio::select! {
             biased;
-            won = self.win(wanted, ttl, wait) => won,
-            never = others.watch(&wanted.name, lock) => never,
+            won = self.win(lease_request, ttl, wait) => won,
+            never = others.watch(&lease_request.name, lock) => never,
         };
-        won.inspect_err(|refusal| others.check(&wanted.name, &refusal.holders))
+        won.inspect_err(|refusal| others.check(&lease_request.name, &refusal.holders))
     }
 
-    async fn win(&self, wanted: &Wanted, ttl: Duration, wait: Option<Duration>) -> Result<Won, Refusal> {
-        if wanted.kind == LeaseKind::Campaign {
-            let (leadership, turn) = self.campaigns.campaign(&self.host, &wanted.name, ttl, wait).await?;
-            return Ok(Won { leadership, slot: 0, turn: Some(turn) });
+    async fn win(
+        &self,
+        lease_request: &LeaseRequest,
+        ttl: Duration,
+        wait: Option<Duration>,
+    ) -> Result<WonLeadership, Refusal> {
+        if lease_request.kind == LeaseKind::Campaign {
+            let (leadership, candidate_guard) =
+                self.campaigns.campaign(&self.host, &lease_request.name, ttl, wait).await?;
+            return Ok(WonLeadership { leadership, slot: 0, candidate_guard: Some(candidate_guard) });
         }
-        let mut lock = self.host.lock(&wanted.name, ttl).limit(wanted.slots().into());
+        let mut lock = self.host.lock(&lease_request.name, ttl).limit(lease_request.slots().into());
         if let Some(wait) = wait {
             lock = lock.wait(wait);
         }
-        let lock = if wanted.only_if_free {
+        let lock = if lease_request.only_if_free {
             lock.try_take_explained().await?
         } else {
             lock.take_explained().await?
         };
-        Ok(Won { slot: lock.slot(), leadership: hosting::into_leadership(lock), turn: None })
+        Ok(WonLeadership {
+            slot: lock.slot(),
+            leadership: hosting::into_leadership(lock),
+            candidate_guard: None,
+        })
     }
 
     /// Creates the lease and the first deadlines that its client is promised; `None` if the leadership is
     /// already ending.
-    fn begin(
+    fn create_lease(
         &self,
         id: LeaseId,
-        won: &Won,
-        wanted: &Wanted,
-        received: Moment,
-    ) -> Option<(Arc<Held>, Promise)> {
+        won: &WonLeadership,
+        lease_request: &LeaseRequest,
+        received_at: Moment,
+    ) -> Option<(Arc<HeldLease>, Promise)> {
         let lease =
             Lease::new(LeadershipView::of(&won.leadership).deadlines()?, self.drain_timeout, self.planted);
-        let min_hold = MinHold::begin(wanted.hold_at_least, &self.shutdown);
-        let held = Arc::new(Held::new(id, &won.leadership, won.slot, self.ttl_of(wanted), lease, min_hold));
-        let promise = held.promise(received).filter(|promise| promise.reason.is_none())?;
+        let min_hold = MinHold::begin(lease_request.hold_at_least, &self.shutdown);
+        let held = Arc::new(HeldLease::new(
+            id,
+            &won.leadership,
+            won.slot,
+            self.ttl_of(lease_request),
+            lease,
+            min_hold,
+        ));
+        let promise = held.promise(received_at).filter(|promise| promise.reason.is_none())?;
         Some((held, promise))
     }
 
     /// Registers the lease, and spawns the task that releases it. The elections run on one thread, so no
     /// other request has registered the name since the caller checked.
-    fn hold(self: &Arc<Self>, held: &Arc<Held>, won: Won, kind: LeaseKind, place: OwnedSemaphorePermit) {
+    fn hold(
+        self: &Arc<Self>,
+        held: &Arc<HeldLease>,
+        won: WonLeadership,
+        kind: LeaseKind,
+        permit: OwnedSemaphorePermit,
+    ) {
         let mut table = self.table();
         table.by_id.insert(held.id, Arc::clone(held));
         table.by_name.insert(held.name.clone(), Arc::clone(held));
         let shared = Arc::clone(self);
         let held = Arc::clone(held);
-        let begun = clock::now().at;
-        self.tasks.spawn(task::own(async move {
-            let Won { leadership, slot: _, turn } = won;
+        let started_at = clock::now().at;
+        self.tasks.spawn(task::bind_to_process(async move {
+            let WonLeadership { leadership, slot: _, candidate_guard } = won;
             let lease = held.hold(&leadership, &shared.shutdown).await;
-            shared.forget(&held);
-            drop(place);
-            shared.metrics.released(kind, clock::now().at.observer_elapsed(begun));
+            shared.unregister(&held);
+            drop(permit);
+            shared.metrics.released(kind, clock::now().at.observer_elapsed(started_at));
             shared.report(&held, &lease, kind);
-            if let Some(Some(candidate)) = turn.as_deref()
+            if let Some(Some(candidate)) = candidate_guard.as_deref()
                 && lease.stop_reason() == Some(StopReason::Silent)
             {
                 candidate.entry.record_lapse(held.term);
             }
             held.release(leadership).await;
-            drop(turn);
+            drop(candidate_guard);
             // Wait until the release has finished, so that a stopping agent outlasts a short outage of the voters.
             // Otherwise the lock would stay blocked for a TTL.
             if kind == LeaseKind::Lock {
@@ -356,14 +397,14 @@ impl Shared {
         }));
     }
 
-    fn forget(&self, held: &Held) {
+    fn unregister(&self, held: &HeldLease) {
         let mut table = self.table();
         table.by_id.remove(&held.id);
         table.by_name.remove(&held.name);
     }
 
     /// Logs and counts a lease that was lost, or that expired without a release by its client.
-    fn report(&self, held: &Held, lease: &Lease, kind: LeaseKind) {
+    fn report(&self, held: &HeldLease, lease: &Lease, kind: LeaseKind) {
         let election = &held.name;
         let term = held.term;
         let reason = lease.stop_reason().map(StopReason::word);
@@ -383,7 +424,7 @@ impl Shared {
 
 impl Grant {
     /// Marks the lease as sent to the client, so that dropping the grant no longer deletes the lease.
-    pub(super) fn deliver(mut self) -> (Arc<Held>, Promise) {
+    pub(super) fn deliver(mut self) -> (Arc<HeldLease>, Promise) {
         self.is_delivered = true;
         (Arc::clone(&self.held), self.promise)
     }
@@ -398,14 +439,14 @@ impl Drop for Grant {
     }
 }
 
-impl<'a> Waiting<'a> {
+impl<'a> WaitingGuard<'a> {
     fn begin(metrics: &'a LeaseMetrics, kind: LeaseKind) -> Self {
         metrics.add_waiting(kind, 1);
         Self { metrics, kind, failure: Some(LeaseFailure::Abandoned) }
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitingGuard<'_> {
     fn drop(&mut self) {
         self.metrics.add_waiting(self.kind, -1);
         if let Some(failure) = self.failure {

@@ -21,22 +21,22 @@ use super::refusal::Refusal;
 
 /// How long a candidate stays alive after a request timed out, so that its client can retry. A new candidate
 /// would restart the wait for a crashed leader's lease.
-const TIME_TO_ASK_AGAIN: Duration = Duration::from_secs(2);
+const RETRY_KEEP_ALIVE: Duration = Duration::from_secs(2);
 
 pub(super) struct Campaigns {
     directory: Directory,
     tasks: TaskTracker,
     runtime: Handle,
-    lease_places: Arc<Semaphore>,
+    lease_permits: Arc<Semaphore>,
     shutdown: CancellationToken,
-    rooms: Mutex<HashMap<String, Weak<Room>>>,
+    candidates: Mutex<HashMap<String, Weak<CandidateMutex>>>,
 }
 
 /// The candidate for one election, behind a fair mutex by which the election's clients take turns.
-type Room = tokio::sync::Mutex<Option<Candidate>>;
+type CandidateMutex = tokio::sync::Mutex<Option<Candidate>>;
 
 /// A guard that keeps the other clients of the same election waiting.
-pub(super) type Turn = OwnedMutexGuard<Option<Candidate>>;
+pub(super) type CandidateGuard = OwnedMutexGuard<Option<Candidate>>;
 
 pub(super) struct Candidate {
     /// The running election; `None` only during `drop`.
@@ -44,7 +44,7 @@ pub(super) struct Candidate {
     pub(super) entry: Arc<ElectionEntry>,
     campaigns: Arc<Campaigns>,
     /// The task that keeps this candidate alive between a timed-out request and its retry.
-    keeper: Option<AbortOnDropHandle<()>>,
+    keep_alive_task: Option<AbortOnDropHandle<()>>,
 }
 
 impl Campaigns {
@@ -52,11 +52,11 @@ impl Campaigns {
     pub(super) fn new(
         directory: Directory,
         tasks: TaskTracker,
-        lease_places: Arc<Semaphore>,
+        lease_permits: Arc<Semaphore>,
         shutdown: CancellationToken,
     ) -> Arc<Self> {
-        let rooms = Mutex::default();
-        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_places, shutdown, rooms })
+        let candidates = Mutex::default();
+        Arc::new(Self { directory, tasks, runtime: Handle::current(), lease_permits, shutdown, candidates })
     }
 
     /// Waits for the earlier clients of this election, and then until the agent is elected. `wait` limits both together.
@@ -66,28 +66,31 @@ impl Campaigns {
         name: &str,
         ttl: Duration,
         wait: Option<Duration>,
-    ) -> Result<(Leadership, Turn), Refusal> {
-        let began = clock::now().at;
-        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(began)));
-        let mut turn = within(wait, self.room(name).lock_owned()).await.ok_or_else(|| {
-            let message = format!("{name} is held or awaited for another client of this agent: ask again");
-            Refusal::failed(LeaseFailure::Locked, message)
-        })?;
-        turn.take_if(|candidate| candidate.entry.handle.candidate_info().ttl != ttl);
-        let room = Arc::clone(OwnedMutexGuard::mutex(&turn));
-        let candidate = match &mut *turn {
+    ) -> Result<(Leadership, CandidateGuard), Refusal> {
+        let started_at = clock::now().at;
+        let left = || wait.map(|limit| limit.saturating_sub(clock::now().at.observer_elapsed(started_at)));
+        let mut guard =
+            with_optional_timeout(wait, self.candidate_mutex(name).lock_owned()).await.ok_or_else(|| {
+                let message =
+                    format!("{name} is held or awaited for another client of this agent: ask again");
+                Refusal::failed(LeaseFailure::Locked, message)
+            })?;
+        guard.take_if(|candidate| candidate.entry.handle.candidate_info().ttl != ttl);
+        let candidate_mutex = Arc::clone(OwnedMutexGuard::mutex(&guard));
+        let candidate = match &mut *guard {
             Some(candidate) => candidate,
             none => none.insert(self.start(host, name, ttl)?),
         };
-        candidate.keeper = None;
-        let is_away = within(left(), self.directory.cooldown_over(&candidate.entry)).await.is_none();
+        candidate.keep_alive_task = None;
+        let is_in_cooldown =
+            with_optional_timeout(left(), self.directory.wait_for_cooldown(&candidate.entry)).await.is_none();
         let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;
         let won = match left() {
             None => {
                 candidate.entry.set_repeats_campaigns(false);
                 Ok(election.campaign().await?)
             }
-            Some(_) if is_away => {
+            Some(_) if is_in_cooldown => {
                 let message =
                     format!("`quorate resign` keeps this agent from campaigning for {name}: ask again");
                 Err(Refusal::failed(LeaseFailure::Paused, message))
@@ -101,34 +104,34 @@ impl Campaigns {
         if won.is_ok() {
             candidate.entry.set_repeats_campaigns(false);
         } else {
-            candidate.keeper = self.keep(room);
+            candidate.keep_alive_task = self.keep_alive(candidate_mutex);
         }
-        Ok((won?, turn))
+        Ok((won?, guard))
     }
 
-    /// Keeps a candidate without a client alive for [`TIME_TO_ASK_AGAIN`]. The candidate needs as much memory
+    /// Keeps a candidate without a client alive for [`RETRY_KEEP_ALIVE`]. The candidate needs as much memory
     /// as a lease, so it counts against `--max-leases`.
-    fn keep(&self, room: Arc<Room>) -> Option<AbortOnDropHandle<()>> {
-        let place = Arc::clone(&self.lease_places).try_acquire_owned().ok()?;
+    fn keep_alive(&self, candidate_mutex: Arc<CandidateMutex>) -> Option<AbortOnDropHandle<()>> {
+        let permit = Arc::clone(&self.lease_permits).try_acquire_owned().ok()?;
         let shutdown = self.shutdown.clone();
-        Some(AbortOnDropHandle::new(self.tasks.spawn(task::own(async move {
-            shutdown.run_until_cancelled(tokio::time::sleep(TIME_TO_ASK_AGAIN)).await;
-            drop((room, place));
+        Some(AbortOnDropHandle::new(self.tasks.spawn(task::bind_to_process(async move {
+            shutdown.run_until_cancelled(tokio::time::sleep(RETRY_KEEP_ALIVE)).await;
+            drop((candidate_mutex, permit));
         }))))
     }
 
-    fn room(&self, name: &str) -> Arc<Room> {
-        let mut rooms = locked(&self.rooms);
-        rooms.retain(|_, room| room.strong_count() > 0);
-        let room = rooms.get(name).and_then(Weak::upgrade).unwrap_or_default();
-        rooms.insert(name.to_owned(), Arc::downgrade(&room));
-        room
+    fn candidate_mutex(&self, name: &str) -> Arc<CandidateMutex> {
+        let mut candidates = locked(&self.candidates);
+        candidates.retain(|_, candidate_mutex| candidate_mutex.strong_count() > 0);
+        let candidate_mutex = candidates.get(name).and_then(Weak::upgrade).unwrap_or_default();
+        candidates.insert(name.to_owned(), Arc::downgrade(&candidate_mutex));
+        candidate_mutex
     }
 
     fn start(self: &Arc<Self>, host: &Host, name: &str, ttl: Duration) -> Result<Candidate, Error> {
         let (election, entry) = host.election(name, ttl, self.directory.metrics_sink())?;
         self.directory.list(Arc::clone(&entry));
-        Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keeper: None })
+        Ok(Candidate { election: Some(election), entry, campaigns: Arc::clone(self), keep_alive_task: None })
     }
 }
 
@@ -137,13 +140,13 @@ impl Drop for Candidate {
         let Campaigns { directory, tasks, runtime, .. } = &*self.campaigns;
         directory.leave(&self.entry);
         if let Some(election) = self.election.take() {
-            tasks.spawn_on(task::own(election.end()), runtime);
+            tasks.spawn_on(task::bind_to_process(election.end()), runtime);
         }
     }
 }
 
 /// Awaits `future` with an optional timeout. Returns `None` on timeout.
-async fn within<T>(limit: Option<Duration>, future: impl Future<Output = T>) -> Option<T> {
+async fn with_optional_timeout<T>(limit: Option<Duration>, future: impl Future<Output = T>) -> Option<T> {
     match limit {
         Some(limit) => timeout(limit, future).await.ok(),
         None => Some(future.await),

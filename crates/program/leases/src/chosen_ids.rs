@@ -3,7 +3,7 @@
 //!
 //! Promise: a `DELETE` ends the request with its id, whichever of the two arrives first. An id serves one
 //! request, so a late `DELETE` does not end the lease of another request. Both guarantees hold for the latest
-//! [`MAX_REMEMBERED`] ids.
+//! [`MAX_USED_IDS`] ids.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,10 +14,10 @@ use super::held::LeaseId;
 
 /// How many used IDs are remembered: several seconds' worth for the fastest clients, in 200 KiB. A request
 /// and its `DELETE` that were sent back to back arrive within that time.
-const MAX_REMEMBERED: usize = 4096;
+const MAX_USED_IDS: usize = 4096;
 
 #[derive(Default)]
-pub(super) struct ChosenIds(Mutex<State>);
+pub(super) struct ClientChosenIds(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -28,22 +28,22 @@ struct State {
 }
 
 /// A guard that registers a pending request under its client-chosen ID.
-pub(super) struct OpenRequest<'a> {
-    ids: &'a ChosenIds,
+pub(super) struct PendingRequest<'a> {
+    ids: &'a ClientChosenIds,
     id: LeaseId,
     deleted: CancellationToken,
 }
 
-impl ChosenIds {
+impl ClientChosenIds {
     /// Registers a pending request. Returns `None` if an earlier request or `DELETE` has used this ID.
-    pub(super) fn open(&self, id: LeaseId) -> Option<OpenRequest<'_>> {
+    pub(super) fn open(&self, id: LeaseId) -> Option<PendingRequest<'_>> {
         let mut state = self.state();
         if state.open.contains_key(&id) || !state.remember(id) {
             return None;
         }
         let deleted = CancellationToken::new();
         state.open.insert(id, deleted.clone());
-        Some(OpenRequest { ids: self, id, deleted })
+        Some(PendingRequest { ids: self, id, deleted })
     }
 
     /// Ends the request with this id, now or when it arrives.
@@ -66,7 +66,7 @@ impl State {
         if !self.used.insert(id) {
             return false;
         }
-        if self.oldest_first.len() == MAX_REMEMBERED
+        if self.oldest_first.len() == MAX_USED_IDS
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.used.remove(&oldest);
@@ -76,7 +76,7 @@ impl State {
     }
 }
 
-impl OpenRequest<'_> {
+impl PendingRequest<'_> {
     /// Awaits `taking`, and returns `None` if the ID is deleted meanwhile. Even a completed result is then
     /// dropped, because the `DELETE` may have looked for the lease just before it was registered.
     pub(super) async fn unless_deleted<T>(self, taking: impl Future<Output = T>) -> Option<T> {
@@ -85,7 +85,7 @@ impl OpenRequest<'_> {
     }
 }
 
-impl Drop for OpenRequest<'_> {
+impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
         self.ids.state().open.remove(&self.id);
     }
@@ -98,21 +98,21 @@ mod tests {
 
     #[test]
     fn old_ids_are_forgotten_unless_their_request_is_open() {
-        let ids = ChosenIds::default();
+        let ids = ClientChosenIds::default();
         let [waiting, ended] = [(); 2].map(|()| LeaseId::new().unwrap());
         let _open = ids.open(waiting).unwrap();
         drop(ids.open(ended).unwrap());
         assert!(ids.open(ended).is_none());
-        for _ in 0..MAX_REMEMBERED {
+        for _ in 0..MAX_USED_IDS {
             ids.delete(LeaseId::new().unwrap());
         }
-        assert_eq!(ids.state().used.len(), MAX_REMEMBERED);
+        assert_eq!(ids.state().used.len(), MAX_USED_IDS);
         assert!(ids.open(ended).is_some() && ids.open(waiting).is_none());
     }
 
     #[tokio::test]
     async fn a_lease_that_is_granted_at_the_moment_of_its_deletion_is_not_delivered() {
-        let ids = ChosenIds::default();
+        let ids = ClientChosenIds::default();
         let id = LeaseId::new().unwrap();
         let granted_too_late = async { ids.delete(id) };
         assert_eq!(ids.open(id).unwrap().unless_deleted(granted_too_late).await, None);

@@ -26,7 +26,7 @@ const ID_DIGITS: usize = 32;
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct LeaseId(u128);
 
-pub(super) struct Held {
+pub(super) struct HeldLease {
     pub(super) id: LeaseId,
     /// The election's name, including the slot.
     pub(super) name: String,
@@ -39,7 +39,7 @@ pub(super) struct Held {
     deleted: Notify,
     /// The sequence number of the latest `keep` request. Also notified whenever the lease's state may have
     /// changed.
-    keeps: watch::Sender<u64>,
+    keep_sequence: watch::Sender<u64>,
     /// Cancelled once the lease is released, so that other clients can take it.
     released: CancellationToken,
 }
@@ -64,7 +64,7 @@ impl LeaseId {
     }
 }
 
-impl Held {
+impl HeldLease {
     pub(super) fn new(
         id: LeaseId,
         leadership: &Leadership,
@@ -83,41 +83,41 @@ impl Held {
             view: LeadershipView::of(leadership),
             lease: Mutex::new(lease),
             deleted: Notify::new(),
-            keeps: watch::Sender::new(0),
+            keep_sequence: watch::Sender::new(0),
             released: CancellationToken::new(),
         }
     }
 
-    /// The deadlines to promise to a request that arrived at `received`; `None` if the lease is over.
-    pub(super) fn promise(&self, received: Moment) -> Option<Promise> {
-        self.decide(|lease, now, claim| lease.keep(received, now, claim))
+    /// The deadlines to promise to a request that arrived at `received_at`; `None` if the lease is over.
+    pub(super) fn promise(&self, received_at: Moment) -> Option<Promise> {
+        self.with_updated_lease(|lease, now, claim| lease.keep(received_at, now, claim))
     }
 
     /// Like [`Self::promise`], but first waits for an update of the lease, a newer `keep` request, or
     /// `timeout` (at most half the TTL).
-    pub(super) async fn keep(&self, received: Moment, timeout: Duration) -> Option<Promise> {
+    pub(super) async fn keep(&self, received_at: Moment, timeout: Duration) -> Option<Promise> {
         let mut own = 0;
-        self.keeps.send_modify(|latest| {
+        self.keep_sequence.send_modify(|latest| {
             *latest += 1;
             own = *latest;
         });
-        let mut keeps = self.keeps.subscribe();
+        let mut keep_sequence = self.keep_sequence.subscribe();
         let update = async {
-            while *keeps.borrow_and_update() == own
-                && !self.decide(|lease, now, claim| lease.has_update(now, claim))
+            while *keep_sequence.borrow_and_update() == own
+                && !self.with_updated_lease(|lease, now, claim| lease.has_update(now, claim))
             {
                 // Cannot fail: `self` has the sender.
-                let _ = keeps.changed().await;
+                let _ = keep_sequence.changed().await;
             }
         };
         if !timeout.is_zero() {
             let _ = tokio::time::timeout(timeout.min(self.ttl / 2), update).await;
         }
-        self.promise(received)
+        self.promise(received_at)
     }
 
     pub(super) fn delete(&self) {
-        self.decide(|lease, _, _| lease.delete());
+        self.with_updated_lease(|lease, _, _| lease.delete());
         self.deleted.notify_one();
     }
 
@@ -131,13 +131,13 @@ impl Held {
         let mut renewals = self.view.deadline_changes();
         let mut is_given_up = false;
         loop {
-            let (lease, now) = self.decide(|lease, now, _| {
+            let (lease, now) = self.with_updated_lease(|lease, now, _| {
                 if shutdown.is_cancelled() {
                     lease.stop(now, StopReason::Shutdown);
                 }
                 (*lease, now)
             });
-            self.keeps.send_modify(|_| ());
+            self.keep_sequence.send_modify(|_| ());
             if lease.may_release(now) {
                 if lease.is_deleted() {
                     self.min_hold.wait(leadership).await;
@@ -179,8 +179,8 @@ impl Held {
         ended.await;
     }
 
-    /// Brings the lease up to date, and calls `act` with the lease, the time, and the leadership's term and deadlines.
-    fn decide<T>(&self, act: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
+    /// Brings the lease up to date, and calls `operation` with the lease, the time, and the leadership's term and deadlines.
+    fn with_updated_lease<T>(&self, operation: impl FnOnce(&mut Lease, Moment, Option<Deadlines>) -> T) -> T {
         let mut lease = self.lease.lock().unwrap_or_else(PoisonError::into_inner);
         let claim = self.view.deadlines();
         let now = clock::now().at;
@@ -188,7 +188,7 @@ impl Held {
             lease.stop(now, StopReason::Ended(reason));
         }
         lease.check(now, claim);
-        act(&mut lease, now, claim)
+        operation(&mut lease, now, claim)
     }
 }
 

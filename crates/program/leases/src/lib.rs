@@ -38,9 +38,9 @@ pub struct LeaseLimits {
 impl LeaseLimits {
     /// How many requests may wait for one lock or election. A quarter of `waiting` or `leases`, whichever is
     /// smaller, is reserved for others.
-    fn waiting_for_name(self) -> u16 {
-        let places = self.waiting.min(self.leases);
-        places - places / 4
+    fn max_waiting_per_name(self) -> u16 {
+        let capacity = self.waiting.min(self.leases);
+        capacity - capacity / 4
     }
 }
 

@@ -22,13 +22,13 @@ impl MinHold {
         self.ended.cancel();
     }
 
-    pub(super) fn lasts(&self) -> bool {
+    pub(super) fn is_active(&self) -> bool {
         !self.ended.is_cancelled() && !self.left().is_zero()
     }
 
     /// Returns when the minimum time to keep the lease is over, or the leadership has to end.
     pub(super) async fn wait(&self, leadership: &Leadership) {
-        if !self.lasts() {
+        if !self.is_active() {
             return;
         }
         let holding = tokio::time::timeout(self.left(), leadership.wait());

@@ -21,29 +21,29 @@ const POLL_SPACING: Duration = Duration::from_millis(100);
 /// each of its objects.
 const MAX_WARNINGS: usize = 100;
 
-pub(super) struct OtherNamespaces {
-    own: String,
+pub(super) struct NamespaceConflictMonitor {
+    own_namespace: String,
     /// The names and namespaces that have been logged.
     warned: Mutex<HashSet<(String, String)>>,
-    poll_turn: tokio::sync::Mutex<()>,
+    poll_lock: tokio::sync::Mutex<()>,
 }
 
-impl OtherNamespaces {
+impl NamespaceConflictMonitor {
     /// Returns `None` outside Kubernetes, and with `sharedElection`, where the candidate has no `owner`.
     pub(super) fn new(info: &CandidateInfo) -> Option<Self> {
-        let own = if info.owner.is_some() { info.namespace.clone()? } else { return None };
-        Some(Self { own, warned: Mutex::default(), poll_turn: tokio::sync::Mutex::default() })
+        let own_namespace = if info.owner.is_some() { info.namespace.clone()? } else { return None };
+        Some(Self { own_namespace, warned: Mutex::default(), poll_lock: tokio::sync::Mutex::default() })
     }
 
     /// Checks the holders of a name while a request waits for it. Never returns.
     pub(super) async fn watch(&self, name: &str, lock: impl Fn() -> LockBuilder) -> ! {
         sleep(FIRST_POLL_AFTER).await;
         loop {
-            let turn = self.poll_turn.lock().await;
+            let guard = self.poll_lock.lock().await;
             sleep(POLL_SPACING).await;
             // Box the future, so that a waiting request takes the memory for a poll only while it polls.
             let holders = Box::pin(async { lock().holders().await }).await;
-            drop(turn);
+            drop(guard);
             self.check(name, &holders.unwrap_or_default());
             sleep(POLL_INTERVAL).await;
         }
@@ -52,7 +52,7 @@ impl OtherNamespaces {
     /// Warns once for each name and namespace.
     pub(super) fn check(&self, name: &str, holders: &[Option<Leader>]) {
         for holder in holders.iter().flatten() {
-            let Some(other) = holder.namespace.as_deref().filter(|other| *other != self.own) else {
+            let Some(other) = holder.namespace.as_deref().filter(|other| *other != self.own_namespace) else {
                 continue;
             };
             let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);

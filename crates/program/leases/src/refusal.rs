@@ -30,7 +30,7 @@ impl Refusal {
         Self::new(StatusCode::BAD_REQUEST, "bad-request", message)
     }
 
-    pub(super) fn over(message: &str) -> Self {
+    pub(super) fn gone(message: &str) -> Self {
         Self::new(StatusCode::GONE, "over", message)
     }
 

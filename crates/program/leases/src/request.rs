@@ -16,18 +16,17 @@ use super::held::LeaseId;
 use super::refusal::Refusal;
 
 /// The maximum body size: enough for the longest name with every byte escaped.
-const BODY_LIMIT: usize = 4096;
+const MAX_BODY_BYTES: usize = 4096;
 /// How long a client may take to send a request's body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The allowed range of `waitMs` and `holdAtLeastMs`: up to a day. A larger value is usually in the wrong
 /// unit.
-const WAIT_MS: RangeInclusive<u64> = 0..=86_400_000;
+const WAIT_RANGE_MS: RangeInclusive<u64> = 0..=86_400_000;
 /// How much of an unknown field's name a response repeats.
-const SHOWN_CHARACTERS: usize = 40;
+const MAX_ECHOED_CHARS: usize = 40;
 
-/// The lease that a client asks for.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct LeaseRequest {
     /// The lease's name, normalized to Unicode NFC.
     pub(super) name: String,
     pub(super) wait: Option<Duration>,
@@ -39,7 +38,7 @@ pub(super) struct Wanted {
 }
 
 /// The lock or election whose holders a client asks for.
-pub(super) struct Named {
+pub(super) struct HolderQuery {
     /// The lease's name, normalized to Unicode NFC.
     pub(super) name: String,
     pub(super) slots: u16,
@@ -65,7 +64,7 @@ pub(super) fn ends_hold(uri: &Uri) -> Option<bool> {
     (ends || keeps).then_some(ends)
 }
 
-impl Wanted {
+impl LeaseRequest {
     pub(super) fn slots(&self) -> u16 {
         self.limit.unwrap_or(1)
     }
@@ -75,14 +74,14 @@ impl Fields {
     pub(super) async fn read(request: Request) -> Result<Self, Refusal> {
         let kind = request.headers().get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
         let is_json = kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"));
-        let body = tokio::time::timeout(BODY_TIMEOUT, to_bytes(request.into_body(), BODY_LIMIT)).await;
+        let body = tokio::time::timeout(BODY_TIMEOUT, to_bytes(request.into_body(), MAX_BODY_BYTES)).await;
         let body = body.map_err(|_| {
             let message =
                 format!("the body did not arrive within {BODY_TIMEOUT:?}: check the Content-Length");
             Refusal::new(StatusCode::REQUEST_TIMEOUT, "timeout", message)
         })?;
         let body = body.map_err(|_| {
-            let message = format!("the body must be complete, and at most {BODY_LIMIT} bytes");
+            let message = format!("the body must be complete, and at most {MAX_BODY_BYTES} bytes");
             Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message)
         })?;
         if body.is_empty() {
@@ -105,7 +104,7 @@ impl Fields {
     }
 
     /// Parses the query of `GET /holder`.
-    pub(super) fn named(uri: &Uri) -> Result<Named, Refusal> {
+    pub(super) fn holder_query(uri: &Uri) -> Result<HolderQuery, Refusal> {
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
             .map_err(|error| Refusal::bad_request(error.body_text()))?;
         let count = pairs.len();
@@ -119,16 +118,16 @@ impl Fields {
         if fields.0.len() < count {
             return Err(Refusal::bad_request("a parameter is given twice: ask for one name at a time"));
         }
-        Ok(Named { name: fields.name("/holder?name=invoice-42")?, slots: fields.limit()?.unwrap_or(1) })
+        Ok(HolderQuery { name: fields.name("/holder?name=invoice-42")?, slots: fields.limit()?.unwrap_or(1) })
     }
 
     /// Parses the body of `POST /leases`.
-    pub(super) fn wanted(self) -> Result<Wanted, Refusal> {
+    pub(super) fn lease_request(self) -> Result<LeaseRequest, Refusal> {
         self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit", "campaign", "holdAtLeastMs"])?;
         let name = self.name(r#"{"name": "invoice-42"}"#)?;
         let only_if_free = self.flag("onlyIfFree")?.unwrap_or(false);
         let limit = self.limit()?;
-        let wait = self.number("waitMs", WAIT_MS)?.map(Duration::from_millis);
+        let wait = self.number("waitMs", WAIT_RANGE_MS)?.map(Duration::from_millis);
         let needs_lock = only_if_free || limit.is_some();
         let is_campaign = self.flag("campaign")?.unwrap_or(wait.is_none() && !needs_lock);
         if is_campaign && needs_lock {
@@ -136,27 +135,27 @@ impl Fields {
                 "onlyIfFree and limit are for locks: remove them, or the field campaign",
             ));
         }
-        Ok(Wanted {
+        Ok(LeaseRequest {
             name,
             wait,
             ttl: self.number("ttlMs", whole_ms(MIN_TTL)..=whole_ms(MAX_TTL))?.map(Duration::from_millis),
             only_if_free,
             limit,
             kind: if is_campaign { LeaseKind::Campaign } else { LeaseKind::Lock },
-            hold_at_least: Duration::from_millis(self.number("holdAtLeastMs", WAIT_MS)?.unwrap_or(0)),
+            hold_at_least: Duration::from_millis(self.number("holdAtLeastMs", WAIT_RANGE_MS)?.unwrap_or(0)),
         })
     }
 
     /// Parses the body of a `keep` request: how long the agent may delay its response.
     pub(super) fn timeout(self) -> Result<Duration, Refusal> {
         self.check_known(&["waitMs"])?;
-        Ok(Duration::from_millis(self.number("waitMs", WAIT_MS)?.unwrap_or(0)))
+        Ok(Duration::from_millis(self.number("waitMs", WAIT_RANGE_MS)?.unwrap_or(0)))
     }
 
     /// Rejects unknown fields, because a misspelt `waitMs` would turn a lock into a campaign.
     fn check_known(&self, known: &[&str]) -> Result<(), Refusal> {
         let Some(unknown) = self.0.keys().find(|key| !known.contains(&key.as_str())) else { return Ok(()) };
-        let shown: String = unknown.chars().take(SHOWN_CHARACTERS).collect();
+        let shown: String = unknown.chars().take(MAX_ECHOED_CHARS).collect();
         Err(Refusal::bad_request(format!("the field {shown:?} is unknown: use {}", known.join(", "))))
     }
 

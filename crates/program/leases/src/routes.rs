@@ -23,19 +23,19 @@ use super::request::{Fields, chosen_id, ends_hold};
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Granted<'a> {
+struct GrantResponse<'a> {
     id: String,
     name: &'a str,
     slot: usize,
     term: Term,
     ttl_ms: u64,
     #[serde(flatten)]
-    times: Times,
+    times: DeadlinesResponse,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Times {
+struct DeadlinesResponse {
     stop_in_ms: u64,
     ends_in_ms: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -45,7 +45,7 @@ struct Times {
 /// The lease ID in the path. A malformed ID is treated as an unknown lease.
 type IdInPath = Result<Path<String>, PathRejection>;
 
-impl From<Promise> for Times {
+impl From<Promise> for DeadlinesResponse {
     fn from(Promise { stop_in, ends_in, reason }: Promise) -> Self {
         Self {
             stop_in_ms: whole_ms(stop_in),
@@ -69,11 +69,11 @@ pub(super) fn router(leases: Leases) -> Router {
 }
 
 async fn take(State(leases): State<Leases>, request: Request) -> Result<Response, Refusal> {
-    let received = clock::now().at;
+    let received_at = clock::now().at;
     let chosen = chosen_id(request.headers());
-    let wanted = Fields::read(request).await?.wanted()?;
-    let (held, promise) = leases.take(wanted, chosen?, received).await?.deliver();
-    Ok(json(Granted {
+    let lease_request = Fields::read(request).await?.lease_request()?;
+    let (held, promise) = leases.take(lease_request, chosen?, received_at).await?.deliver();
+    Ok(json(GrantResponse {
         id: held.id.reveal(),
         name: &held.name,
         slot: held.slot,
@@ -84,12 +84,12 @@ async fn take(State(leases): State<Leases>, request: Request) -> Result<Response
 }
 
 async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> Result<Response, Refusal> {
-    let received = clock::now().at;
+    let received_at = clock::now().at;
     let timeout = Fields::read(request).await?.timeout()?;
-    let over =
-        || Refusal::over("this lease is over, or was not granted by this run of the agent: stop the work");
-    let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(over)?;
-    Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))
+    let gone =
+        || Refusal::gone("this lease is over, or was not granted by this run of the agent: stop the work");
+    let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(gone)?;
+    Ok(json(DeadlinesResponse::from(held.keep(received_at, timeout).await.ok_or_else(gone)?)))
 }
 
 async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result<StatusCode, Refusal> {
@@ -98,7 +98,7 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
     leases.delete(id, ends_hold == Some(true)).await;
     // Refuse an invalid query only while `holdAtLeastMs` keeps the lease. Quorate 0.2.0 ignored all queries, and
     // its clients must keep working.
-    if ends_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.lasts()) {
+    if ends_hold.is_none() && leases.find(id).is_some_and(|held| held.min_hold.is_active()) {
         return Err(Refusal::bad_request(
             "the query must be hold=false or hold=true. The work counts as ended, but its hold goes on",
         ));
@@ -107,10 +107,10 @@ async fn release(State(leases): State<Leases>, id: IdInPath, uri: Uri) -> Result
 }
 
 async fn holder(State(leases): State<Leases>, uri: Uri) -> Result<Response, Refusal> {
-    let named = Fields::named(&uri)?;
-    let holders = leases.holders(&named).await?;
+    let holder_query = Fields::holder_query(&uri)?;
+    let holders = leases.holders(&holder_query).await?;
     let holder = holders.iter().flatten().next();
-    Ok(json(json!({ "name": named.name, "holder": holder, "holders": holders })))
+    Ok(json(json!({ "name": holder_query.name, "holder": holder, "holders": holders })))
 }
 
 fn parse(id: IdInPath) -> Option<LeaseId> {

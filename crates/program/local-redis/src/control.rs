@@ -23,9 +23,9 @@ impl Control {
     ///
     /// If no server listens on the socket.
     pub fn open(socket: &Path, limit: Duration) -> Result<Self, LocalError> {
-        let socket = UnixStream::connect(socket).map_err(system)?;
-        socket.set_read_timeout(Some(limit)).map_err(system)?;
-        socket.set_write_timeout(Some(limit)).map_err(system)?;
+        let socket = UnixStream::connect(socket).map_err(system_error)?;
+        socket.set_read_timeout(Some(limit)).map_err(system_error)?;
+        socket.set_write_timeout(Some(limit)).map_err(system_error)?;
         Ok(Self { socket, parser: Parser::new() })
     }
 
@@ -36,9 +36,9 @@ impl Control {
     /// If the server replies with an error, or the reply times out. After a timeout the connection is
     /// unusable.
     pub fn send_request(&mut self, words: &[&str]) -> Result<String, LocalError> {
-        self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system)?;
-        let reply = self.parser.parse_value(Uninterrupted(&self.socket));
-        match reply.map_err(|error| system(io::Error::other(error)))? {
+        self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system_error)?;
+        let reply = self.parser.parse_value(RetryingReader(&self.socket));
+        match reply.map_err(|error| system_error(io::Error::other(error)))? {
             error @ Value::ServerError(_) => Err(LocalError::Refused(text(&error))),
             reply => Ok(text(&reply)),
         }
@@ -47,9 +47,9 @@ impl Control {
 
 /// A reader that retries a read interrupted by a signal. Linux does not do that for a socket with a timeout,
 /// and neither does the redis crate.
-struct Uninterrupted<'a>(&'a UnixStream);
+struct RetryingReader<'a>(&'a UnixStream);
 
-impl Read for Uninterrupted<'_> {
+impl Read for RetryingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             match self.0.read(buffer) {
@@ -60,7 +60,7 @@ impl Read for Uninterrupted<'_> {
     }
 }
 
-fn system(source: io::Error) -> LocalError {
+fn system_error(source: io::Error) -> LocalError {
     LocalError::System { what: "cannot speak with the server", source }
 }
 

@@ -16,11 +16,11 @@ impl TemporaryDirectory {
     ///
     /// If the directory cannot be created.
     pub fn new() -> Result<Self, LocalError> {
-        let system = |source| LocalError::System { what: "cannot make a directory", source };
-        let number = getrandom::u64().map_err(|error| system(io::Error::other(error.to_string())))?;
+        let system_error = |source| LocalError::System { what: "cannot make a directory", source };
+        let number = getrandom::u64().map_err(|error| system_error(io::Error::other(error.to_string())))?;
         let path = std::env::temp_dir().join(format!("quorate-{number:016x}"));
         let named = |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
-        std::fs::create_dir(&path).map_err(|error| system(named(error)))?;
+        std::fs::create_dir(&path).map_err(|error| system_error(named(error)))?;
         Ok(Self(path))
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A server listens on a port that the kernel chose and on a Unix socket in its own directory. It keeps nothing on disk
 //! unless asked. It ends when its handle is dropped, or when this process ends in whatever way. All calls block; every
-//! wait is limited by `START_LIMIT` or `CONTROL_LIMIT`.
+//! wait is limited by `START_TIMEOUT` or `CONTROL_TIMEOUT`.
 
 mod control;
 mod directory;
@@ -21,14 +21,12 @@ pub use self::control::Control;
 pub use self::directory::TemporaryDirectory;
 pub use self::port::ReservedPort;
 pub use self::process::Process;
-use self::process::no_process;
+use self::process::no_process_error;
 
 /// How long a server may take to answer its first ping; an empty one needs about 20 ms.
-const START_LIMIT: Duration = Duration::from_secs(10);
-/// How long a control command may take.
-const CONTROL_LIMIT: Duration = Duration::from_secs(10);
-/// The time between two checks whether a server is up.
-const START_POLL: Duration = Duration::from_millis(3);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+const CONTROL_TIMEOUT: Duration = Duration::from_secs(10);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(3);
 
 /// How to run a server.
 #[derive(Clone, Debug)]
@@ -201,14 +199,14 @@ impl LocalServer {
                 drop(self.command(&["SAVE"])?);
             }
             RestartData::Saved => {}
-            RestartData::Empty => self.forget(),
+            RestartData::Empty => self.delete_data_files(),
         }
         self.kill();
         self.spawn()
     }
 
     /// Removes what a server may have written: a snapshot, an append-only file (6.2) or a directory of them (7.0).
-    fn forget(&self) {
+    fn delete_data_files(&self) {
         let inside = |name| self.directory.path().join(name);
         // Ignore errors, because most of these files do not exist.
         let _ = std::fs::remove_file(inside("server.conf"));
@@ -243,7 +241,7 @@ impl LocalServer {
     ///
     /// As [`Self::command`], at the first command that fails.
     pub fn commands(&self, commands: &[&[&str]]) -> Result<String, LocalError> {
-        let mut control = Control::open(&self.socket(), CONTROL_LIMIT)?;
+        let mut control = Control::open(&self.socket(), CONTROL_TIMEOUT)?;
         let mut last = String::new();
         for words in commands {
             last = control.send_request(words)?;
@@ -252,40 +250,41 @@ impl LocalServer {
     }
 
     fn signal(&self, signal: Signal) -> Result<(), LocalError> {
-        self.process.as_ref().map_or_else(|| Err(no_process()), |process| process.signal(signal))
+        self.process.as_ref().map_or_else(|| Err(no_process_error()), |process| process.signal(signal))
     }
 
     #[expect(clippy::disallowed_methods, reason = "how long to wait for a child; no validity rests on it")]
     fn spawn(&mut self) -> Result<(), LocalError> {
-        let system = |source| LocalError::System { what: "cannot write the server's configuration", source };
+        let system_error =
+            |source| LocalError::System { what: "cannot write the server's configuration", source };
         let binary = || self.options.binary.clone();
         let config = self.directory.path().join("server.conf");
         if !(self.options.is_sentinel && config.exists()) {
-            std::fs::write(&config, self.config()?).map_err(system)?;
+            std::fs::write(&config, self.config()?).map_err(system_error)?;
         }
-        let log = std::fs::File::create(self.log()).map_err(system)?;
+        let log = std::fs::File::create(self.log()).map_err(system_error)?;
         // Remove the previous process's socket, which would make the new server seem to be up.
         let _ = std::fs::remove_file(self.socket());
         let server = Command::new(&self.options.binary)
             .arg(&config)
             .args(self.options.is_sentinel.then_some("--sentinel"))
             .stdin(Stdio::null())
-            .stdout(log.try_clone().map_err(system)?)
+            .stdout(log.try_clone().map_err(system_error)?)
             .stderr(log)
             // Ctrl-C must reach only the process that started the server, which then ends it.
             .process_group(0)
             .spawn()
             .map_err(|source| LocalError::Binary { binary: binary(), source })?;
         self.process = Some(Process::new(server)?);
-        let deadline = Instant::now() + START_LIMIT;
+        let deadline = Instant::now() + START_TIMEOUT;
         while !self.is_up() {
-            let has_ended = self.process.as_mut().is_none_or(|process| process.ended().is_some());
+            let has_ended = self.process.as_mut().is_none_or(|process| process.exit_status().is_some());
             if has_ended || Instant::now() > deadline {
                 self.kill();
                 let log = std::fs::read_to_string(self.log()).unwrap_or_default();
                 return Err(LocalError::Start { log });
             }
-            std::thread::sleep(START_POLL);
+            std::thread::sleep(START_POLL_INTERVAL);
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use nix::unistd::Pid;
 
 use super::LocalError;
 
-const SIGNAL: &str = "cannot signal the process";
+const SIGNAL_ERROR: &str = "cannot signal the process";
 
 /// A child, and a shell that kills it should this process end without doing so. Killed and reaped when dropped.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub struct Process {
     /// The shell that kills the child at EOF on a pipe that only this process holds open. `PR_SET_PDEATHSIG`
     /// would not do: it follows the *thread* that started the child.
     watcher: Child,
-    ended: Option<ExitStatus>,
+    exit_status: Option<ExitStatus>,
 }
 
 impl Process {
@@ -37,9 +37,9 @@ impl Process {
             .process_group(0)
             .spawn();
         match watcher {
-            Ok(watcher) => Ok(Self { child, watcher, ended: None }),
+            Ok(watcher) => Ok(Self { child, watcher, exit_status: None }),
             Err(source) => {
-                end(&mut child);
+                kill_and_reap(&mut child);
                 Err(LocalError::System { what: "cannot run sh", source })
             }
         }
@@ -52,9 +52,9 @@ impl Process {
     }
 
     /// The child's exit status, if it has exited. Does not block.
-    pub fn ended(&mut self) -> Option<ExitStatus> {
-        self.ended = self.child.try_wait().ok().flatten();
-        self.ended
+    pub fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.exit_status = self.child.try_wait().ok().flatten();
+        self.exit_status
     }
 
     /// Sends a signal to the child.
@@ -63,28 +63,29 @@ impl Process {
     ///
     /// If sending fails, or the child is known to have exited, so that its process ID may have been reused.
     pub fn signal(&self, signal: Signal) -> Result<(), LocalError> {
-        if self.ended.is_some() {
-            return Err(no_process());
+        if self.exit_status.is_some() {
+            return Err(no_process_error());
         }
-        let pid = i32::try_from(self.id()).map_err(|_| no_process())?;
-        let system = |error: nix::Error| LocalError::System { what: SIGNAL, source: error.into() };
-        kill(Pid::from_raw(pid), signal).map_err(system)
+        let pid = i32::try_from(self.id()).map_err(|_| no_process_error())?;
+        let system_error =
+            |error: nix::Error| LocalError::System { what: SIGNAL_ERROR, source: error.into() };
+        kill(Pid::from_raw(pid), signal).map_err(system_error)
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
         // Stop the watcher first: once the child is reaped, its process ID may be reused.
-        end(&mut self.watcher);
-        end(&mut self.child);
+        kill_and_reap(&mut self.watcher);
+        kill_and_reap(&mut self.child);
     }
 }
 
-pub(super) fn no_process() -> LocalError {
-    LocalError::System { what: SIGNAL, source: io::ErrorKind::NotFound.into() }
+pub(super) fn no_process_error() -> LocalError {
+    LocalError::System { what: SIGNAL_ERROR, source: io::ErrorKind::NotFound.into() }
 }
 
-fn end(child: &mut Child) {
+fn kill_and_reap(child: &mut Child) {
     // Both calls fail only if the child is already gone.
     let _ = child.kill();
     let _ = child.wait();

@@ -11,13 +11,13 @@ use quorate_host::clock;
 use quorate_inject::ImageConfig;
 use quorate_proto::Moment;
 
-use crate::image::Resolved;
+use crate::image::ResolvedImage;
 use crate::reference::Reference;
 use crate::{Credentials, Error, Registries};
 
 /// How long a result is reused: long enough for the pods that a rollout creates at once. Later, a tag may
 /// have moved or a login may have been revoked.
-const FRESHNESS: Duration = Duration::from_secs(10);
+const DEFAULT_CACHE_TTL: Duration = Duration::from_secs(10);
 /// The maximum number of cached images. With commands of at most 32 KiB, the entries take at most 32 MiB.
 const MAX_ENTRIES: usize = 1024;
 
@@ -36,14 +36,14 @@ type Slot = Arc<tokio::sync::Mutex<Option<Entry>>>;
 
 #[derive(Debug, Default)]
 struct Slots {
-    /// The slots, each with the value of `uses` at its last access, for least-recently-used eviction.
+    /// The slots, each with the value of `access_counter` at its last access, for least-recently-used eviction.
     by_key: HashMap<Key, (u64, Slot)>,
-    uses: u64,
+    access_counter: u64,
 }
 
 #[derive(Debug)]
 struct Entry {
-    answer: Result<Resolved, Error>,
+    result: Result<ResolvedImage, Error>,
     /// When the latest request ended.
     at: Moment,
 }
@@ -52,7 +52,7 @@ impl CachedRegistries {
     /// Wraps `registries` with an empty cache.
     #[must_use]
     pub fn new(registries: Registries) -> Self {
-        Self { registries, freshness: FRESHNESS, slots: Mutex::default() }
+        Self { registries, freshness: DEFAULT_CACHE_TTL, slots: Mutex::default() }
     }
 
     /// Sets how long a result is reused without a new request. The default is 10 s.
@@ -69,28 +69,33 @@ impl CachedRegistries {
     /// See [`Registries::read`].
     pub async fn read(&self, image: &str, credentials: &Credentials) -> Result<ImageConfig, Error> {
         let image: Reference = image.parse()?;
-        let asked = clock::now().at;
-        let logins =
-            self.registries.sources.of(&image)?.iter().map(|source| credentials.digest(source)).collect();
+        let requested_at = clock::now().at;
+        let logins = self
+            .registries
+            .sources
+            .for_image(&image)?
+            .iter()
+            .map(|source| credentials.digest(source))
+            .collect();
         let key = (image.clone(), logins);
         let slot = self.slots.lock().unwrap_or_else(PoisonError::into_inner).slot(key);
         let mut entry = slot.lock().await;
         // Callers that have waited for a request also share its failure. Otherwise they would each wait for a
         // timeout in turn.
         let is_current = |entry: &&Entry| {
-            asked.is_before(entry.at)
-                || entry.answer.is_ok() && asked.leader_elapsed(entry.at) < self.freshness
+            requested_at.is_before(entry.at)
+                || entry.result.is_ok() && requested_at.leader_elapsed(entry.at) < self.freshness
         };
         if let Some(entry) = entry.as_ref().filter(is_current) {
-            return entry.answer.clone().map(|resolved| resolved.config);
+            return entry.result.clone().map(|resolved| resolved.config);
         }
-        let known = entry.as_ref().and_then(|entry| entry.answer.as_ref().ok());
-        let answer = match (self.registries.resolve(&image, credentials, known).await, known) {
+        let known = entry.as_ref().and_then(|entry| entry.result.as_ref().ok());
+        let result = match (self.registries.resolve(&image, credentials, known).await, known) {
             (Err(error), Some(known)) if error.is_outage() => Ok(known.clone()),
-            (answer, _) => answer,
+            (result, _) => result,
         };
-        *entry = Some(Entry { answer: answer.clone(), at: clock::now().at });
-        answer.map(|resolved| resolved.config)
+        *entry = Some(Entry { result: result.clone(), at: clock::now().at });
+        result.map(|resolved| resolved.config)
     }
 }
 
@@ -99,9 +104,9 @@ impl Slots {
         if self.by_key.len() >= MAX_ENTRIES && !self.by_key.contains_key(&key) {
             self.evict();
         }
-        self.uses += 1;
+        self.access_counter += 1;
         let (used, slot) = self.by_key.entry(key).or_default();
-        *used = self.uses;
+        *used = self.access_counter;
         Arc::clone(slot)
     }
 
@@ -109,7 +114,7 @@ impl Slots {
     /// results needed during an outage.
     fn evict(&mut self) {
         let is_useful = |slot: &Slot| {
-            slot.try_lock().map_or(true, |entry| entry.as_ref().is_some_and(|entry| entry.answer.is_ok()))
+            slot.try_lock().map_or(true, |entry| entry.as_ref().is_some_and(|entry| entry.result.is_ok()))
         };
         let oldest = self.by_key.iter().min_by_key(|(_, (used, slot))| (is_useful(slot), *used));
         if let Some(key) = oldest.map(|(key, _)| key.clone()) {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::docker;
 use crate::reference::{DOCKER_HUB, Reference};
-use crate::repository::hex;
+use crate::repository::hex_digest;
 
 /// Logins for registries. The default has none. `Debug` shows only how many there are.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -64,7 +64,7 @@ impl Credentials {
                 self.has_malformed_secret = true;
                 continue;
             };
-            let logins = self.logins.entry(pattern(&address)).or_default();
+            let logins = self.logins.entry(normalise_address(&address)).or_default();
             if !logins.contains(&login) {
                 logins.push(login);
             }
@@ -90,7 +90,7 @@ impl Credentials {
             Login::Password { user, password } => json!([user, password]),
             Login::IdentityToken(token) => json!(token),
         });
-        hex(&SHA256, json!([self.uses_docker_files, logins.collect::<Value>()]).to_string().as_bytes())
+        hex_digest(&SHA256, json!([self.uses_docker_files, logins.collect::<Value>()]).to_string().as_bytes())
     }
 
     /// The logins whose pattern matches the image. Longer paths come first, and literal host names precede
@@ -129,7 +129,7 @@ impl Entry {
 
 /// Normalises a registry address from a pull secret: strips the scheme, and a leading `v1/` or `v2/` of the
 /// path.
-fn pattern(address: &str) -> String {
+fn normalise_address(address: &str) -> String {
     let address =
         ["https://", "http://"].iter().find_map(|scheme| address.strip_prefix(scheme)).unwrap_or(address);
     let (host, path) = address.split_once('/').unwrap_or((address, ""));
@@ -147,9 +147,9 @@ fn matches(pattern: &str, image: &Reference) -> bool {
 /// Whether the ports are equal, and each DNS label of the registry matches the corresponding glob of the
 /// pattern.
 pub(crate) fn matches_host(pattern: &str, registry: &str) -> bool {
-    let [(globs, wanted_port), (host, port)] =
+    let [(globs, pattern_port), (host, port)] =
         [pattern, registry].map(|address| address.split_once(':').unwrap_or((address, "")));
-    port == wanted_port
+    port == pattern_port
         && globs.split('.').count() == host.split('.').count()
         && globs.split('.').zip(host.split('.')).all(|(glob, part)| matches_glob(glob, part))
 }
@@ -179,7 +179,7 @@ mod tests {
         credentials.matching(&image.parse().unwrap()).into_iter().map(user).collect()
     }
 
-    fn with(addresses: &[&str]) -> Credentials {
+    fn credentials_for(addresses: &[&str]) -> Credentials {
         let mut credentials = Credentials::default();
         for address in addresses {
             let secret = json!({"auths": {*address: {"username": address, "password": "hunter2"}}});
@@ -206,16 +206,20 @@ mod tests {
             ("docker.io", "team/a", true),
             ("https://index.docker.io/v1/", "r.test/nginx", false),
         ] {
-            assert_eq!(!users(&with(&[address]), image).is_empty(), is_matched, "{address} {image}");
+            assert_eq!(
+                !users(&credentials_for(&[address]), image).is_empty(),
+                is_matched,
+                "{address} {image}"
+            );
         }
-        let several = with(&["*.test", "r.test/team", "r.test"]);
+        let several = credentials_for(&["*.test", "r.test/team", "r.test"]);
         assert_eq!(users(&several, "r.test/team/a"), ["r.test/team", "r.test", "*.test"]);
         assert!(!format!("{several:?}").contains("hunter2"));
     }
 
     #[test]
     fn only_the_logins_for_an_image_count_for_its_digest() {
-        let digest = |addresses: &[&str]| with(addresses).digest(&"r.test/a".parse().unwrap());
+        let digest = |addresses: &[&str]| credentials_for(addresses).digest(&"r.test/a".parse().unwrap());
         assert_eq!(digest(&["r.test"]), digest(&["r.test", "other.test"]));
         assert_ne!(digest(&["r.test"]), digest(&["*.test"]));
         assert_ne!(digest(&["r.test"]), digest(&[]));
@@ -237,14 +241,14 @@ mod tests {
 
         #[test]
         fn a_glob_matches_as_its_definition_says(glob in "[ab*]{0,6}", text in "[ab]{0,6}") {
-            fn slowly(glob: &[u8], text: &[u8]) -> bool {
+            fn reference_match(glob: &[u8], text: &[u8]) -> bool {
                 match glob.split_first() {
                     None => text.is_empty(),
-                    Some((b'*', rest)) => (0..=text.len()).any(|skipped| slowly(rest, &text[skipped..])),
-                    Some((first, rest)) => text.first() == Some(first) && slowly(rest, &text[1..]),
+                    Some((b'*', rest)) => (0..=text.len()).any(|skipped| reference_match(rest, &text[skipped..])),
+                    Some((first, rest)) => text.first() == Some(first) && reference_match(rest, &text[1..]),
                 }
             }
-            prop_assert_eq!(matches_glob(&glob, &text), slowly(glob.as_bytes(), text.as_bytes()));
+            prop_assert_eq!(matches_glob(&glob, &text), reference_match(glob.as_bytes(), text.as_bytes()));
         }
     }
 }

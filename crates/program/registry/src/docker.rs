@@ -37,11 +37,11 @@ fn look_up(registry: &str) -> Result<Option<Login>, String> {
     let server = if registry == DOCKER_HUB { DOCKER_HUB_SERVER } else { registry };
     let of_docker = match get_credential(server) {
         Err(CredentialRetrievalError::ConfigReadError) => syntax_error().map_or(Ok(None), Err),
-        found => understood(found),
+        found => login_from_lookup(found),
     };
     match of_docker {
         Ok(Some(login)) => Ok(Some(login)),
-        of_docker => understood(get_podman_credential(registry))
+        of_docker => login_from_lookup(get_podman_credential(registry))
             .ok()
             .flatten()
             .map_or(of_docker, |login| Ok(Some(login))),
@@ -58,7 +58,9 @@ fn syntax_error() -> Option<String> {
 }
 
 /// Converts the result of a credential lookup. Errors omit a helper's output, which may contain a secret.
-fn understood(found: Result<DockerCredential, CredentialRetrievalError>) -> Result<Option<Login>, String> {
+fn login_from_lookup(
+    found: Result<DockerCredential, CredentialRetrievalError>,
+) -> Result<Option<Login>, String> {
     use CredentialRetrievalError as Failure;
     match found {
         Ok(DockerCredential::UsernamePassword(_, password)) if password.is_empty() => Ok(None),

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::Error;
-use crate::repository::{MANIFEST_TYPES, Repository, hex};
+use crate::repository::{MANIFEST_TYPES, Repository, hex_digest};
 
 /// The maximum number of manifests in an index. Docker's official images have up to ten platforms.
 const MAX_MANIFESTS: usize = 64;
@@ -27,7 +27,7 @@ const CONFIGURATION_TYPES: [&str; 2] =
 
 /// An image's configuration, with the SHA-256 of the manifest from which it was resolved.
 #[derive(Clone, Debug)]
-pub(crate) struct Resolved {
+pub(crate) struct ResolvedImage {
     pub(crate) hash: String,
     pub(crate) config: ImageConfig,
 }
@@ -71,19 +71,19 @@ struct Configuration {
     os: Option<String>,
     architecture: Option<String>,
     variant: Option<String>,
-    config: Option<Execution>,
+    config: Option<ExecutionConfig>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Execution {
+struct ExecutionConfig {
     entrypoint: Option<Vec<String>>,
     cmd: Option<Vec<String>>,
     stop_signal: Option<String>,
 }
 
 /// The result of reading one manifest.
-enum Content {
+enum ManifestContent {
     Index(Vec<String>),
     Image {
         platform: String,
@@ -99,58 +99,60 @@ enum Content {
 pub(crate) async fn resolve(
     repository: &Repository<'_>,
     manifest: &[u8],
-    known: Option<&Resolved>,
-) -> Result<Resolved, Error> {
-    let hash = hex(&SHA256, manifest);
+    known: Option<&ResolvedImage>,
+) -> Result<ResolvedImage, Error> {
+    let hash = hex_digest(&SHA256, manifest);
     if let Some(known) = known.filter(|known| known.hash == hash) {
         return Ok(known.clone());
     }
     let mut first: Option<(String, ImageConfig)> = None;
-    let mut contents = vec![content(repository, manifest).await?];
+    let mut contents = vec![read_content(repository, manifest).await?];
     let mut digests = Vec::new();
-    let mut named = 0;
+    let mut manifest_count = 0;
     let mut failure = Error::NotForLinux;
     while !contents.is_empty() {
         for content in contents {
             match content {
-                Content::Index(more) => {
-                    named += more.len();
+                ManifestContent::Index(more) => {
+                    manifest_count += more.len();
                     digests.extend(more);
                 }
-                Content::Image { platform, config } => match &first {
+                ManifestContent::Image { platform, config } => match &first {
                     Some((other, its)) if *its != config => {
                         return Err(Error::PlatformsDiffer(platform, other.clone()));
                     }
                     Some(_) => {}
                     None => first = Some((platform, config)),
                 },
-                Content::NotForLinux | Content::Unavailable(Error::NotFound) => {}
-                Content::Unavailable(error) => failure = error,
+                ManifestContent::NotForLinux | ManifestContent::Unavailable(Error::NotFound) => {}
+                ManifestContent::Unavailable(error) => failure = error,
             }
         }
-        if named > MAX_MANIFESTS {
+        if manifest_count > MAX_MANIFESTS {
             return Err(Error::Response("lists more than 64 platforms"));
         }
         let next: Vec<String> = digests.drain(..digests.len().min(MAX_PARALLEL_MANIFESTS)).collect();
-        contents = try_join_all(next.into_iter().map(|digest| listed(repository, digest))).await?;
+        contents = try_join_all(next.into_iter().map(|digest| fetch_index_entry(repository, digest))).await?;
     }
-    first.map(|(_, config)| Resolved { hash, config }).ok_or(failure)
+    first.map(|(_, config)| ResolvedImage { hash, config }).ok_or(failure)
 }
 
-async fn listed(repository: &Repository<'_>, digest: String) -> Result<Content, Error> {
+async fn fetch_index_entry(repository: &Repository<'_>, digest: String) -> Result<ManifestContent, Error> {
     match repository.fetch("manifests", &digest).await {
-        Ok(manifest) => content(repository, &manifest).await,
+        Ok(manifest) => read_content(repository, &manifest).await,
         // Tolerate a missing or forbidden platform. A mirror may serve only some platforms, and no node can pull
         // the others from it.
-        Err(error @ (Error::NotFound | Error::Status { status: 403, .. })) => Ok(Content::Unavailable(error)),
+        Err(error @ (Error::NotFound | Error::Status { status: 403, .. })) => {
+            Ok(ManifestContent::Unavailable(error))
+        }
         Err(error) => Err(error),
     }
 }
 
-async fn content(repository: &Repository<'_>, manifest: &[u8]) -> Result<Content, Error> {
+async fn read_content(repository: &Repository<'_>, manifest: &[u8]) -> Result<ManifestContent, Error> {
     let Manifest { manifests, config } = parse(manifest)?;
     if let Some(entries) = manifests {
-        return Ok(Content::Index(
+        return Ok(ManifestContent::Index(
             entries.into_iter().filter(Descriptor::is_image).map(|entry| entry.digest).collect(),
         ));
     }
@@ -159,9 +161,9 @@ async fn content(repository: &Repository<'_>, manifest: &[u8]) -> Result<Content
     let Configuration { os, architecture, variant, config } =
         parse(&repository.fetch("blobs", &config.digest).await?)?;
     if !is_linux(os.as_deref()) {
-        return Ok(Content::NotForLinux);
+        return Ok(ManifestContent::NotForLinux);
     }
-    let Execution { entrypoint, cmd, stop_signal } = config.unwrap_or_default();
+    let ExecutionConfig { entrypoint, cmd, stop_signal } = config.unwrap_or_default();
     let config = ImageConfig {
         entrypoint: entrypoint.unwrap_or_default(),
         cmd: cmd.unwrap_or_default(),
@@ -175,7 +177,7 @@ async fn content(repository: &Repository<'_>, manifest: &[u8]) -> Result<Content
         |part: &String| part.len() <= MAX_NAME_BYTES && part.chars().all(|one| one.is_ascii_alphanumeric());
     let parts: Vec<String> =
         [Some("linux".to_owned()), architecture, variant].into_iter().flatten().filter(is_name).collect();
-    Ok(Content::Image { platform: parts.join("/"), config })
+    Ok(ManifestContent::Image { platform: parts.join("/"), config })
 }
 
 fn is_linux(os: Option<&str>) -> bool {

@@ -23,7 +23,7 @@ pub use quorate_inject::ImageConfig;
 pub use cache::CachedRegistries;
 pub use credentials::Credentials;
 pub use error::Error;
-use image::Resolved;
+use image::ResolvedImage;
 use reference::Reference;
 use repository::Repository;
 pub use sources::Mirror;
@@ -86,9 +86,9 @@ impl Registries {
         &self,
         image: &Reference,
         credentials: &Credentials,
-        known: Option<&Resolved>,
-    ) -> Result<Resolved, Error> {
-        let sources = self.sources.of(image)?;
+        known: Option<&ResolvedImage>,
+    ) -> Result<ResolvedImage, Error> {
+        let sources = self.sources.for_image(image)?;
         let begun = clock::now().at;
         let mut failure = Error::NotFound;
         for (index, source) in sources.iter().enumerate() {
@@ -115,9 +115,9 @@ impl Registries {
         &self,
         image: &Reference,
         credentials: &Credentials,
-        known: Option<&Resolved>,
+        known: Option<&ResolvedImage>,
         timeout: Duration,
-    ) -> Result<Resolved, Error> {
+    ) -> Result<ResolvedImage, Error> {
         let read = async {
             if let Some(known) = known
                 && Repository::is_unchanged(&self.transport, image, credentials, &known.hash).await?

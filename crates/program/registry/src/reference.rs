@@ -20,7 +20,7 @@ pub(crate) struct Reference {
     tag: String,
     digest: Option<String>,
     /// The image's original registry, if this reference points to a mirror.
-    mirrored: Option<String>,
+    upstream_registry: Option<String>,
 }
 
 impl Reference {
@@ -37,8 +37,8 @@ impl Reference {
         self.digest.as_deref()
     }
 
-    pub(crate) fn mirrored(&self) -> Option<&str> {
-        self.mirrored.as_deref()
+    pub(crate) fn upstream_registry(&self) -> Option<&str> {
+        self.upstream_registry.as_deref()
     }
 
     /// The reference to this image at a mirror whose repository names begin with `path`.
@@ -46,7 +46,7 @@ impl Reference {
         Self {
             registry: host.to_owned(),
             repository: format!("{path}{}", self.repository),
-            mirrored: Some(self.registry.clone()),
+            upstream_registry: Some(self.registry.clone()),
             ..self.clone()
         }
     }
@@ -84,7 +84,7 @@ impl FromStr for Reference {
             repository,
             tag: tag.to_owned(),
             digest: digest.map(str::to_owned),
-            mirrored: None,
+            upstream_registry: None,
         })
     }
 }

@@ -26,12 +26,12 @@ pub(crate) struct Repository<'a> {
     /// The repository's base URL, which ends in `/v2/NAME/`.
     url: Url,
     /// The image's original registry, if this repository is at a mirror.
-    mirrored: Option<String>,
+    upstream_registry: Option<String>,
     /// The scope to request tokens for: `repository:NAME:pull`.
     scope: String,
     authorization: Authorization,
     /// The origin and anonymous token of the first redirect target that required a token.
-    redirected: OnceLock<(Origin, String)>,
+    redirect_token: OnceLock<(Origin, String)>,
 }
 
 enum Authorization {
@@ -77,10 +77,10 @@ impl<'a> Repository<'a> {
         let mut repository = Self {
             transport,
             url: first,
-            mirrored: image.mirrored().map(Into::into),
+            upstream_registry: image.upstream_registry().map(Into::into),
             scope: format!("repository:{}:pull", image.repository()),
             authorization: Authorization::None,
-            redirected: OnceLock::new(),
+            redirect_token: OnceLock::new(),
         };
         let path = manifest_path(image);
         let mut response = match repository.request(method, &path).await {
@@ -92,7 +92,7 @@ impl<'a> Repository<'a> {
             response => response?,
         };
         // Log in only if the registry itself asks. The target of a redirect must not get the registry's credentials.
-        if repository.has_sent(&response)
+        if repository.is_from_registry(&response)
             && let Some(challenge) = repository.challenge(&response)?
         {
             response = repository.log_in(&challenge, image, credentials, method).await?;
@@ -107,7 +107,7 @@ impl<'a> Repository<'a> {
         credentials: &Credentials,
     ) -> Result<(Self, Vec<u8>), Error> {
         let (repository, response) = Self::open(transport, image, credentials, &Method::GET).await?;
-        Ok((repository, content(response, image.digest()).await?))
+        Ok((repository, verified_body(response, image.digest()).await?))
     }
 
     /// Checks by a `HEAD` request whether the image's manifest still has this SHA-256. Docker Hub counts only
@@ -128,13 +128,13 @@ impl<'a> Repository<'a> {
         if !digest.chars().all(|one| one.is_ascii_alphanumeric() || one == ':') {
             return Err(Error::Response("names an invalid digest"));
         }
-        content(self.request(&Method::GET, &format!("{kind}/{digest}")).await?, Some(digest)).await
+        verified_body(self.request(&Method::GET, &format!("{kind}/{digest}")).await?, Some(digest)).await
     }
 
     async fn request(&self, method: &Method, path: &str) -> Result<Response, Error> {
         let mut url = self.url.join(path).or(Err(Error::Name))?;
         // As in containerd, the parameter `ns` lets one mirror serve several registries.
-        if let Some(registry) = &self.mirrored {
+        if let Some(registry) = &self.upstream_registry {
             url.query_pairs_mut().append_pair("ns", registry);
         }
         let accept = format!("{}, */*", MANIFEST_TYPES.join(", "));
@@ -153,22 +153,22 @@ impl<'a> Repository<'a> {
     }
 
     /// Whether the response is from the registry itself, and not from the target of a redirect.
-    fn has_sent(&self, response: &Response) -> bool {
+    fn is_from_registry(&self, response: &Response) -> bool {
         response.url().origin() == self.url.origin()
     }
 
     /// An anonymous token, if the target of a redirect wants one. No login is used for that host.
     async fn token_after_redirect(&self, response: &Response) -> Result<Option<String>, Error> {
-        if self.has_sent(response) {
+        if self.is_from_registry(response) {
             return Ok(None);
         }
         let Some(Challenge::Bearer(service)) = self.challenge(response)? else { return Ok(None) };
         let origin = response.url().origin();
-        if let Some((_, token)) = self.redirected.get().filter(|(known, _)| *known == origin) {
+        if let Some((_, token)) = self.redirect_token.get().filter(|(known, _)| *known == origin) {
             return Ok(Some(token.clone()));
         }
         let token = self.token(&service, None).await?;
-        Ok(token.inspect(|token| _ = self.redirected.set((origin, token.clone()))))
+        Ok(token.inspect(|token| _ = self.redirect_token.set((origin, token.clone()))))
     }
 
     fn challenge(&self, response: &Response) -> Result<Option<Challenge>, Error> {
@@ -190,10 +190,10 @@ impl<'a> Repository<'a> {
         };
         let realm =
             parameter("realm").ok_or(Error::Response("requires a token, but names no token service"))?;
-        let realm = self.transport.follow(response.url(), &realm)?;
+        let realm = self.transport.resolve_allowed_url(response.url(), &realm)?;
         // After a redirect, use the scope that the target asks for, because the repository may have another name there.
         let scope = match parameter("scope") {
-            Some(scope) if !self.has_sent(response) => scope,
+            Some(scope) if !self.is_from_registry(response) => scope,
             _ => self.scope.clone(),
         };
         Ok(Some(Challenge::Bearer(TokenService { realm, service: parameter("service"), scope })))
@@ -305,7 +305,7 @@ fn is_refusal(response: &Response) -> bool {
     [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status())
 }
 
-async fn content(response: Response, digest: Option<&str>) -> Result<Vec<u8>, Error> {
+async fn verified_body(response: Response, digest: Option<&str>) -> Result<Vec<u8>, Error> {
     if response.status() == StatusCode::NOT_FOUND {
         return Err(Error::NotFound);
     }
@@ -320,14 +320,14 @@ async fn content(response: Response, digest: Option<&str>) -> Result<Vec<u8>, Er
 
 fn has_digest(content: &[u8], digest: &str) -> bool {
     match digest.split_once(':') {
-        Some(("sha256", hash)) => hash == hex(&digest::SHA256, content),
-        Some(("sha384", hash)) => hash == hex(&digest::SHA384, content),
-        Some(("sha512", hash)) => hash == hex(&digest::SHA512, content),
+        Some(("sha256", hash)) => hash == hex_digest(&digest::SHA256, content),
+        Some(("sha384", hash)) => hash == hex_digest(&digest::SHA384, content),
+        Some(("sha512", hash)) => hash == hex_digest(&digest::SHA512, content),
         _ => false,
     }
 }
 
-pub(crate) fn hex(algorithm: &'static digest::Algorithm, content: &[u8]) -> String {
+pub(crate) fn hex_digest(algorithm: &'static digest::Algorithm, content: &[u8]) -> String {
     digest::digest(algorithm, content).as_ref().iter().fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text

@@ -26,19 +26,20 @@ impl FromStr for Mirror {
         const FORM: &str =
             "write it as docker.io=mirror.example.internal[:PORT][/PATH], or with * for any registry";
         let text = text.to_lowercase();
-        let (registry, place) = text.split_once('=').ok_or(FORM)?;
-        if place.trim().starts_with("http://") {
+        let (registry, mirror_address) = text.split_once('=').ok_or(FORM)?;
+        if mirror_address.trim().starts_with("http://") {
             return Err("leave http:// out, and give the mirror as --insecure-registry, too");
         }
-        let [registry, place] =
-            [registry, place].map(|part| part.trim().trim_start_matches("https://").trim_end_matches('/'));
+        let [registry, mirror_address] = [registry, mirror_address]
+            .map(|part| part.trim().trim_start_matches("https://").trim_end_matches('/'));
         let registry = match registry {
             "index.docker.io" | "registry-1.docker.io" => DOCKER_HUB,
             "_default" => ANY_REGISTRY,
             other => other,
         };
-        let (host, path) =
-            place.split_once('/').map_or((place, String::new()), |(host, path)| (host, format!("{path}/")));
+        let (host, path) = mirror_address
+            .split_once('/')
+            .map_or((mirror_address, String::new()), |(host, path)| (host, format!("{path}/")));
         // Strip the API version, with which paths copied from containerd's `override_path` configuration begin.
         let path = path.strip_prefix("v2/").unwrap_or(&path).to_owned();
         let is_at = |host: &str, path: &str| {
@@ -61,7 +62,7 @@ pub(crate) struct Sources {
 
 impl Sources {
     /// The references to try for an image, in order. Fails if the registry is not allowed and has no mirror.
-    pub(crate) fn of(&self, image: &Reference) -> Result<Vec<Reference>, Error> {
+    pub(crate) fn for_image(&self, image: &Reference) -> Result<Vec<Reference>, Error> {
         let registry = image.registry().to_lowercase();
         let has_own = self.mirrors.iter().any(|mirror| mirror.registry == registry);
         let wanted = if has_own { &registry } else { ANY_REGISTRY };
@@ -86,10 +87,10 @@ mod tests {
 
     use super::*;
 
-    fn asked(image: &str, mirrors: &[&str], allowed: &[&str]) -> Result<String, Error> {
+    fn tried_sources(image: &str, mirrors: &[&str], allowed: &[&str]) -> Result<String, Error> {
         let mirrors = mirrors.iter().map(|mirror| mirror.parse().unwrap()).collect();
         let sources = Sources { mirrors, allowed: allowed.iter().map(ToString::to_string).collect() };
-        let names = sources.of(&image.parse().unwrap())?;
+        let names = sources.for_image(&image.parse().unwrap())?;
         Ok(names
             .iter()
             .map(|name| format!("{}/{}", name.registry(), name.repository()))
@@ -101,23 +102,23 @@ mod tests {
     fn mirrors_come_in_their_order_and_the_default_is_for_other_registries() {
         let mirrors = ["*=any.test", " Index.Docker.io = https://a.test/v2/hub/ ", "docker.io=b.test:5000"];
         assert_eq!(
-            asked("nginx", &mirrors, &[]).unwrap(),
+            tried_sources("nginx", &mirrors, &[]).unwrap(),
             "a.test/hub/library/nginx b.test:5000/library/nginx docker.io/library/nginx"
         );
-        assert_eq!(asked("r.test/a", &mirrors, &[]).unwrap(), "any.test/a r.test/a");
-        assert_eq!(asked("any.test/a", &mirrors, &[]).unwrap(), "any.test/a");
+        assert_eq!(tried_sources("r.test/a", &mirrors, &[]).unwrap(), "any.test/a r.test/a");
+        assert_eq!(tried_sources("any.test/a", &mirrors, &[]).unwrap(), "any.test/a");
     }
 
     #[test]
     fn a_registry_that_is_not_allowed_is_asked_only_through_its_mirrors() {
         let allowed = ["*.own.test", "r.test:5000"];
         for image in ["eu.own.test/a", "r.test:5000/a"] {
-            assert_eq!(asked(image, &[], &allowed).unwrap(), image);
+            assert_eq!(tried_sources(image, &[], &allowed).unwrap(), image);
         }
         for image in ["nginx", "r.test/a", "own.test/a", "eu.own.test.other.test/a"] {
-            assert!(matches!(asked(image, &[], &allowed), Err(Error::NotAllowed(_))), "{image}");
+            assert!(matches!(tried_sources(image, &[], &allowed), Err(Error::NotAllowed(_))), "{image}");
         }
-        assert_eq!(asked("nginx", &["docker.io=m.test"], &allowed).unwrap(), "m.test/library/nginx");
+        assert_eq!(tried_sources("nginx", &["docker.io=m.test"], &allowed).unwrap(), "m.test/library/nginx");
     }
 
     proptest! {

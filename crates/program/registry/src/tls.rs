@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use quorate_host::files;
-use quorate_host::pinned::Pinned;
+use quorate_host::pinned::PinnedCertVerifier;
 use rustls::client::WebPkiServerVerifier;
 use rustls::{ClientConfig, RootCertStore};
 
@@ -30,6 +30,6 @@ pub(crate) fn config(ca_file: Option<&Path>) -> Result<ClientConfig, Error> {
     }
     let webpki = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build();
     let webpki = webpki.map_err(|error| unusable(format!("cannot be used: {error}")))?;
-    let verifier = Arc::new(Pinned { webpki, trusted });
+    let verifier = Arc::new(PinnedCertVerifier { webpki, trusted });
     Ok(builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
 }

@@ -7,7 +7,7 @@ use std::io;
 use std::net::IpAddr;
 use std::path::Path;
 
-use quorate_host::pinned::is_webpki;
+use quorate_host::pinned::is_webpki_error;
 use reqwest::header::LOCATION;
 use reqwest::{Client, Method, RequestBuilder, Response, redirect};
 use rustls::CertificateError;
@@ -76,7 +76,9 @@ impl Transport {
             let response = send(request, &at).await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
             match location {
-                Some(location) if response.status().is_redirection() => at = self.follow(&at, location)?,
+                Some(location) if response.status().is_redirection() => {
+                    at = self.resolve_allowed_url(&at, location)?;
+                }
                 _ => return Ok(response),
             }
         }
@@ -85,7 +87,7 @@ impl Transport {
 
     /// Resolves a redirect target or token realm that `from` has named. Fails if requests to that address are
     /// forbidden.
-    pub(crate) fn follow(&self, from: &Url, named: &str) -> Result<Url, Error> {
+    pub(crate) fn resolve_allowed_url(&self, from: &Url, named: &str) -> Result<Url, Error> {
         let to = from.join(named).ok().filter(|to| ["http", "https"].contains(&to.scheme()));
         let to = to.ok_or(Error::Response("names an invalid address"))?;
         if to.origin() == from.origin() {
@@ -101,7 +103,7 @@ impl Transport {
 }
 
 pub(crate) async fn send(request: RequestBuilder, url: &Url) -> Result<Response, Error> {
-    request.send().await.map_err(|error| failure(url, &error))
+    request.send().await.map_err(|error| classify_error(url, &error))
 }
 
 /// Reads a response's body. Fails on an error status, or if the body exceeds [`MAX_BODY_BYTES`].
@@ -111,7 +113,7 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
         return Err(Error::Status { host: host(&url), status: response.status().as_u16() });
     }
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| failure(&url, &error))? {
+    while let Some(chunk) = response.chunk().await.map_err(|error| classify_error(&url, &error))? {
         if body.len() + chunk.len() > MAX_BODY_BYTES {
             return Err(Error::Response("sends more than 4 MiB"));
         }
@@ -122,16 +124,17 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, Error> {
 
 /// Converts a request error. Reports only the innermost cause, because outer errors include the URL, whose
 /// query may contain a signature.
-fn failure(url: &Url, error: &reqwest::Error) -> Error {
+fn classify_error(url: &Url, error: &reqwest::Error) -> Error {
     let host = host(url);
     let mut cause: &(dyn StdError + 'static) = error;
-    while let Some(inner) = inner(cause) {
+    while let Some(inner) = next_cause(cause) {
         cause = inner;
     }
     match cause.downcast_ref::<rustls::Error>() {
         Some(rustls::Error::InvalidMessage(_)) => Error::NoTls(host),
         Some(error)
-            if *error == CertificateError::UnknownIssuer.into() || is_webpki(error, "CaUsedAsEndEntity") =>
+            if *error == CertificateError::UnknownIssuer.into()
+                || is_webpki_error(error, "CaUsedAsEndEntity") =>
         {
             Error::Certificate { host, cause: "its certificate authority is unknown".into() }
         }
@@ -143,7 +146,7 @@ fn failure(url: &Url, error: &reqwest::Error) -> Error {
 
 /// The next error in the chain of causes. Unwraps an I/O error explicitly, because its `source` skips the
 /// wrapped error.
-fn inner<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a (dyn StdError + 'static)> {
+fn next_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a (dyn StdError + 'static)> {
     match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
         Some(wrapped) => Some(wrapped),
         None => error.source(),
@@ -198,7 +201,11 @@ mod tests {
             ("http://plain.test:81", "http://storage.test/", true),
             ("http://127.0.0.1:1", "http://localhost:2/", true),
         ] {
-            assert_eq!(transport.follow(&from.parse().unwrap(), to).is_ok(), is_followed, "{from} {to}");
+            assert_eq!(
+                transport.resolve_allowed_url(&from.parse().unwrap(), to).is_ok(),
+                is_followed,
+                "{from} {to}"
+            );
         }
     }
 }

@@ -10,9 +10,9 @@ use std::path::Path;
 
 use nix::unistd::{AccessFlags, eaccess};
 
-pub use self::interpreter::{check_line, is_dynamic};
+pub use self::interpreter::{check_shell_line, is_dynamic};
 use crate::guardian::code;
-use crate::masking::first_word;
+use crate::masking::mask_after_first_word;
 
 /// Why a command cannot be run.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -44,26 +44,26 @@ pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
         return Err(NotRunnable::not_found("the command is empty: name one after --".to_owned()));
     }
     let is_path = name.as_encoded_bytes().contains(&b'/');
-    let places: Vec<_> = if is_path {
+    let paths: Vec<_> = if is_path {
         vec![name.into()]
     } else {
-        env::split_paths(&interpreter::search_path()).map(|place| place.join(name)).collect()
+        env::split_paths(&interpreter::search_path()).map(|path| path.join(name)).collect()
     };
-    let shown = first_word(&name.to_string_lossy());
-    let mut found = Err(NotRunnable::not_found(format!("{shown}: no such command")));
-    for place in places {
-        match is_executable(&place) {
-            Ok(true) => match interpreter::check(&place) {
+    let masked_name = mask_after_first_word(&name.to_string_lossy());
+    let mut found = Err(NotRunnable::not_found(format!("{masked_name}: no such command")));
+    for path in paths {
+        match is_executable(&path) {
+            Ok(true) => match interpreter::check(&path) {
                 Ok(()) => return Ok(()),
                 missing => found = missing,
             },
             Ok(false) => {
-                found = Err(NotRunnable::not_executable(format!("{}: is not executable", place.display())));
+                found = Err(NotRunnable::not_executable(format!("{}: is not executable", path.display())));
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => {
-                let place = first_word(&place.to_string_lossy());
-                found = Err(NotRunnable::not_executable(format!("{place}: {error}")));
+                let path = mask_after_first_word(&path.to_string_lossy());
+                found = Err(NotRunnable::not_executable(format!("{path}: {error}")));
             }
         }
     }

@@ -18,7 +18,7 @@ pub mod thread;
 pub use self::backoff::Backoff;
 pub use self::election::{Election, Leadership, LeaseName};
 pub use self::probes::{health, lifecycle, worker_health};
-pub use self::signal_forwarding::{Forwards, may_stop_command, stops_standby};
+pub use self::signal_forwarding::{ForwardedSignals, may_stop_command, stops_standby};
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ use tokio::sync::oneshot;
 
 /// How long `quorate` still waits, even after the drain timeout, for killed processes to exit and for the status
 /// file and Kubernetes objects to stop showing it as leader.
-pub const SETTLE_TIME: Duration = Duration::from_secs(1);
+pub const CLOSE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// The kinds of things that are active only while the candidate leads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub enum GateCommand {
 
 /// Completes when a gate (a leader-only activity) confirms that it has stopped. Stays pending if the gate's
 /// thread exits without confirming, because the work may still run.
-async fn closed(done: oneshot::Receiver<()>) {
+async fn wait_for_confirmation(done: oneshot::Receiver<()>) {
     if done.await.is_err() {
         std::future::pending::<()>().await;
     }
@@ -81,19 +81,19 @@ pub const COMMAND_QUEUE_CAPACITY: usize = 2;
 
 /// Creates the election's handle for a gate (a leader-only activity) that runs in its own thread. `send` passes
 /// a command to the thread, and may fail only if the thread has exited or hangs. Closing the gate waits for at
-/// most `longest`.
-pub fn threaded(
+/// most `close_timeout`.
+pub fn threaded_gate(
     kind: GateKind,
     send: impl FnMut(GateCommand) + Send + 'static,
-    longest: Option<Duration>,
+    close_timeout: Option<Duration>,
 ) -> Box<dyn Gate> {
-    Box::new(ThreadedGate { kind, send, longest })
+    Box::new(ThreadedGate { kind, send, close_timeout })
 }
 
 struct ThreadedGate<S> {
     kind: GateKind,
     send: S,
-    longest: Option<Duration>,
+    close_timeout: Option<Duration>,
 }
 
 impl<S: FnMut(GateCommand) + Send + 'static> Gate for ThreadedGate<S> {
@@ -108,9 +108,9 @@ impl<S: FnMut(GateCommand) + Send + 'static> Gate for ThreadedGate<S> {
     fn close(&mut self, reason: EndReason) -> BoxFuture<'static, ()> {
         let (done, is_closed) = oneshot::channel();
         (self.send)(GateCommand::Close(reason, done));
-        match self.longest {
+        match self.close_timeout {
             Some(limit) => Box::pin(async move { drop(tokio::time::timeout(limit, is_closed).await) }),
-            None => Box::pin(closed(is_closed)),
+            None => Box::pin(wait_for_confirmation(is_closed)),
         }
     }
 }
@@ -131,11 +131,19 @@ mod tests {
     #[test]
     fn a_gate_whose_thread_is_gone_has_proven_nothing() {
         let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let mut remote = threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None);
+        let mut remote = threaded_gate(
+            GateKind::Command,
+            move |gate_command| drop(gate_commands.try_send(gate_command)),
+            None,
+        );
         drop(receiver);
         assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
         let (gate_commands, mut receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let mut remote = threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None);
+        let mut remote = threaded_gate(
+            GateKind::Command,
+            move |gate_command| drop(gate_commands.try_send(gate_command)),
+            None,
+        );
         let mut stopping = remote.close(EndReason::Resigned);
         drop(receiver.try_recv().unwrap());
         assert!(!is_ready(&mut stopping), "dropped is not done");

@@ -31,18 +31,18 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::{Pid, close, dup2_stdin, getppid};
 use rustix::io::{FdFlags, fcntl_setfd};
 
-use self::deadline::Deadline;
+use self::deadline::DeadlineReceiver;
 use self::stops::StopSender;
 use self::supervise::Supervisor;
 use crate::processes::{self, ProcessExit};
 
 pub use deadline::DeadlineSender;
-pub(crate) use launcher::CANNOT_RUN;
+pub(crate) use launcher::CANNOT_RUN_PREFIX;
 pub(crate) use launcher::can_thread_make_namespaces;
 pub(crate) use role::namespace_command;
-pub use role::{Guarded, Isolation, ProcessRole, Task, current_exe_command, work_command};
+pub use role::{CommandSpec, Guarded, Isolation, ProcessRole, current_exe_command, work_command};
 pub(crate) use stops::container_stop_signal;
-pub use stops::{StopListener, StopSignals, Stops};
+pub use stops::{StopListener, StopSignalSource, StopSignals};
 
 /// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
 pub mod code {
@@ -83,8 +83,8 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     // process nor the command.
     processes::unignore(Signal::SIGCHLD)?;
     processes::unignore(Signal::SIGTERM)?;
-    let mut relay = Supervisor::begin()?;
-    let (mut deadline, pipe) = Deadline::new()?;
+    let mut supervisor = Supervisor::new()?;
+    let (mut deadline, pipe) = DeadlineReceiver::new()?;
     let (mut stops, stops_pipe) = StopSender::new(stops)?;
     let mut elector = role::elector_command(pipe.as_raw_fd(), stops_pipe.as_raw_fd());
     fcntl_setfd(&pipe, FdFlags::empty())?;
@@ -93,17 +93,17 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
     if scope == Scope::CommandOfSet {
-        relay = relay.in_set();
+        supervisor = supervisor.in_set();
         // If closing fails, the parent sees end-of-file only when the guardian exits.
-        let _ = take_input();
+        let _ = take_stdin();
     }
     // Raise the priority after the spawn, so that the child does not inherit it. The child raises only its
     // critical threads.
     let _ = processes::raise_priority();
     let elector = pid_of(&elector);
     let forward = |received| stops.forward(received, elector);
-    let ended = relay.until_ended_or(elector, Some(&mut deadline), forward);
-    relay.end_all(ended);
+    let ended = supervisor.wait_for_exit_with_deadline(elector, Some(&mut deadline), forward);
+    supervisor.kill_all_descendants(ended);
     tracing::debug!(
         code = ended.code,
         signal = ended.signal.map(Signal::as_str),
@@ -113,29 +113,29 @@ pub fn guard(stops: StopSignals<'_>, scope: Scope) -> io::Result<ProcessExit> {
 }
 
 /// Sets up this process as the elector, which campaigns and runs the work. It gets SIGTERM if its parent, the
-/// guardian, dies. `stops` are the signals for a graceful shutdown. The signals in `held` would terminate the
+/// guardian, dies. `stops` are the signals for a graceful shutdown. The signals in `blocked` would terminate the
 /// process, so they stay blocked until a thread handles them. Returns the sender for the kill deadline, and the
 /// receiver of stop signals. Must be called before there is a second thread.
 ///
 /// # Errors
 ///
 /// The supervising parent process has already exited.
-pub fn begin_elector(
+pub fn init_elector(
     guarded: Guarded,
     stops: &[Signal],
-    held: &[Signal],
-) -> io::Result<(DeadlineSender, Stops)> {
+    blocked: &[Signal],
+) -> io::Result<(DeadlineSender, StopSignalSource)> {
     set_process_name(c"quorate");
     prctl::set_pdeathsig(Signal::SIGTERM)?;
-    if getppid() != guarded.by {
+    if getppid() != guarded.guardian_pid {
         return Err(io::Error::other("the guardian is gone"));
     }
     processes::become_subreaper()?;
     // The guardian had blocked all signals. Stop signals stay blocked, because their default action would end
     // the elector at once. SIGTTOU stays blocked, too: no terminal (`stty tostop`) may stop an elector that
     // logs to it from the background.
-    stops.iter().chain(held).copied().chain([Signal::SIGTTOU]).collect::<SigSet>().thread_set_mask()?;
-    let mut stops = Stops::begin(stops)?;
+    stops.iter().chain(blocked).copied().chain([Signal::SIGTTOU]).collect::<SigSet>().thread_set_mask()?;
+    let mut stops = StopSignalSource::new(stops)?;
     stops.inherit(guarded.stops);
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
 }
@@ -151,7 +151,7 @@ pub fn is_process_one() -> bool {
 /// # Errors
 ///
 /// The system has no descriptor left, or there is no `/dev/null`.
-pub fn take_input() -> io::Result<OwnedFd> {
+pub fn take_stdin() -> io::Result<OwnedFd> {
     let input = io::stdin().as_fd().try_clone_to_owned()?;
     dup2_stdin(File::open("/dev/null")?)?;
     Ok(input)

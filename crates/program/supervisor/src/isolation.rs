@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::guardian::{self, Isolation, Task, namespace_command};
+use crate::guardian::{self, CommandSpec, Isolation, namespace_command};
 use crate::processes;
 
 /// The bit of `CAP_SYS_ADMIN`, which is needed to create a PID namespace. A user namespace would avoid that
 /// need, but would change the command's user.
-const MAKES_NAMESPACES: u64 = 1 << 21;
+const CAP_SYS_ADMIN: u64 = 1 << 21;
 
 /// Whether the user wants a PID namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,16 +39,16 @@ pub struct NoNamespace;
 /// # Errors
 ///
 /// [`PidNamespace::Always`] cannot be met.
-pub fn choose(wanted: PidNamespace, has_command_probe: bool) -> Result<Isolation, NoNamespace> {
+pub fn choose(mode: PidNamespace, has_command_probe: bool) -> Result<Isolation, NoNamespace> {
     // `Auto` avoids a namespace if parts of `/proc` are hidden, because the namespace's fresh `/proc` would
     // reveal them to the command.
-    let is_wanted = match wanted {
+    let is_wanted = match mode {
         PidNamespace::Auto => !has_command_probe && !is_proc_masked(),
         PidNamespace::Always => true,
         PidNamespace::Never => false,
     };
     let is_possible = is_wanted && can_make_namespace();
-    if wanted == PidNamespace::Always && !is_possible {
+    if mode == PidNamespace::Always && !is_possible {
         return Err(NoNamespace);
     }
     Ok(if is_possible { Isolation::Namespace } else { Isolation::Group })
@@ -57,16 +57,16 @@ pub fn choose(wanted: PidNamespace, has_command_probe: bool) -> Result<Isolation
 /// Whether a PID namespace can be created here. Tries in a thread first, and then in a child process, which
 /// takes forty times as long.
 fn can_make_namespace() -> bool {
-    if processes::own_mask("CapEff") & MAKES_NAMESPACES == 0 {
+    if processes::read_own_status_mask("CapEff") & CAP_SYS_ADMIN == 0 {
         return false;
     }
     // A system call filter, such as systemd's SystemCallFilter, may kill a process that calls `unshare`.
     // Under a filter, only a child tries.
-    let is_filtered = processes::own_mask("Seccomp") != 0;
+    let is_filtered = processes::read_own_status_mask("Seccomp") != 0;
     if !is_filtered && guardian::can_thread_make_namespaces() {
         return true;
     }
-    let task = Task {
+    let task = CommandSpec {
         stop_signal: Signal::SIGTERM,
         drain_timeout: Duration::ZERO,
         stop_grace: Duration::ZERO,
@@ -91,12 +91,12 @@ fn is_proc_masked() -> bool {
 }
 
 /// File systems that are normally mounted below `/proc`, and hide nothing.
-const AT_HOME_IN_PROC: [&str; 3] = ["autofs", "binfmt_misc", "nfsd"];
+const STANDARD_PROC_FILESYSTEMS: [&str; 3] = ["autofs", "binfmt_misc", "nfsd"];
 
 fn covers_proc(mount: &str) -> bool {
     let Some((place, source)) = mount.split_once(" - ") else { return false };
     let is_below = place.split(' ').nth(4).is_some_and(|point| point.starts_with("/proc/"));
-    is_below && source.split(' ').next().is_none_or(|kind| !AT_HOME_IN_PROC.contains(&kind))
+    is_below && source.split(' ').next().is_none_or(|kind| !STANDARD_PROC_FILESYSTEMS.contains(&kind))
 }
 
 #[cfg(test)]

@@ -18,20 +18,22 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 use rustix::process::{Resource, Rlimit, getpriority_process, getrlimit, setpriority_process, setrlimit};
 
-pub(crate) use self::tree::{Descendant, are_all_related, find_descendants, renice_descendants, signal_each};
+pub(crate) use self::tree::{
+    Descendant, are_all_in_own_tree, find_descendants, renice_descendants, signal_each,
+};
 pub use self::tree::{
-    Signalled, can_kill_descendants, descendants, own_in_proc, parent_in_proc, signal_descendants,
+    SignalOutcome, can_kill_descendants, descendants, own_pid_in_proc, parent_pid_in_proc, signal_descendants,
 };
 
 /// The name that `ps` shows for the supervising parent process (the guardian).
 pub(crate) const GUARDIAN_NAME: &std::ffi::CStr = c"quorate-guard";
 /// A shell's exit code for a process that signal n ended is 128 + n.
-const SIGNALLED: i32 = 128;
+const SIGNAL_EXIT_CODE_BASE: i32 = 128;
 /// The nice value of threads with deadlines: a higher priority than ordinary processes, and lower than
 /// critical system processes.
 const HIGH_PRIORITY_NICE: i32 = -15;
 /// The exit status of a process that was killed by a real-time signal, which has no name.
-const UNNAMED_SIGNAL: ProcessExit = ProcessExit { code: 255, signal: None };
+const REALTIME_SIGNAL_EXIT: ProcessExit = ProcessExit { code: 255, signal: None };
 
 /// How a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,24 +45,24 @@ pub struct ProcessExit {
 }
 
 impl ProcessExit {
-    fn by_itself(code: i32) -> Self {
+    fn from_code(code: i32) -> Self {
         Self { code: u8::try_from(code).unwrap_or(u8::MAX), signal: None }
     }
 
-    fn by_signal(signal: Signal) -> Self {
-        Self { signal: Some(signal), ..Self::by_itself(SIGNALLED + signal as i32) }
+    fn from_signal(signal: Signal) -> Self {
+        Self { signal: Some(signal), ..Self::from_code(SIGNAL_EXIT_CODE_BASE + signal as i32) }
     }
 
     /// A placeholder for an exit status that was collected elsewhere.
     pub(crate) fn unknown() -> Self {
-        UNNAMED_SIGNAL
+        REALTIME_SIGNAL_EXIT
     }
 
     /// Whether the exit code shows death by `signal`. A wrapper may have passed the code on from a
     /// descendant.
     #[must_use]
-    pub fn is_from(self, signal: Signal) -> bool {
-        self.code == Self::by_signal(signal).code
+    pub fn is_caused_by(self, signal: Signal) -> bool {
+        self.code == Self::from_signal(signal).code
     }
 }
 
@@ -68,13 +70,13 @@ impl ProcessExit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reaped {
     /// This child ended and is reaped.
-    One(Pid, ProcessExit),
+    Exited(Pid, ProcessExit),
     /// A child was killed by a real-time signal, which has no name. The child's PID is unknown.
-    Unnamed(ProcessExit),
+    UnknownPid(ProcessExit),
     /// There are children, but none has ended.
     StillRunning,
     /// There is no child, and so no descendant.
-    NoneLeft,
+    NoChildren,
 }
 
 /// From now on, orphans among the descendants become children of this process.
@@ -98,7 +100,7 @@ pub fn unignore(kind: Signal) -> io::Result<()> {
         return Ok(());
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
-    let _inside = runtime.enter();
+    let _runtime_guard = runtime.enter();
     tokio::signal::unix::signal(tokio::signal::unix::SignalKind::from_raw(kind as i32)).map(drop)
 }
 
@@ -107,13 +109,13 @@ pub fn unignore(kind: Signal) -> io::Result<()> {
 pub fn reap() -> Reaped {
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
-            Ok(WaitStatus::Exited(pid, code)) => return Reaped::One(pid, ProcessExit::by_itself(code)),
+            Ok(WaitStatus::Exited(pid, code)) => return Reaped::Exited(pid, ProcessExit::from_code(code)),
             Ok(WaitStatus::Signaled(pid, signal, _)) => {
-                return Reaped::One(pid, ProcessExit::by_signal(signal));
+                return Reaped::Exited(pid, ProcessExit::from_signal(signal));
             }
             Ok(WaitStatus::StillAlive) => return Reaped::StillRunning,
-            Err(Errno::EINVAL) => return Reaped::Unnamed(UNNAMED_SIGNAL),
-            Err(Errno::ECHILD) => return Reaped::NoneLeft,
+            Err(Errno::EINVAL) => return Reaped::UnknownPid(REALTIME_SIGNAL_EXIT),
+            Err(Errno::ECHILD) => return Reaped::NoChildren,
             // Retry after an interruption. Stopped and continued children are not requested, and are skipped,
             // too.
             Ok(_) | Err(_) => {}
@@ -126,9 +128,9 @@ pub fn reap() -> Reaped {
 pub fn reap_all() -> bool {
     loop {
         match reap() {
-            Reaped::One(..) | Reaped::Unnamed(_) => {}
+            Reaped::Exited(..) | Reaped::UnknownPid(_) => {}
             Reaped::StillRunning => return true,
-            Reaped::NoneLeft => return false,
+            Reaped::NoChildren => return false,
         }
     }
 }
@@ -142,16 +144,16 @@ pub(crate) fn has_child_in_group(group: Pid) -> bool {
 /// leaders act at once. Returns the previous nice value.
 #[must_use]
 pub fn raise_priority() -> i32 {
-    let given = getpriority_process(None).unwrap_or(0);
+    let original_nice = getpriority_process(None).unwrap_or(0);
     // Unprivileged users may not raise a priority. The timing margins then have to suffice.
-    let _ = setpriority_process(None, given.min(HIGH_PRIORITY_NICE));
-    given
+    let _ = setpriority_process(None, original_nice.min(HIGH_PRIORITY_NICE));
+    original_nice
 }
 
 /// Undoes [`raise_priority`], for a program that this process is about to execute.
-pub fn restore_priority(given: i32) {
+pub fn restore_priority(original_nice: i32) {
     // Ignore the result: lowering a priority needs no privilege.
-    let _ = setpriority_process(None, given);
+    let _ = setpriority_process(None, original_nice);
 }
 
 /// Sets the soft limit of open files, and returns the previous limit. `None` stands for the hard limit.
@@ -167,7 +169,7 @@ pub fn replace_open_files_limit(limit: Option<u64>) -> Option<u64> {
 
 /// A mask of capabilities or signals of this process, such as `CapEff` or `SigIgn`; 0 if it cannot be read.
 #[must_use]
-pub fn own_mask(field: &str) -> u64 {
+pub fn read_own_status_mask(field: &str) -> u64 {
     mask("self", field)
 }
 
@@ -180,16 +182,16 @@ fn mask(process: &str, field: &str) -> u64 {
 /// Whether this process was started with this signal ignored, as by `nohup` with SIGHUP.
 #[must_use]
 pub fn is_ignored(signal: Signal) -> bool {
-    has(own_mask("SigIgn"), signal)
+    contains_signal(read_own_status_mask("SigIgn"), signal)
 }
 
 /// Whether another process ignores this signal now; `false` if that cannot be read.
 #[must_use]
 pub fn ignores(process: Pid, signal: Signal) -> bool {
-    has(mask(&process.to_string(), "SigIgn"), signal)
+    contains_signal(mask(&process.to_string(), "SigIgn"), signal)
 }
 
-fn has(mask: u64, signal: Signal) -> bool {
+fn contains_signal(mask: u64, signal: Signal) -> bool {
     mask & (1 << (signal as u32 - 1)) != 0
 }
 
@@ -199,9 +201,9 @@ mod tests {
 
     #[test]
     fn an_end_by_a_signal_is_reported_as_shells_do() {
-        let ended = ProcessExit::by_signal(Signal::SIGTERM);
+        let ended = ProcessExit::from_signal(Signal::SIGTERM);
         assert_eq!((ended.code, ended.signal), (143, Some(Signal::SIGTERM)));
-        assert!(ended.is_from(Signal::SIGTERM) && !ended.is_from(Signal::SIGINT));
-        assert!(ProcessExit::by_itself(143).is_from(Signal::SIGTERM));
+        assert!(ended.is_caused_by(Signal::SIGTERM) && !ended.is_caused_by(Signal::SIGINT));
+        assert!(ProcessExit::from_code(143).is_caused_by(Signal::SIGTERM));
     }
 }

@@ -12,14 +12,14 @@ use crate::processes;
 pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender: &DeadlineSender) {
     let has_proc = processes::descendants().is_ok();
     let freezer = freezer();
-    let elector_frozen = match (kind, freezer, deadline_sender.is_heard()) {
+    let elector_frozen = match (kind, freezer, deadline_sender.is_connected()) {
         (Watchdog::Exit | Watchdog::None, ..) => "not killed: watchdog is not kill",
         (Watchdog::Kill, "v2", _) | (Watchdog::Kill, _, true) => "killed in time",
         (Watchdog::Kill, _, false) => "killed at the thaw: without /proc our guardian cannot be told when",
     };
     let all_frozen = match (kind, freezer) {
         (Watchdog::Kill, "v1" | "unknown") => "killed at the thaw",
-        _ => stopped(kind, isolation),
+        _ => outcome_if_stopped(kind, isolation),
     };
     let is_debug = tracing::enabled!(tracing::Level::DEBUG);
     tracing::info!(
@@ -30,8 +30,8 @@ pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender
         freezer,
         if_our_elector_is_frozen = is_debug.then_some(elector_frozen),
         if_all_of_us_is_frozen = is_debug.then_some(all_frozen),
-        if_all_of_us_is_stopped = is_debug.then_some(stopped(kind, isolation)),
-        if_all_of_us_is_killed = is_debug.then_some(killed(isolation)),
+        if_all_of_us_is_stopped = is_debug.then_some(outcome_if_stopped(kind, isolation)),
+        if_all_of_us_is_killed = is_debug.then_some(outcome_if_killed(isolation)),
         "protections"
     );
     if !has_proc {
@@ -42,7 +42,7 @@ pub fn log(election: &str, kind: Watchdog, isolation: Isolation, deadline_sender
     }
 }
 
-fn stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
+fn outcome_if_stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
     match (kind, isolation) {
         (Watchdog::Kill, Isolation::Namespace) => "killed in time with everything it has started",
         (Watchdog::Kill, Isolation::Group) => {
@@ -52,7 +52,7 @@ fn stopped(kind: Watchdog, isolation: Isolation) -> &'static str {
     }
 }
 
-fn killed(isolation: Isolation) -> &'static str {
+fn outcome_if_killed(isolation: Isolation) -> &'static str {
     match isolation {
         Isolation::Namespace => "killed at once with everything it has started",
         Isolation::Group => "killed at once; what it has started itself lives on",

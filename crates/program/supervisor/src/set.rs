@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 use self::child::ElectionCommand;
 pub use self::follow::{FollowError, follow_parent};
 use crate::gate::runner::{CommandPlan, ExecOutcome, QuotaScan};
-use crate::gate::{Election, Forwards, Gate, may_stop_command, stops_standby};
+use crate::gate::{Election, ForwardedSignals, Gate, may_stop_command, stops_standby};
 
 /// How to run the command of each election.
 pub struct SetPlan {
@@ -40,7 +40,7 @@ pub struct SetPlan {
 
 /// Runs one command for each election of a set. Elections are added as they begin.
 pub struct CommandSet {
-    commands: Arc<Commands>,
+    shared: Arc<SharedState>,
     /// Passes new elections to the supervising future. The unbounded channel holds at most one entry per
     /// election.
     added: mpsc::UnboundedSender<ElectionCommand>,
@@ -58,8 +58,8 @@ impl CommandSet {
         plan: SetPlan,
         shutdown: CancellationToken,
     ) -> io::Result<(Self, impl Future<Output = Result<ExecOutcome, JoinError>>)> {
-        let forwards = Forwards::new()?;
-        let commands = Arc::new(Commands {
+        let forwarded_signals = ForwardedSignals::new()?;
+        let shared = Arc::new(SharedState {
             plan,
             // Raise the limit of open files, because each running command costs this process two descriptors.
             open_files_limit: crate::processes::replace_open_files_limit(None),
@@ -70,15 +70,15 @@ impl CommandSet {
             outcome: OnceLock::new(),
         });
         let (added, receiver) = mpsc::unbounded_channel();
-        let supervising = Arc::clone(&commands).supervise(receiver, forwards);
-        Ok((Self { commands, added }, supervising))
+        let supervising = Arc::clone(&shared).supervise(receiver, forwarded_signals);
+        Ok((Self { shared, added }, supervising))
     }
 
     /// Adds an election, and returns the handle with which the election starts and stops its command. The
-    /// election must not have begun, and must have received [`CommandPlan::first_reports`].
+    /// election must not have begun, and must have received [`CommandPlan::initial_reports`].
     #[must_use]
     pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
-        let (gate, command) = ElectionCommand::new(Arc::clone(&self.commands), election);
+        let (gate, command) = ElectionCommand::new(Arc::clone(&self.shared), election);
         // Sending fails only while `exec` shuts down, and then no command is started anyway.
         let _ = self.added.send(command);
         gate
@@ -86,7 +86,7 @@ impl CommandSet {
 }
 
 /// What the tasks of all elections share.
-struct Commands {
+struct SharedState {
     plan: SetPlan,
     /// The soft limit of open files that this process was started with.
     open_files_limit: Option<u64>,
@@ -100,12 +100,12 @@ struct Commands {
     outcome: OnceLock<ExecOutcome>,
 }
 
-impl Commands {
+impl SharedState {
     /// Runs the task of each election, and forwards signals. Returns when `exec` shuts down and no task is left.
     async fn supervise(
         self: Arc<Self>,
         mut added: mpsc::UnboundedReceiver<ElectionCommand>,
-        mut forwards: Forwards,
+        mut forwarded_signals: ForwardedSignals,
     ) -> Result<ExecOutcome, JoinError> {
         let mut tasks = JoinSet::new();
         loop {
@@ -113,7 +113,7 @@ impl Commands {
                 biased;
                 Some(command) = added.recv() => drop(tasks.spawn(command.run())),
                 Some(ended) = tasks.join_next() => ended?,
-                signal = forwards.next() => self.forward(signal),
+                signal = forwarded_signals.next() => self.forward(signal),
                 () = self.shutdown.cancelled(), if tasks.is_empty() => {
                     return Ok(self.outcome.get().copied().unwrap_or(ExecOutcome::ShutDown));
                 }
@@ -154,7 +154,7 @@ impl Commands {
     }
 
     /// Shuts `exec` down because of this election's command, unless a shutdown has already begun.
-    fn end_process(&self, election: &str, outcome: ExecOutcome, option: &str) {
+    fn shut_down(&self, election: &str, outcome: ExecOutcome, option: &str) {
         if !self.shutdown.is_cancelled() {
             tracing::info!(election, option, "shutting down: the command of one election ends exec");
             self.outcome.get_or_init(|| outcome);

@@ -11,7 +11,7 @@ use super::{Record, RequestContext};
 
 /// What is noted about a version: mostly what `waited` was then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Note {
+pub(super) enum VersionNote {
     /// The time that is added next may have begun before the version did.
     Before(Duration),
     /// This value arose after the version, so all time that is added to it has passed since.
@@ -21,20 +21,20 @@ pub(super) enum Note {
 }
 
 impl RequestContext<'_> {
-    pub(super) fn clear_up(&mut self) {
+    pub(super) fn collect_garbage(&mut self) {
         for (election, record) in self.memory.records.clone() {
             if self.is_recent(&election, record) {
                 continue;
             }
             if !record.released && self.is_abandoned(&election, record) {
-                self.take_from_holder(&election, record);
+                self.force_release(&election, record);
             }
             self.memory.remove_released(&election, self.planted);
         }
     }
 
     /// Releases a record so that it names no holder: the former one may still lead elsewhere, and take this voter back.
-    pub(super) fn take_from_holder(&mut self, election: &str, record: Record) {
+    pub(super) fn force_release(&mut self, election: &str, record: Record) {
         let cleared = Record { released: true, version: record.version + 1, holder: None, ..record };
         self.memory.store(election, cleared, self.planted);
     }
@@ -57,7 +57,9 @@ impl RequestContext<'_> {
         let ttl = record.ttl.unwrap_or(MAX_TTL);
         let marks = self.memory.marks_of(election, record.version);
         let wait = if planted.has(Bug::ClearedUpTooSoon) { Duration::ZERO } else { 2 * observer_wait(ttl) };
-        if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.trust, planted))
+        if marks
+            .zip(self.clocks())
+            .and_then(|(marks, now)| marks.max_proven_elapsed(now, self.trust, planted))
             >= Some(wait)
         {
             return true;
@@ -67,19 +69,19 @@ impl RequestContext<'_> {
         if self.trust == TrustServers::All && ago >= Some(wait) {
             return true;
         }
-        let note = match marks.and_then(|marks| marks.note).filter(|&note| note != Note::OverPin) {
-            None if planted.has(Bug::NoteCountedAtOnce) => Note::Since(waited),
-            None if planted.has(Bug::ClearedUpUnseen) => Note::Since(Duration::ZERO),
-            None => Note::Before(waited),
-            Some(Note::Before(before)) if before < waited => Note::Since(waited),
+        let note = match marks.and_then(|marks| marks.note).filter(|&note| note != VersionNote::OverPin) {
+            None if planted.has(Bug::NoteCountedAtOnce) => VersionNote::Since(waited),
+            None if planted.has(Bug::ClearedUpUnseen) => VersionNote::Since(Duration::ZERO),
+            None => VersionNote::Before(waited),
+            Some(VersionNote::Before(before)) if before < waited => VersionNote::Since(waited),
             Some(note) => note,
         };
         self.memory.marks_of_mut(election, record.version).note = Some(note);
-        matches!(note, Note::Since(since) if waited.saturating_sub(since) >= wait)
+        matches!(note, VersionNote::Since(since) if waited.saturating_sub(since) >= wait)
     }
 
     /// Lowers the longest ttl from the value that a reset assumes to that of the holders, once no leader can rely on it.
-    pub(super) fn forget_assumed_ttl(&mut self) {
+    pub(super) fn drop_assumed_ttl(&mut self) {
         let memory = &mut *self.memory;
         let is_over =
             memory.is_older_than(MAX_TTL, self.planted) || self.planted.has(Bug::AssumedTtlForgottenEarly);

@@ -28,7 +28,7 @@ pub enum Strategy {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReplicaSet {
     /// How many there are to be.
-    pub wanted: usize,
+    pub desired: usize,
     /// How many are Ready.
     pub available: usize,
 }
@@ -43,7 +43,7 @@ impl Behavior {
 
 impl ReplicaSet {
     fn unavailable(self) -> usize {
-        self.wanted.saturating_sub(self.available)
+        self.desired.saturating_sub(self.available)
     }
 }
 
@@ -55,10 +55,10 @@ pub fn back_off(restarts: u32) -> Duration {
 
 /// Changes how many pods each revision is to have. `sets` has the oldest first.
 pub fn reconcile(sets: &mut [ReplicaSet], new: usize, replicas: usize, strategy: Strategy) {
-    let total = |sets: &[ReplicaSet]| sets.iter().map(|set| set.wanted).sum::<usize>();
-    let room = (replicas + 1).saturating_sub(total(sets)).min(replicas.saturating_sub(sets[new].wanted));
+    let total = |sets: &[ReplicaSet]| sets.iter().map(|set| set.desired).sum::<usize>();
+    let room = (replicas + 1).saturating_sub(total(sets)).min(replicas.saturating_sub(sets[new].desired));
     if room > 0 {
-        sets[new].wanted += room;
+        sets[new].desired += room;
         return;
     }
     let max_unavailable = match strategy {
@@ -74,12 +74,12 @@ pub fn reconcile(sets: &mut [ReplicaSet], new: usize, replicas: usize, strategy:
     let mut surplus = sets.iter().map(|set| set.available).sum::<usize>().saturating_sub(min_available);
     for (_, old) in sets.iter_mut().enumerate().filter(|(revision, _)| *revision != new) {
         let unhealthy = old.unavailable().min(budget);
-        old.wanted -= unhealthy;
+        old.desired -= unhealthy;
         budget -= unhealthy;
     }
     for (_, old) in sets.iter_mut().enumerate().filter(|(revision, _)| *revision != new) {
-        let removed = old.wanted.min(surplus);
-        old.wanted -= removed;
+        let removed = old.desired.min(surplus);
+        old.desired -= removed;
         surplus -= removed;
     }
 }

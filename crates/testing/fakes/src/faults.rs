@@ -32,7 +32,7 @@ impl VoterModel {
     }
 
     /// The memory counts as lost in every mode, as for a caller whose witnesses name a later epoch or another server.
-    pub fn outdate_memory(&mut self) {
+    pub fn invalidate_memory(&mut self) {
         if let Some(memory) = &mut self.memory {
             memory.run.history = [0; 20];
         }
@@ -41,7 +41,7 @@ impl VoterModel {
     /// Keeps only what the next operation depends on, for a search over memories of one election that tracks their
     /// changes itself: versions and instances begin anew, and released records lose their holder. `longest_ttl` is the
     /// longest that the search has.
-    pub fn forget_history(&mut self, longest_ttl: Duration) {
+    pub fn canonicalize(&mut self, longest_ttl: Duration) {
         use super::{Instance, Record};
         use quorate_proto::observer_wait;
 
@@ -65,7 +65,7 @@ impl VoterModel {
     }
 
     /// A classic Redlock client takes the lease key, if it is free.
-    pub fn take_foreign(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
+    pub fn set_foreign_key(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
         self.expire(server);
         self.keys.entry(election.into()).or_insert(StoredKey::new(None, server, ttl));
     }

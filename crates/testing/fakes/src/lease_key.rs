@@ -32,7 +32,7 @@ impl RequestContext<'_> {
     }
 
     /// Shortens the holder's lease key to its ttl: after a clock step it may have more left.
-    pub(super) fn cut_key(&mut self, ttl: Duration) {
+    pub(super) fn cap_key_ttl(&mut self, ttl: Duration) {
         if let LeaseKey::Holders { left } = self.lease_key()
             && left > ttl
         {

@@ -23,24 +23,24 @@ mod trust;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_proto::HostReading;
+use quorate_proto::HostClockReading;
 use quorate_proto::ReleasedRecord;
 use quorate_proto::{
-    Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
-    group_of,
+    Ballot, Instance, Operation, RecordLocation, ServerRunId, Term, VersionHighWaterMark, VoterRequest,
+    VoterResponse, hash_bucket_of,
 };
-use quorate_proto::{Bug, ListVersion, Mutation, ShownList, TrustServers};
+use quorate_proto::{Bug, ListVersion, Mutation, TrustServers, VersionComparison};
 use quorate_proto::{MAX_TTL, observer_wait};
 
 use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
-use self::renaming::Idle;
+use self::renaming::IdlePeriod;
 
 /// The server under the voter at the instant of a call.
 #[derive(Clone, Copy, Debug)]
 pub struct Server {
     /// Its life.
-    pub run: ServerLife,
+    pub run: ServerRunId,
     /// Whether it is a primary.
     pub primary: bool,
     /// Its wall clock, in microseconds since 1970: what its keys expire by.
@@ -54,7 +54,7 @@ pub struct Server {
 impl Server {
     /// A primary that has been used before.
     #[must_use]
-    pub const fn primary(run: ServerLife, time_us: u64) -> Self {
+    pub const fn primary(run: ServerRunId, time_us: u64) -> Self {
         Self { run, primary: true, time_us, uptime: Duration::ZERO, is_unused: false }
     }
 }
@@ -105,7 +105,7 @@ impl Record {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct StoredMemory {
     binding: Option<VoterListBinding>,
-    run: ServerLife,
+    run: ServerRunId,
     instance: Instance,
     floor: Option<Term>,
     highest: Term,
@@ -117,7 +117,7 @@ struct StoredMemory {
     longest_ttl: Duration,
     lost_ttl: Option<Duration>,
     removals: u64,
-    idle: Option<Idle>,
+    idle: Option<IdlePeriod>,
     records: BTreeMap<Box<str>, Record>,
     record_marks: BTreeMap<Box<str>, RecordMarks>,
     removed: BTreeMap<u16, Record>,
@@ -150,16 +150,16 @@ impl StoredMemory {
     }
 
     /// What is left of the removed records of the election's group.
-    fn rest(&self, election: &str) -> Record {
-        self.removed.get(&group_of(election)).copied().unwrap_or(Record::NONE)
+    fn group_summary(&self, election: &str) -> Record {
+        self.removed.get(&hash_bucket_of(election)).copied().unwrap_or(Record::NONE)
     }
 
     /// The election's record, or what stands for it.
-    fn recall(&self, election: &str) -> (RecordLocation, Record) {
+    fn record_or_summary(&self, election: &str) -> (RecordLocation, Record) {
         if let Some(&record) = self.records.get(election) {
             return (RecordLocation::Memory, record);
         }
-        let rest = self.rest(election);
+        let rest = self.group_summary(election);
         (RecordLocation::Nowhere, Record { term: rest.term.max(self.floor.unwrap_or_default()), ..rest })
     }
 }
@@ -210,34 +210,36 @@ impl VoterModel {
     pub fn apply(&mut self, server: &Server, caller: &Caller<'_>, request: &VoterRequest) -> ModelReply {
         self.expire(server);
         if !server.primary && !self.planted.has(Bug::RoleIgnored) {
-            return quietly(VoterResponse::Replica);
+            return without_notification(VoterResponse::Replica);
         }
-        self.take_name_if_idle(server, caller, request.operation);
+        self.rename_if_idle(server, caller, request.operation);
         let before = self.keys.get(caller.election).copied();
         let list = request.list.unwrap_or_else(|| ListVersion::first(caller.lists.contains('>')));
         let has_holder = before.is_some_and(|key| key.holder.is_some());
-        let only_looks = matches!(request.operation, Operation::Observe { proposal: None, .. });
+        let is_read_only = matches!(request.operation, Operation::Observe { proposal: None, .. });
         if let Some(binding) = self.memory.as_mut().and_then(|memory| memory.binding.as_mut()) {
             let is_named = *binding.voter == *caller.voter;
-            match binding.shown_to(caller, list, self.planted) {
-                ShownList::Earlier if is_named && !only_looks => {
+            match binding.compare_with_caller(caller, list, self.planted) {
+                VersionComparison::Earlier if is_named && !is_read_only => {
                     binding.electorate = list.text(caller.lists).into();
                 }
-                ShownList::Same | ShownList::Earlier if is_named => {}
-                ShownList::Later(version) if is_named => return quietly(VoterResponse::LaterList(version)),
+                VersionComparison::Same | VersionComparison::Earlier if is_named => {}
+                VersionComparison::Later(version) if is_named => {
+                    return without_notification(VoterResponse::LaterList(version));
+                }
                 shown => {
-                    let electorate_differs = shown == ShownList::Other;
-                    return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
+                    let electorate_differs = shown == VersionComparison::Other;
+                    return without_notification(VoterResponse::Mismatch { electorate_differs, has_holder });
                 }
             }
         }
-        if self.has_forgotten(server, caller, request.high_water) {
+        if self.has_lost_data(server, caller, request.high_water) {
             let Operation::Observe { proposal: Some(proposal), .. } = request.operation else {
-                return quietly(VoterResponse::Amnesia);
+                return without_notification(VoterResponse::Amnesia);
             };
-            self.begin_memory(server, proposal);
+            self.init_memory(server, proposal);
         }
-        let Some(memory) = &mut self.memory else { return quietly(VoterResponse::Amnesia) };
+        let Some(memory) = &mut self.memory else { return without_notification(VoterResponse::Amnesia) };
         let planted = self.planted;
         let high_water = request.high_water;
         let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
@@ -245,10 +247,10 @@ impl VoterModel {
         let mut voter =
             RequestContext { memory, key: before, server, caller, list, planted, trust, high_water, sent };
         // A change marks a voter without a list, too: with `all` it has a floor, and could grant to the former list.
-        if list.number > 1 && !only_looks && !planted.has(Bug::UnusedVoterNotMarked) {
+        if list.number > 1 && !is_read_only && !planted.has(Bug::UnusedVoterNotMarked) {
             voter.bind_voter_list();
         }
-        let reply = voter.response(request.operation);
+        let reply = voter.execute(request.operation);
         match voter.key {
             after if after == before => {}
             Some(key) => drop(self.keys.insert(caller.election.into(), key)),
@@ -262,24 +264,30 @@ impl VoterModel {
     }
 
     /// Whether there is no memory of this life of the server, or the caller has seen it further.
-    fn has_forgotten(&self, server: &Server, caller: &Caller<'_>, high_water: Option<HighWater>) -> bool {
+    fn has_lost_data(
+        &self,
+        server: &Server,
+        caller: &Caller<'_>,
+        high_water: Option<VersionHighWaterMark>,
+    ) -> bool {
         let Some(memory) = &self.memory else { return true };
         let is_alive = if self.trust != TrustServers::None {
-            memory.run.history == self.life_shown(server, 0).history
+            memory.run.history == self.stored_server_life(server, 0).history
         } else if self.planted.has(Bug::RunWithoutReplid) {
             memory.run.process == server.run.process
         } else {
             memory.run.history == server.run.history
         };
-        let is_above =
-            |seen: HighWater| seen.is_above(memory.instance, memory.recall(caller.election).1.version);
+        let is_above = |seen: VersionHighWaterMark| {
+            seen.is_above(memory.instance, memory.record_or_summary(caller.election).1.version)
+        };
         !is_alive || high_water.is_some_and(is_above)
     }
 
-    fn begin_memory(&mut self, server: &Server, proposal: u128) {
-        let run = self.life_shown(server, proposal);
+    fn init_memory(&mut self, server: &Server, proposal: u128) {
+        let run = self.stored_server_life(server, proposal);
         let instance = if self.planted.has(Bug::InstanceRepeated) {
-            Instance { proposal: 0, time_us: 0, run: ServerLife { process: [0; 20], history: [0; 20] } }
+            Instance { proposal: 0, time_us: 0, run: ServerRunId { process: [0; 20], history: [0; 20] } }
         } else {
             Instance { proposal, time_us: server.time_us, run }
         };
@@ -309,19 +317,26 @@ impl VoterModel {
 }
 
 impl VoterListBinding {
-    fn shown_to(&self, caller: &Caller<'_>, list: ListVersion, planted: Mutation) -> ShownList {
+    fn compare_with_caller(
+        &self,
+        caller: &Caller<'_>,
+        list: ListVersion,
+        planted: Mutation,
+    ) -> VersionComparison {
         match list.compare(&self.electorate, caller.lists) {
             // Left over from an earlier change.
-            ShownList::Later(_) if planted.has(Bug::LaterListMovedBack) && list.number > 2 => {
-                ShownList::Earlier
+            VersionComparison::Later(_) if planted.has(Bug::LaterListMovedBack) && list.number > 2 => {
+                VersionComparison::Earlier
             }
-            ShownList::Other if planted.has(Bug::AnyListMoved) && list.number > 1 => ShownList::Earlier,
-            ShownList::Other
+            VersionComparison::Other if planted.has(Bug::AnyListMoved) && list.number > 1 => {
+                VersionComparison::Earlier
+            }
+            VersionComparison::Other
                 if planted.has(Bug::VoterGoesBackToFormer)
                     && ListVersion::parse(&self.electorate, caller.lists)
                         .is_some_and(|ours| ours.number < list.number) =>
             {
-                ShownList::Earlier
+                VersionComparison::Earlier
             }
             shown => shown,
         }
@@ -338,10 +353,10 @@ struct RequestContext<'a> {
     list: ListVersion,
     planted: Mutation,
     trust: TrustServers,
-    high_water: Option<HighWater>,
-    sent: Option<HostReading>,
+    high_water: Option<VersionHighWaterMark>,
+    sent: Option<HostClockReading>,
 }
 
-fn quietly(response: VoterResponse) -> ModelReply {
+fn without_notification(response: VoterResponse) -> ModelReply {
     ModelReply { response, notification: None }
 }

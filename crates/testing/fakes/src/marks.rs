@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use quorate_proto::HostReading;
+use quorate_proto::HostClockReading;
 use quorate_proto::whole_ms;
 use quorate_proto::{Bug, Mutation, TrustServers};
 use quorate_proto::{MAX_TTL, observer_wait};
 
-use super::clearing::Note;
+use super::clearing::VersionNote;
 use super::{RequestContext, StoredMemory};
 
 /// How many hosts may have a mark on one memory or record.
@@ -15,22 +15,22 @@ const MAX_HOSTS: usize = 16;
 
 /// The clocks of a request's host and of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Clocks {
-    sent: HostReading,
+pub(super) struct ClockReadings {
+    sent: HostClockReading,
     pub(super) time_us: u64,
 }
 
 /// At these readings, `passed` had passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Mark {
-    pub(super) at: Clocks,
+    pub(super) at: ClockReadings,
     passed: Duration,
 }
 
 impl Mark {
     /// How much has passed by `now`. `None`: it is another host's, or one of the clocks shows less than it did.
-    fn proves(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
-        let Clocks { sent, time_us } = self.at;
+    fn proven_elapsed(&self, now: ClockReadings, planted: Mutation) -> Option<Duration> {
+        let ClockReadings { sent, time_us } = self.at;
         if sent.clock != now.sent.clock && !planted.has(Bug::MarkOfAnyClock) {
             return None;
         }
@@ -48,19 +48,19 @@ impl Mark {
 pub(super) struct Marks(Vec<Mark>);
 
 impl Marks {
-    fn prove(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
-        self.0.iter().filter_map(|mark| mark.proves(now, planted)).max()
+    fn max_proven_elapsed(&self, now: ClockReadings, planted: Mutation) -> Option<Duration> {
+        self.0.iter().filter_map(|mark| mark.proven_elapsed(now, planted)).max()
     }
 
-    fn has_host(&self, now: Clocks) -> bool {
+    fn has_host(&self, now: ClockReadings) -> bool {
         self.0.iter().any(|mark| mark.at.sent.clock == now.sent.clock)
     }
 
     /// Keeps a mark of this host that proves something. If all places are taken, the others get the longest ttl to come
     /// back: otherwise many hosts that take turns would remove each other's marks for ever. But they may never come back,
     /// so a host that `is_waiting` takes the last place.
-    fn leave(&mut self, now: Clocks, passed: Duration, is_waiting: bool, planted: Mutation) {
-        if self.prove(now, planted).is_some() {
+    fn add_mark(&mut self, now: ClockReadings, passed: Duration, is_waiting: bool, planted: Mutation) {
+        if self.max_proven_elapsed(now, planted).is_some() {
             return;
         }
         self.0.retain(|mark| mark.at.sent.clock != now.sent.clock);
@@ -82,18 +82,23 @@ impl Marks {
 pub(super) struct RecordMarks {
     version: u64,
     pub(super) holder: Option<Mark>,
-    pub(super) note: Option<Note>,
+    pub(super) note: Option<VersionNote>,
     observers: Marks,
 }
 
 impl RecordMarks {
     /// For how long the version has stayed unchanged, as far as the host of `now` can know. A trusted server may have
     /// lost later renewals unnoticed, so there the holder's mark proves nothing.
-    pub(super) fn prove(&self, now: Clocks, trust: TrustServers, planted: Mutation) -> Option<Duration> {
+    pub(super) fn max_proven_elapsed(
+        &self,
+        now: ClockReadings,
+        trust: TrustServers,
+        planted: Mutation,
+    ) -> Option<Duration> {
         self.holder
             .filter(|_| trust == TrustServers::None)
-            .and_then(|mark| mark.proves(now, planted))
-            .max(self.observers.prove(now, planted))
+            .and_then(|mark| mark.proven_elapsed(now, planted))
+            .max(self.observers.max_proven_elapsed(now, planted))
     }
 }
 
@@ -114,8 +119,8 @@ impl StoredMemory {
 }
 
 impl RequestContext<'_> {
-    pub(super) fn clocks(&self) -> Option<Clocks> {
-        self.sent.map(|sent| Clocks { sent, time_us: self.server.time_us })
+    pub(super) fn clocks(&self) -> Option<ClockReadings> {
+        self.sent.map(|sent| ClockReadings { sent, time_us: self.server.time_us })
     }
 
     /// Whether the caller had seen this memory when it read its clocks.
@@ -123,19 +128,19 @@ impl RequestContext<'_> {
         self.high_water.is_some_and(|seen| seen.instance == self.memory.instance)
     }
 
-    /// Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
-    pub(super) fn mark_memory(&mut self, asks_marks: bool) {
+    /// Leaves a mark on a memory that is too young for some ttl. With `reads_wait_time` also raises its age by that mark.
+    pub(super) fn mark_memory(&mut self, reads_wait_time: bool) {
         let Some(now) = self.clocks().filter(|_| self.memory.age() < observer_wait(MAX_TTL)) else {
             return;
         };
         let may_mark = self.has_seen_memory() || self.planted.has(Bug::MarkBeforeSeen);
         let memory = &mut *self.memory;
-        if may_mark && (asks_marks || !memory.marks.has_host(now)) {
-            memory.marks.leave(now, Duration::ZERO, asks_marks, self.planted);
+        if may_mark && (reads_wait_time || !memory.marks.has_host(now)) {
+            memory.marks.add_mark(now, Duration::ZERO, reads_wait_time, self.planted);
         }
-        if asks_marks {
+        if reads_wait_time {
             memory.marked_age =
-                memory.marked_age.max(memory.marks.prove(now, self.planted).unwrap_or_default());
+                memory.marked_age.max(memory.marks.max_proven_elapsed(now, self.planted).unwrap_or_default());
         }
     }
 
@@ -144,7 +149,7 @@ impl RequestContext<'_> {
         let is_seen = self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == version);
         if let Some(now) = self.clocks().filter(|_| is_seen || self.planted.has(Bug::MarkOfAnyVersion)) {
             let marks = self.memory.marks_of_mut(self.caller.election, version);
-            marks.observers.leave(now, watched, true, self.planted);
+            marks.observers.add_mark(now, watched, true, self.planted);
         }
     }
 
@@ -154,10 +159,10 @@ impl RequestContext<'_> {
         let election = self.caller.election;
         let now = self.clocks();
         let before = self.memory.marks_of(election, version.saturating_sub(1)).and_then(|marks| marks.holder);
-        let later = |now: Clocks| {
+        let later = |now: ClockReadings| {
             let before = before.map(|mark| mark.at.sent).filter(|sent| sent.clock == now.sent.clock)?;
             let is_overtaken = (before.boot_ms, before.raw_ms) > (now.sent.boot_ms, now.sent.raw_ms);
-            Some(if is_overtaken { Clocks { sent: before, ..now } } else { now })
+            Some(if is_overtaken { ClockReadings { sent: before, ..now } } else { now })
         };
         let at =
             if is_new_holder || self.planted.has(Bug::HolderMarkFalls) { now } else { now.and_then(later) };

@@ -12,23 +12,23 @@ use quorate_proto::{
     Refusal, ServerUse, Term, VoterResponse,
 };
 
-use super::clearing::Note;
-use super::{ModelReply, Record, RequestContext, quietly};
+use super::clearing::VersionNote;
+use super::{ModelReply, Record, RequestContext, without_notification};
 
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
 /// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
 pub(super) const MAX_AHEAD_MS: Term = 500;
 /// One in so many grants of a name without a record clears up.
-const GRANTS_PER_CLEARING: u128 = 32;
+const GRANTS_PER_GARBAGE_COLLECTION: u128 = 32;
 /// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
 const UPTIME_MARGIN: Duration = Duration::from_secs(2);
 
 impl RequestContext<'_> {
-    pub(super) fn response(&mut self, operation: Operation) -> ModelReply {
-        self.drop_stale_key(self.memory.recall(self.caller.election).1.holder);
+    pub(super) fn execute(&mut self, operation: Operation) -> ModelReply {
+        self.drop_stale_key(self.memory.record_or_summary(self.caller.election).1.holder);
         self.release_if_expired();
-        let (place, record) = self.memory.recall(self.caller.election);
-        quietly(match operation {
+        let (place, record) = self.memory.record_or_summary(self.caller.election);
+        without_notification(match operation {
             Operation::Observe { proposal, options } => {
                 if proposal.is_some() && !self.planted.has(Bug::PolledVoterRenamed) {
                     self.memory.idle = None;
@@ -45,11 +45,11 @@ impl RequestContext<'_> {
                 VoterResponse::Refused(Refusal::Changed)
             }
             Operation::Join { instance: _, floor, add, waited, ttl, unused_for } => {
-                let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, unused_for));
-                let has_counted = self.count(waited, add);
+                let has_floor = floor.is_some_and(|floor| self.init_floor(floor, ttl, unused_for));
+                let has_counted = self.add_waited_time(waited, add);
                 self.remove_unless_pinned();
                 if has_floor || has_counted {
-                    self.forget_assumed_ttl();
+                    self.drop_assumed_ttl();
                     self.bind_voter_list();
                     VoterResponse::Joined
                 } else {
@@ -66,22 +66,24 @@ impl RequestContext<'_> {
         record: Record,
         options: Option<PollOptions>,
     ) -> VoterResponse {
-        self.cut_key(record.ttl.unwrap_or(MAX_TTL));
+        self.cap_key_ttl(record.ttl.unwrap_or(MAX_TTL));
         if let Some(options) = options {
             let was_old = self.memory.is_older_than(MAX_TTL, self.planted);
-            self.mark_memory(options.asks_marks);
+            self.mark_memory(options.reads_wait_time);
             // Short locks count no time.
             if !was_old && self.memory.is_older_than(MAX_TTL, self.planted) {
-                self.forget_assumed_ttl();
+                self.drop_assumed_ttl();
             }
             if let Some(watched) = options.unchanged.filter(|_| !record.released && self.may_mark_record()) {
                 self.mark_record(record.version, watched);
             }
         }
-        let shows_marks = options.is_some_and(|options| options.asks_marks || options.unchanged.is_some());
+        let shows_marks =
+            options.is_some_and(|options| options.reads_wait_time || options.unchanged.is_some());
         let knew_another_memory = self.high_water.is_some() && !self.has_seen_memory();
         let shows_uptime = options.is_some() && knew_another_memory && self.trust == TrustServers::None;
-        let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
+        let checks_server_unused =
+            options.is_some_and(|options| options.checks_server_unused) && self.has_seen_memory();
         let stored = &*self.memory;
         let memory = Memory {
             instance: stored.instance,
@@ -108,9 +110,9 @@ impl RequestContext<'_> {
             run: if self.trust == TrustServers::None { self.server.run } else { stored.run },
             unchanged: marks
                 .zip(self.clocks())
-                .and_then(|(marks, now)| marks.prove(now, self.trust, self.planted)),
+                .and_then(|(marks, now)| marks.max_proven_elapsed(now, self.trust, self.planted)),
             renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
-            server_use: asks_if_unused.then(|| self.server_use()),
+            server_use: checks_server_unused.then(|| self.server_use()),
             uptime: shows_uptime.then_some(self.server.uptime),
         })
     }
@@ -134,7 +136,7 @@ impl RequestContext<'_> {
         term: GrantTerm,
     ) -> VoterResponse {
         self.mark_memory(false);
-        let (place, mut record) = self.memory.recall(self.caller.election);
+        let (place, mut record) = self.memory.record_or_summary(self.caller.election);
         let is_blank = place == RecordLocation::Nowhere;
         let is_instance_seen = seen.instance == self.memory.instance;
         let may_adopt = matches!(term, GrantTerm::Adopt(_)) && is_instance_seen;
@@ -144,7 +146,7 @@ impl RequestContext<'_> {
         if record.holder == Some(ballot) {
             return self.repeat_grant(record, ballot, ttl, term);
         }
-        if !is_instance_seen || !self.is_as_seen(place, record, seen, term) {
+        if !is_instance_seen || !self.precondition_holds(place, record, seen, term) {
             if is_blank && is_instance_seen {
                 self.pin(record, ttl);
             }
@@ -166,7 +168,9 @@ impl RequestContext<'_> {
                 term.min(max).max(record.term.max(floor) + 1)
             }
             // Without the floor, so that new voters show the leader's term.
-            GrantTerm::Adopt(term) if is_blank => term.max(self.memory.rest(self.caller.election).term),
+            GrantTerm::Adopt(term) if is_blank => {
+                term.max(self.memory.group_summary(self.caller.election).term)
+            }
             GrantTerm::Adopt(term) => term.max(record.term),
         };
         self.key = None;
@@ -177,16 +181,16 @@ impl RequestContext<'_> {
         }
         let Record { term, version, .. } = self.renew(record, ballot, ttl);
         if is_over_pin {
-            self.memory.marks_of_mut(self.caller.election, version).note = Some(Note::OverPin);
+            self.memory.marks_of_mut(self.caller.election, version).note = Some(VersionNote::OverPin);
         }
-        if is_blank && ballot.0 % GRANTS_PER_CLEARING == GRANTS_PER_CLEARING - 1 {
-            self.clear_up();
+        if is_blank && ballot.0 % GRANTS_PER_GARBAGE_COLLECTION == GRANTS_PER_GARBAGE_COLLECTION - 1 {
+            self.collect_garbage();
         }
         VoterResponse::Granted { term, version }
     }
 
     /// Whether the grant's reason is true of the record.
-    fn is_as_seen(
+    fn precondition_holds(
         &self,
         place: RecordLocation,
         record: Record,
@@ -244,7 +248,7 @@ impl RequestContext<'_> {
         }
         if is_held {
             let note = self.memory.marks_of(election, record.version).and_then(|marks| marks.note);
-            let holder = record.holder.filter(|_| note != Some(Note::OverPin));
+            let holder = record.holder.filter(|_| note != Some(VersionNote::OverPin));
             let released = Record { released: true, version: record.version + 1, holder, ..record };
             self.memory.store(election, released, self.planted);
             if holder.is_none() {
@@ -252,7 +256,7 @@ impl RequestContext<'_> {
             }
         }
         self.remove_unless_pinned();
-        let version = self.memory.recall(election).1.version;
+        let version = self.memory.record_or_summary(election).1.version;
         ModelReply {
             response: VoterResponse::Released,
             notification: is_held.then_some(ReleasedRecord { holder: ballot, version }),
@@ -260,7 +264,7 @@ impl RequestContext<'_> {
     }
 
     /// Returns `false` if the memory had a floor.
-    fn give_floor(&mut self, floor: Term, ttl: Duration, unused_for: Duration) -> bool {
+    fn init_floor(&mut self, floor: Term, ttl: Duration, unused_for: Duration) -> bool {
         let memory = &mut *self.memory;
         let is_first = memory.floor.is_none();
         if is_first {
@@ -286,12 +290,12 @@ impl RequestContext<'_> {
     }
 
     /// Returns `false` if there is nothing to add, or another candidate has counted this time.
-    fn count(&mut self, waited: Duration, add: Duration) -> bool {
+    fn add_waited_time(&mut self, waited: Duration, add: Duration) -> bool {
         if add.is_zero() || self.memory.waited != waited && !self.planted.has(Bug::WaitingCountedTwice) {
             return false;
         }
         self.memory.waited += add;
-        self.clear_up();
+        self.collect_garbage();
         true
     }
 }

@@ -6,7 +6,7 @@ use quorate_proto::Ballot;
 use quorate_proto::MAX_TTL;
 use quorate_proto::{Bug, Mutation};
 
-use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
+use super::{Record, RequestContext, StoredMemory, VoterListBinding, hash_bucket_of};
 
 impl RequestContext<'_> {
     /// The memory belongs to the caller's voters from now on.
@@ -50,7 +50,7 @@ impl RequestContext<'_> {
 
     /// Leaves pins to clearing up: an attempt needs them at a quorum at once, and may fail before it has all of them.
     pub(super) fn remove_unless_pinned(&mut self) {
-        if !self.is_pinned(self.memory.recall(self.caller.election).1) {
+        if !self.is_pinned(self.memory.record_or_summary(self.caller.election).1) {
             self.memory.remove_released(self.caller.election, self.planted);
         }
     }
@@ -84,7 +84,7 @@ impl StoredMemory {
         if !planted.has(Bug::RemovedVersionForgotten) {
             self.removals = record.version.max(self.removals + 1);
         }
-        let others = self.removed.entry(group_of(election)).or_insert(Record::NONE);
+        let others = self.removed.entry(hash_bucket_of(election)).or_insert(Record::NONE);
         *others = Record {
             version: self.removals,
             released: true,

@@ -10,7 +10,7 @@ use super::{Caller, Server, StoredMemory, VoterModel};
 
 /// The memory's `:idle`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Idle {
+pub(super) struct IdlePeriod {
     since_us: u64,
     /// `None` in the first of the two periods.
     activity: Option<Activity>,
@@ -27,7 +27,7 @@ struct Activity {
 
 impl VoterModel {
     /// Handles the claim of a poll, if it has one.
-    pub(super) fn take_name_if_idle(&mut self, server: &Server, caller: &Caller<'_>, operation: Operation) {
+    pub(super) fn rename_if_idle(&mut self, server: &Server, caller: &Caller<'_>, operation: Operation) {
         let Operation::Observe { proposal: Some(proposal), options: PollOptions { claim: Some(claim), .. } } =
             operation
         else {
@@ -44,7 +44,7 @@ impl VoterModel {
             binding.voter = caller.voter.into();
         }
         if !self.planted.has(Bug::RenamedWithItsData) {
-            self.begin_memory(server, proposal);
+            self.init_memory(server, proposal);
         }
     }
 }
@@ -61,7 +61,7 @@ impl StoredMemory {
 
     fn has_been_idle(&mut self, server: &Server, ttl: Duration, planted: Mutation) -> bool {
         let Some(idle) = self.idle.filter(|idle| idle.since_us <= server.time_us) else {
-            self.idle = Some(Idle { since_us: server.time_us, activity: None });
+            self.idle = Some(IdlePeriod { since_us: server.time_us, activity: None });
             return false;
         };
         let longest = idle.activity.map_or(ttl, |activity| activity.longest_held_ttl.max(ttl));
@@ -69,7 +69,7 @@ impl StoredMemory {
             return false;
         }
         let activity = Some(self.activity());
-        self.idle = Some(Idle { since_us: server.time_us, activity });
+        self.idle = Some(IdlePeriod { since_us: server.time_us, activity });
         idle.activity == activity || planted.has(Bug::HeldVoterRenamed)
     }
 

@@ -1,6 +1,6 @@
 //! What a voter does differently if its server is trusted (protocol.md §10).
 
-use quorate_proto::{MAX_TTL, ServerLife, TrustServers, observer_wait};
+use quorate_proto::{MAX_TTL, ServerRunId, TrustServers, observer_wait};
 
 use super::operations::MAX_AHEAD_MS;
 use super::{RequestContext, Server, VoterModel};
@@ -13,7 +13,7 @@ impl VoterModel {
     }
 
     /// The server's life as a new memory stores it. Without `INFO` it is made of the proposal and the mode.
-    pub(super) fn life_shown(&self, server: &Server, proposal: u128) -> ServerLife {
+    pub(super) fn stored_server_life(&self, server: &Server, proposal: u128) -> ServerRunId {
         let history = match self.trust {
             TrustServers::None => return server.run,
             TrustServers::Data => [0xdd; 20],
@@ -21,7 +21,7 @@ impl VoterModel {
         };
         let mut process = [0; 20];
         process[..16].copy_from_slice(&proposal.to_be_bytes());
-        ServerLife { process, history }
+        ServerRunId { process, history }
     }
 
     /// With `all` a new memory is old at once. Its floor is the largest term that a grant could have been given.
@@ -36,10 +36,10 @@ impl RequestContext<'_> {
     /// With `all` a holder without its lease key has lost the name.
     pub(super) fn release_if_expired(&mut self) {
         let election = self.caller.election;
-        let record = self.memory.recall(election).1;
+        let record = self.memory.record_or_summary(election).1;
         let has_key = self.key.is_some_and(|key| key.holder.is_some() && key.holder == record.holder);
         if self.trust == TrustServers::All && !record.released && !has_key {
-            self.take_from_holder(election, record);
+            self.force_release(election, record);
             self.memory.remove_released(election, self.planted);
         }
     }

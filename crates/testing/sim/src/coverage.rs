@@ -9,7 +9,7 @@ use crate::oracles::{Oracle, Verdict};
 /// With fewer seeds, chance alone could make an oracle miss [`MIN_APPLIED_PERCENT`].
 const MIN_SEEDS: u64 = 25;
 /// For the oracles that cover only about 20 seeds of the full run, and apply in most of these.
-const MIN_SEEDS_OF_RARE: u64 = 8;
+const MIN_SEEDS_FOR_RARE_ORACLES: u64 = 8;
 const MIN_APPLIED_PERCENT: u64 = 5;
 /// The same for the gaps of single elections: those of about 60 seeds.
 const MIN_GAPS: u64 = 300;
@@ -70,7 +70,7 @@ impl Coverage {
     #[must_use]
     pub fn shortfalls(&self, workload: &str) -> Vec<String> {
         let min_seeds = |oracle| match oracle {
-            Oracle::Order | Oracle::Once | Oracle::Shares => MIN_SEEDS_OF_RARE,
+            Oracle::Order | Oracle::Once | Oracle::Shares => MIN_SEEDS_FOR_RARE_ORACLES,
             _ => MIN_SEEDS,
         };
         let rare = self
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn only_a_long_run_fails_for_an_oracle_that_has_not_applied() {
-        assert!(shortfalls(&Verdict::default(), MIN_SEEDS_OF_RARE - 1).is_empty());
+        assert!(shortfalls(&Verdict::default(), MIN_SEEDS_FOR_RARE_ORACLES - 1).is_empty());
         assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 25 seeds"]);
     }
 

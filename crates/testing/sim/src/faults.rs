@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use crate::network::{LinkFault, Links};
-use crate::time::{self, draw_ms};
+use crate::time::{self, random_duration_ms};
 use crate::world::World;
 
 const SERVER_ERRORS: [&str; 3] = ["LOADING the data", "BUSY with a script", "MISCONF the disk is full"];
@@ -19,7 +19,7 @@ pub enum Fault {
     /// Of the network.
     Link(Links, LinkFault),
     /// The voter is down, and comes back with this data.
-    VoterRestart(usize, Data),
+    VoterRestart(usize, RestartData),
     /// The voter answers scripts with this error.
     VoterError(usize, &'static str),
     /// The voter's clock is ahead by so many microseconds.
@@ -38,7 +38,7 @@ pub enum Fault {
 
 /// What a voter has after a restart.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Data {
+pub enum RestartData {
     /// All.
     Kept,
     /// What it has last saved.
@@ -51,7 +51,7 @@ impl Fault {
     pub(crate) const KINDS: usize = 13;
 
     /// One of each kind. Faults of the network hit `links`, and the others this host or voter.
-    pub(crate) fn draw_each(
+    pub(crate) fn random_of_each_kind(
         world: &World,
         rng: &mut Rng,
         links: Links,
@@ -60,13 +60,16 @@ impl Fault {
     ) -> [Self; Self::KINDS] {
         let max_step_us = i64::try_from(world.scaled(Duration::from_secs(2)).as_micros()).unwrap();
         [
-            Self::Link(links, LinkFault::Slow(world.scaled(draw_ms(rng, 64..1000)))),
+            Self::Link(links, LinkFault::Slow(world.scaled(random_duration_ms(rng, 64..1000)))),
             Self::Link(links, LinkFault::RequestsHeld),
             Self::Link(links, LinkFault::ResponsesHeld),
             Self::Link(links, LinkFault::Partition),
             Self::Link(links, LinkFault::Reset),
             Self::Link(links, LinkFault::Forgotten),
-            Self::VoterRestart(voter, rng.choice([Data::Kept, Data::Older, Data::Lost]).unwrap()),
+            Self::VoterRestart(
+                voter,
+                rng.choice([RestartData::Kept, RestartData::Older, RestartData::Lost]).unwrap(),
+            ),
             Self::VoterError(voter, rng.choice(SERVER_ERRORS).unwrap()),
             Self::VoterClockStep(voter, rng.i64(-max_step_us..max_step_us)),
             Self::ScriptFlush(voter),
@@ -90,20 +93,20 @@ impl Fault {
         }
     }
 
-    /// Begins now. A fault that takes no time, such as a kill, ignores `lasts`.
-    pub fn inject(self, world: &Arc<World>, lasts: Duration) {
+    /// Begins now. A fault that takes no time, such as a kill, ignores `duration`.
+    pub fn inject(self, world: &Arc<World>, duration: Duration) {
         let is_instant = matches!(
             self,
             Self::Link(_, LinkFault::Forgotten) | Self::ScriptFlush(_) | Self::Kill(_) | Self::Shutdown(_)
         );
-        let lasts = if is_instant { Duration::from_millis(1) } else { lasts };
-        let until = time::now() + lasts;
-        info!("fault for {lasts:?}: {self:?}");
+        let duration = if is_instant { Duration::from_millis(1) } else { duration };
+        let until = time::now() + duration;
+        info!("fault for {duration:?}: {self:?}");
         world.history().faults.push((time::now()..until, self));
         self.begin(world, until);
         let world = Arc::clone(world);
         tokio::spawn(async move {
-            sleep(lasts).await;
+            sleep(duration).await;
             self.end(&world);
         });
     }

@@ -52,7 +52,7 @@ pub struct History {
     /// What `pause` has reported.
     pub pauses: Vec<Pause>,
     /// For each process that has long dropped all that it had of Quorate, how many tasks were left.
-    pub(crate) leftover_tasks: BTreeMap<usize, usize>,
+    pub(crate) leaked_tasks: BTreeMap<usize, usize>,
     /// Of each process that campaigns.
     pub(crate) priorities: BTreeMap<usize, u16>,
     pub(crate) is_set: bool,

@@ -9,7 +9,7 @@ use std::{fmt, panic};
 use lexopt::prelude::*;
 use quorate_sim::coverage::Coverage;
 use quorate_sim::oracles::{Oracle, Verdict};
-use quorate_sim::process::RUNNING;
+use quorate_sim::process::CURRENT_PROCESS;
 use quorate_sim::scenario::{Scenario, WORKLOADS};
 use quorate_sim::time;
 use tracing_subscriber::EnvFilter;
@@ -41,7 +41,7 @@ struct Seeds {
 
 /// Of the runs so far.
 #[derive(Default)]
-struct Sums {
+struct Totals {
     seeds: u64,
     failed: u64,
     simulated: Duration,
@@ -90,7 +90,7 @@ impl Command {
                 Ok(true)
             }
             Self::Replay(seed) => {
-                let scenario = Scenario::draw(seed);
+                let scenario = Scenario::from_seed(seed);
                 writeln!(io::stdout(), "{scenario:?}\nThe voters 0, 1, 2… are called a, b, c…")?;
                 start_log();
                 check(std::iter::once(scenario))
@@ -125,39 +125,39 @@ impl Seeds {
     fn scenarios(&self) -> impl Iterator<Item = Scenario> {
         let is_wanted =
             |scenario: &Scenario| self.workload.as_ref().is_none_or(|name| name == scenario.workload());
-        (self.first..=u64::MAX).map(Scenario::draw).filter(is_wanted).take(self.count)
+        (self.first..=u64::MAX).map(Scenario::from_seed).filter(is_wanted).take(self.count)
     }
 }
 
 fn check(scenarios: impl Iterator<Item = Scenario>) -> io::Result<bool> {
-    let mut sums = Sums::default();
+    let mut totals = Totals::default();
     for scenario in scenarios {
-        let findings = sums.run(scenario);
+        let findings = totals.run(scenario);
         if !findings.is_empty() {
             writeln!(io::stdout(), "{scenario:?}\n    {}", findings.join("\n    "))?;
             writeln!(io::stdout(), "    to replay it: make simulate-runtime SEED={}", scenario.seed)?;
         }
-        if sums.seeds.is_multiple_of(REPORT_INTERVAL) {
-            writeln!(io::stdout(), "up to seed {}: {sums}", scenario.seed)?;
+        if totals.seeds.is_multiple_of(REPORT_INTERVAL) {
+            writeln!(io::stdout(), "up to seed {}: {totals}", scenario.seed)?;
         }
     }
     let mut is_covered = true;
-    if sums.coverage.len() == 2 {
+    if totals.coverage.len() == 2 {
         // It would repeat the only workload.
-        sums.coverage.remove(ALL_WORKLOADS);
+        totals.coverage.remove(ALL_WORKLOADS);
     }
-    for (workload, coverage) in &sums.coverage {
+    for (workload, coverage) in &totals.coverage {
         writeln!(io::stdout(), "{workload}: {coverage}")?;
         for shortfall in coverage.shortfalls(workload) {
             is_covered = false;
             writeln!(io::stdout(), "    FAILED: {shortfall}")?;
         }
     }
-    writeln!(io::stdout(), "{sums}")?;
-    Ok(sums.failed == 0 && is_covered)
+    writeln!(io::stdout(), "{totals}")?;
+    Ok(totals.failed == 0 && is_covered)
 }
 
-impl Sums {
+impl Totals {
     /// Returns the violations.
     fn run(&mut self, scenario: Scenario) -> Vec<String> {
         self.seeds += 1;
@@ -179,7 +179,7 @@ impl Sums {
     }
 }
 
-impl fmt::Display for Sums {
+impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -194,7 +194,7 @@ impl fmt::Display for Sums {
 
 fn start_log() {
     let timer: fn(&mut Writer<'_>) -> fmt::Result =
-        |line| write!(line, "{:8.3} p{}", time::now().as_secs_f64(), RUNNING.get());
+        |line| write!(line, "{:8.3} p{}", time::now().as_secs_f64(), CURRENT_PROCESS.get());
     let filter = EnvFilter::builder().with_default_directive(tracing::Level::DEBUG.into()).from_env_lossy();
     tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -66,7 +66,7 @@ struct State {
     connections: BTreeMap<u64, Connection>,
     last_connection: u64,
     /// Those who wait for a request on these links that has these bytes.
-    taps: Vec<(Links, Vec<u8>, oneshot::Sender<Route>)>,
+    request_watchers: Vec<(Links, Vec<u8>, oneshot::Sender<Route>)>,
     /// Of all bytes that were written, and their times.
     traffic: DefaultHasher,
 }
@@ -118,7 +118,7 @@ impl Network {
             faults: Vec::new(),
             connections: BTreeMap::new(),
             last_connection: 0,
-            taps: Vec::new(),
+            request_watchers: Vec::new(),
             traffic: DefaultHasher::new(),
         })))
     }
@@ -131,7 +131,7 @@ impl Network {
     /// Returns when this operation is next sent on these links. A fault that begins then holds that very request.
     pub fn next_request(&self, links: Links, operation: &str) -> impl Future<Output = Route> + use<> {
         let (sender, route) = oneshot::channel();
-        self.0.lock().unwrap().taps.push((links, format!("\r\n{operation}\r\n").into(), sender));
+        self.0.lock().unwrap().request_watchers.push((links, format!("\r\n{operation}\r\n").into(), sender));
         async { route.await.unwrap() }
     }
 
@@ -149,7 +149,7 @@ impl Network {
         while self.0.lock().unwrap().has(route, LinkFault::Partition) {
             sleep(SYN_RETRY).await;
         }
-        let round_trip = 2 * self.0.lock().unwrap().draw_delay(route);
+        let round_trip = 2 * self.0.lock().unwrap().random_delay(route);
         sleep(round_trip).await;
         let mut state = self.0.lock().unwrap();
         if state.has(route, LinkFault::Reset) {
@@ -206,7 +206,7 @@ impl State {
         self.faults_of(route).any(|one| one == fault)
     }
 
-    fn draw_delay(&mut self, route: Route) -> Duration {
+    fn random_delay(&mut self, route: Route) -> Duration {
         let usual = Duration::from_millis(self.rng.u64(self.one_way_ms.clone()));
         let extra = |fault| if let LinkFault::Slow(by) = fault { by } else { Duration::ZERO };
         usual + self.faults_of(route).map(extra).max().unwrap_or_default()
@@ -216,9 +216,9 @@ impl State {
         self.connections.get_mut(&number).ok_or(io::ErrorKind::ConnectionReset.into())
     }
 
-    fn tap(&mut self, route: Route, bytes: &[u8]) {
+    fn notify_request_watchers(&mut self, route: Route, bytes: &[u8]) {
         let has = |wanted: &[u8]| bytes.windows(wanted.len()).any(|window| window == wanted);
-        for (.., sender) in self.taps.extract_if(.., |(links, wanted, sender)| {
+        for (.., sender) in self.request_watchers.extract_if(.., |(links, wanted, sender)| {
             sender.is_closed() || links.contain(route) && has(wanted)
         }) {
             // It may have given up.
@@ -285,9 +285,9 @@ impl AsyncWrite for Socket {
     fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let mut state = self.network.0.lock().unwrap();
         let route = state.connection(self.connection)?.route;
-        let arrives = time::now() + state.draw_delay(route);
+        let arrives = time::now() + state.random_delay(route);
         if matches!(self.writes, Direction::Requests) {
-            state.tap(route, bytes);
+            state.notify_request_watchers(route, bytes);
         }
         (self.connection, arrives, bytes).hash(&mut state.traffic);
         let pipe = &mut state.connection(self.connection)?.pipes[self.writes as usize];

@@ -119,8 +119,8 @@ impl Verdict {
         progress::releases(history, &mut verdict);
         progress::last_releases(history, &mut verdict);
         gaps::are_short(history, &mut verdict);
-        progress::no_leftovers(history, &mut verdict);
-        progress::no_blame(history, &mut verdict);
+        progress::no_leaked_tasks(history, &mut verdict);
+        progress::no_false_voter_errors(history, &mut verdict);
         commands::succeed(history, &mut verdict);
         placement::order(history, &mut verdict);
         placement::priorities(history, &mut verdict);

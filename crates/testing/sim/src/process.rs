@@ -21,13 +21,13 @@ use crate::time::{self, UNIX_TIME_AT_START};
 use crate::world::{VOTER_NAMES, World};
 
 /// One turn in so many comes a few milliseconds late, as on a thread that the kernel has put aside.
-const LATE_TURNS: u32 = 200;
+const POLLS_PER_LATE_POLL: u32 = 200;
 /// The CPU time of one poll. For the rest of a longer turn, the process is throttled or other processes run.
-const CPU_MICROS_PER_TURN: u64 = 20;
+const CPU_MICROS_PER_POLL: u64 = 20;
 
 thread_local! {
     /// The number of the process that has had the last turn, for the log.
-    pub static RUNNING: Cell<usize> = const { Cell::new(0) };
+    pub static CURRENT_PROCESS: Cell<usize> = const { Cell::new(0) };
 }
 
 /// A machine, whose clocks its processes share.
@@ -66,7 +66,7 @@ struct State {
     /// When the last of the turns that come late begins.
     late_until: Duration,
     tasks: usize,
-    turns: u64,
+    poll_count: u64,
     /// The processor time of each poll.
     turn: Duration,
 }
@@ -78,11 +78,11 @@ struct Task {
 }
 
 impl Host {
-    pub(crate) fn draw(number: usize, rng: &mut Rng) -> Self {
+    pub(crate) fn random(number: usize, rng: &mut Rng) -> Self {
         Self {
             number,
             uptime_at_start: Duration::from_millis(rng.u64(100_000..1_000_000_000)),
-            wall_ahead: time::draw_ms(rng, 1..200),
+            wall_ahead: time::random_duration_ms(rng, 1..200),
             rate: 0.996 + 0.008 * rng.f64(),
             turn: Duration::from_micros(rng.u64(20..200)),
         }
@@ -99,7 +99,7 @@ impl Process {
             stalled_until: now,
             late_until: Duration::ZERO,
             tasks: 0,
-            turns: 0,
+            poll_count: 0,
             turn: host.turn,
         });
         let [shutdown, ended] = Default::default();
@@ -120,19 +120,19 @@ impl Process {
 
     /// How often its tasks have been polled.
     #[must_use]
-    pub fn turns(&self) -> u64 {
-        self.state.lock().unwrap().turns
+    pub fn poll_count(&self) -> u64 {
+        self.state.lock().unwrap().poll_count
     }
 
     /// Makes each further poll take so long, as in a process that is short of processor time.
-    pub fn set_turn(&self, turn: Duration) {
+    pub fn set_poll_duration(&self, turn: Duration) {
         self.state.lock().unwrap().turn = turn;
     }
 
     /// Lets time pass within the present poll, as a call that blocks does.
-    pub fn block_for(&self, lasts: Duration) {
-        self.state.lock().unwrap().read_at += lasts;
-        self.stall_until(time::now() + lasts);
+    pub fn block_for(&self, duration: Duration) {
+        self.state.lock().unwrap().read_at += duration;
+        self.stall_until(time::now() + duration);
     }
 
     pub(crate) fn stall_until(&self, until: Duration) {
@@ -145,14 +145,14 @@ impl Process {
         self.state.lock().unwrap().late_until > time::now()
     }
 
-    fn reserve_turn(&self) -> Duration {
+    fn schedule_poll(&self) -> Duration {
         let mut state = self.state.lock().unwrap();
         let turn = state.busy_until.max(state.stalled_until).max(time::now());
         state.busy_until = turn + state.turn;
-        if state.rng.u32(..LATE_TURNS) != 0 {
+        if state.rng.u32(..POLLS_PER_LATE_POLL) != 0 {
             return turn;
         }
-        let late_turn = turn + time::draw_ms(&mut state.rng, 1..20);
+        let late_turn = turn + time::random_duration_ms(&mut state.rng, 1..20);
         state.late_until = state.late_until.max(late_turn);
         late_turn
     }
@@ -205,7 +205,7 @@ impl simulated::Process for Process {
     }
 
     fn cpu_time(&self) -> Duration {
-        Duration::from_micros(self.turns() * CPU_MICROS_PER_TURN)
+        Duration::from_micros(self.poll_count() * CPU_MICROS_PER_POLL)
     }
 
     fn locals(&self) -> &Locals {
@@ -220,15 +220,15 @@ impl simulated::Task for Task {
         while !self.process.ended.is_cancelled() {
             let turn = match &mut self.awaited {
                 Some((turn, wait)) => ready!(wait.as_mut().poll(context).map(|()| *turn)),
-                None => self.process.reserve_turn(),
+                None => self.process.schedule_poll(),
             };
             let tick = Duration::from_millis(whole_ms(turn));
             self.awaited = (tick > time::now()).then(|| (turn, Box::pin(sleep_until(time::instant(tick)))));
             let mut state = self.process.state.lock().unwrap();
             if self.awaited.is_none() && turn >= state.stalled_until {
                 state.read_at = state.read_at.max(turn);
-                state.turns += 1;
-                RUNNING.set(self.process.number);
+                state.poll_count += 1;
+                CURRENT_PROCESS.set(self.process.number);
                 return Poll::Ready(());
             }
         }

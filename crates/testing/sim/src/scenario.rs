@@ -18,12 +18,12 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until};
 use tracing::info;
 
-use self::unrest::Reach;
+use self::unrest::FaultScope;
 use crate::faults::Fault;
 use crate::history::History;
 use crate::oracles::{Oracle, STOP_GRACE};
 use crate::process::Process;
-use crate::time::{self, Span, TTL, draw_ms};
+use crate::time::{self, Span, TTL, random_duration_ms};
 use crate::workloads::rollouts::{Deployment, Strategy};
 use crate::workloads::{NAME, agent, elections, locks, operator, programs};
 use crate::world::{MAX_STOP_TIME, World};
@@ -31,12 +31,12 @@ use crate::world::{MAX_STOP_TIME, World};
 /// The names of the workloads.
 pub const WORKLOADS: [&str; 7] = ["election", "set", "lock", "jobs", "cron", "agent", "rollouts"];
 /// When faults and commands begin. New voters can vote by then.
-const UNREST: Span = Duration::from_secs(15)..Duration::from_secs(100);
-const END: Duration = Duration::from_secs(150);
+const FAULT_PERIOD: Span = Duration::from_secs(15)..Duration::from_secs(100);
+const RUN_DURATION: Duration = Duration::from_secs(150);
 /// Shares need longer to settle.
-const END_OF_SET: Duration = Duration::from_secs(220);
+const SET_RUN_DURATION: Duration = Duration::from_secs(220);
 /// In one run of so many, the voters compare the fast path of their script with its rules.
-const COMPARED_SEEDS: u64 = 4;
+const SEEDS_PER_FAST_PATH_COMPARISON: u64 = 4;
 /// Of single elections. The shortest has a voter timeout of five round trips.
 const TTLS: [Duration; 4] = [Duration::from_secs(3), TTL, TTL, Duration::from_secs(30)];
 const VOTER_COUNTS: [usize; 6] = [5, 3, 3, 3, 1, 1];
@@ -49,7 +49,7 @@ pub struct Scenario {
     pub seed: u64,
     workload: Workload,
     /// Of the faults at random places. A single election has those of `holder_faults`, too.
-    reach: Option<Reach>,
+    reach: Option<FaultScope>,
     ttl: Duration,
     voters: usize,
     /// Those of the workload. The next one is the operator's.
@@ -96,7 +96,7 @@ type Names = watch::Receiver<Vec<String>>;
 impl Scenario {
     /// The scenario of this seed.
     #[must_use]
-    pub fn draw(seed: u64) -> Self {
+    pub fn from_seed(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
         let lock = Workload::Lock {
             tasks: rng.choice([1, 1, 2, 3]).unwrap(),
@@ -118,14 +118,14 @@ impl Scenario {
         };
         // A majority that loses its data after a change is beyond the limits.
         let is_changing = matches!(commands, Commands::VoterChange { .. });
-        let reach = rng.choice([Reach::Minority, Reach::InTurn, Reach::Anything]).unwrap();
+        let reach = rng.choice([FaultScope::Minority, FaultScope::InTurn, FaultScope::Anything]).unwrap();
         let is_election = workload == Workload::Election;
-        let has_unrest = rng.u8(..6) >= if is_election || is_changing { 3 } else { 1 };
+        let has_random_faults = rng.u8(..6) >= if is_election || is_changing { 3 } else { 1 };
         Self {
             seed,
             ttl: if is_election { rng.choice(TTLS).unwrap() } else { TTL },
             workload,
-            reach: has_unrest.then_some(if is_changing { Reach::Minority } else { reach }),
+            reach: has_random_faults.then_some(if is_changing { FaultScope::Minority } else { reach }),
             voters: if is_changing { 5 } else { VOTER_COUNTS[usize::from(rng.u8(..6))] },
             hosts: rng.usize(2..=4),
             preferred: rng.choice([0, 0, 1, 2]).unwrap(),
@@ -179,16 +179,16 @@ impl Scenario {
             let stops_slowly = self.workload == Workload::Election && world.rng().bool();
             let max_stop_time = world.scaled(if stops_slowly { STOP_GRACE } else { MAX_STOP_TIME });
             world.history().max_stop_time = max_stop_time;
-            if self.seed.is_multiple_of(COMPARED_SEEDS) {
+            if self.seed.is_multiple_of(SEEDS_PER_FAST_PATH_COMPARISON) {
                 world.compare_fast_path();
             }
             if let Commands::VoterChange { first } = self.commands {
-                world.set_lists(0..3, first..self.voters);
+                world.set_voter_lists(0..3, first..self.voters);
             }
             if let Workload::Rollouts(strategy) = self.workload {
                 let disturbing = async {
-                    sleep(UNREST.start).await;
-                    unrest::disturb(world, self.reach, self.hosts).await;
+                    sleep(FAULT_PERIOD.start).await;
+                    unrest::inject_faults(world, self.reach, self.hosts).await;
                 };
                 let deployment = Deployment::new(world, self.hosts - 1, strategy);
                 tokio::join!(disturbing, releases::release(world, deployment));
@@ -197,15 +197,15 @@ impl Scenario {
             if self.workload == Workload::Cron {
                 return crontab::run(world, self.reach, self.hosts).await;
             }
-            let (changes, names) = watch::channel(draw_names(&mut world.rng()));
+            let (changes, names) = watch::channel(random_names(&mut world.rng()));
             for host in 0..self.hosts {
                 tokio::spawn(self.keep_running(
                     Arc::clone(world),
                     host,
-                    read_late(world.rng(), names.clone()),
+                    delay_updates(world.rng(), names.clone()),
                 ));
             }
-            sleep(world.scaled(UNREST.start)).await;
+            sleep(world.scaled(FAULT_PERIOD.start)).await;
             match self.commands {
                 Commands::None => {}
                 Commands::Steering { pauses } => drop(tokio::spawn(self.steer(Arc::clone(world), pauses))),
@@ -213,20 +213,20 @@ impl Scenario {
             }
             match self.workload {
                 Workload::Set => drop(tokio::spawn(change_names(Arc::clone(world), changes))),
-                Workload::Election => drop(tokio::spawn(holder_faults::disturb(
+                Workload::Election => drop(tokio::spawn(holder_faults::inject_faults(
                     Arc::clone(world),
                     self.hosts,
                     self.commands != Commands::None,
                 ))),
                 _ => {}
             }
-            unrest::disturb(world, self.reach, self.hosts).await;
+            unrest::inject_faults(world, self.reach, self.hosts).await;
             if matches!(self.workload, Workload::Lock { .. }) {
                 // Only a process that is asked to end counts its tasks.
-                sleep_until(time::instant(UNREST.end)).await;
+                sleep_until(time::instant(FAULT_PERIOD.end)).await;
                 Fault::Shutdown(0).inject(world, Duration::ZERO);
             }
-            let end = if self.workload == Workload::Set { END_OF_SET } else { END };
+            let end = if self.workload == Workload::Set { SET_RUN_DURATION } else { RUN_DURATION };
             sleep_until(time::instant(world.scaled(end))).await;
         })
     }
@@ -235,7 +235,7 @@ impl Scenario {
     async fn keep_running(self, world: Arc<World>, host: usize, names: Names) {
         let mut rng = world.rng();
         loop {
-            sleep(world.scaled(draw_ms(&mut rng, 500..15_000))).await;
+            sleep(world.scaled(random_duration_ms(&mut rng, 500..15_000))).await;
             world.start(host, |process| self.program(process, names.clone())).ended.cancelled().await;
         }
     }
@@ -260,8 +260,8 @@ impl Scenario {
 
     async fn steer(self, world: Arc<World>, pauses: u8) {
         let mut rng = world.rng();
-        while rest(&world, &mut rng, 1000..20_000).await {
-            world.turning_points.notify_waiters();
+        while wait_for_next_event(&world, &mut rng, 1000..20_000).await {
+            world.critical_moments.notify_waiters();
             if rng.u8(..4) >= pauses {
                 let to_host = rng.usize(..self.hosts);
                 world
@@ -277,9 +277,9 @@ impl Scenario {
 
     /// Two pauses in three meet candidates that cannot know of them, and last until those reach the voters.
     async fn pause_and_resume(self, world: &Arc<World>, rng: &mut Rng) {
-        let lasts = world.scaled(draw_ms(rng, 20_000..60_000));
+        let duration = world.scaled(random_duration_ms(rng, 20_000..60_000));
         let pause = async || {
-            world.start(self.hosts, |process| operator::pause(process, lasts)).ended.cancelled().await;
+            world.start(self.hosts, |process| operator::pause(process, duration)).ended.cancelled().await;
         };
         match rng.u8(..3) {
             0 => pause().await,
@@ -292,24 +292,24 @@ impl Scenario {
                 unrest::restart_hosts_in_outage(world, self.hosts, rng).await;
             }
         }
-        sleep(world.scaled(draw_ms(rng, 2000..20_000))).await;
+        sleep(world.scaled(random_duration_ms(rng, 2000..20_000))).await;
         world.start(self.hosts, operator::resume).ended.cancelled().await;
     }
 
     async fn change_voters(self, world: Arc<World>) {
         while !world.history().commands.iter().any(|command| command.outcome == Some(Ok(()))) {
-            sleep(world.scaled(draw_ms(&mut world.rng(), 1000..30_000))).await;
+            sleep(world.scaled(random_duration_ms(&mut world.rng(), 1000..30_000))).await;
             world.start(self.hosts, operator::change_voters).ended.cancelled().await;
         }
     }
 }
 
 /// Each host learns of new names at another time.
-fn read_late(mut rng: Rng, mut names: Names) -> Names {
+fn delay_updates(mut rng: Rng, mut names: Names) -> Names {
     let (copy, read) = watch::channel(names.borrow().clone());
     tokio::spawn(async move {
         while names.changed().await.is_ok() {
-            sleep(draw_ms(&mut rng, 100..10_000)).await;
+            sleep(random_duration_ms(&mut rng, 100..10_000)).await;
             copy.send_replace(names.borrow_and_update().clone());
         }
     });
@@ -318,29 +318,29 @@ fn read_late(mut rng: Rng, mut names: Names) -> Names {
 
 async fn change_names(world: Arc<World>, changes: watch::Sender<Vec<String>>) {
     let mut rng = world.rng();
-    while rest(&world, &mut rng, 5000..60_000).await {
-        let names = draw_names(&mut rng);
+    while wait_for_next_event(&world, &mut rng, 5000..60_000).await {
+        let names = random_names(&mut rng);
         info!("the set becomes {names:?}");
         changes.send_replace(names);
     }
 }
 
-fn draw_names(rng: &mut Rng) -> Vec<String> {
+fn random_names(rng: &mut Rng) -> Vec<String> {
     let shards = (1..MAX_NAMES).filter(|_| rng.u8(..3) > 0).map(|number| format!("shard-{number}"));
     shards.chain([NAME.to_owned()]).collect()
 }
 
 /// Waits for the next event. `false` when the unrest is over.
-async fn rest(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> bool {
-    sleep(draw_unrest(world, rng, range_ms)).await;
-    !unrest_left(world).is_zero()
+async fn wait_for_next_event(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> bool {
+    sleep(random_fault_duration(world, rng, range_ms)).await;
+    !fault_period_remaining(world).is_zero()
 }
 
 /// A duration that does not outlast the unrest.
-fn draw_unrest(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> Duration {
-    world.scaled(draw_ms(rng, range_ms)).min(unrest_left(world))
+fn random_fault_duration(world: &World, rng: &mut Rng, range_ms: std::ops::Range<u64>) -> Duration {
+    world.scaled(random_duration_ms(rng, range_ms)).min(fault_period_remaining(world))
 }
 
-fn unrest_left(world: &World) -> Duration {
-    world.scaled(UNREST.end).saturating_sub(time::now())
+fn fault_period_remaining(world: &World) -> Duration {
+    world.scaled(FAULT_PERIOD.end).saturating_sub(time::now())
 }

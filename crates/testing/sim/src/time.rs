@@ -49,7 +49,7 @@ pub(crate) fn steps(span: Span, apart: Duration) -> impl Iterator<Item = Duratio
 }
 
 /// A duration in this range of milliseconds. Each order of magnitude is equally likely.
-pub(crate) fn draw_ms(rng: &mut Rng, range: Range<u64>) -> Duration {
+pub(crate) fn random_duration_ms(rng: &mut Rng, range: Range<u64>) -> Duration {
     let low = 1 << rng.u32(range.start.ilog2()..=(range.end - 1).ilog2());
     Duration::from_millis(rng.u64(range.start.max(low)..range.end.min(2 * low)))
 }

@@ -20,7 +20,7 @@ use self::keyspace::Keyspace;
 use self::resp::{Bytes, Reply};
 use self::scripts::Scripts;
 use self::server::{Client, Server, VERSION, lower_case};
-use crate::faults::Data;
+use crate::faults::RestartData;
 use crate::time::{self, UNIX_TIME_AT_START};
 
 pub(crate) struct Voter {
@@ -54,12 +54,12 @@ impl Voter {
     }
 
     /// The caller resets its connections.
-    pub(crate) fn restart(&mut self, data: Data, rng: &mut Rng) {
+    pub(crate) fn restart(&mut self, data: RestartData, rng: &mut Rng) {
         let mut server = self.server.lock().unwrap();
         match data {
-            Data::Kept => self.saved = server.keyspace.clone(),
-            Data::Older => {}
-            Data::Lost => self.saved = Keyspace::default(),
+            RestartData::Kept => self.saved = server.keyspace.clone(),
+            RestartData::Older => {}
+            RestartData::Lost => self.saved = Keyspace::default(),
         }
         *server = Server::new(self.saved.clone(), rng);
         self.scripts.by_hash.clear();

@@ -21,20 +21,20 @@ use tracing::info;
 
 use crate::history::{Notice, Promise, Tenure, Wait};
 use crate::process::Process;
-use crate::time::{self, NEVER, draw_ms};
+use crate::time::{self, NEVER, random_duration_ms};
 
 /// Of the election or the lock, and the first of a set.
 pub const NAME: &str = "orders";
 /// How often work acts.
-const ACT_INTERVAL: Duration = Duration::from_millis(250);
+const WORK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Records that a process wants a name, until it is dropped.
-struct Waiting {
+struct WaitRecorder {
     process: Arc<Process>,
     index: usize,
 }
 
-impl Waiting {
+impl WaitRecorder {
     fn new(process: &Arc<Process>, name: &str) -> Self {
         process.world.grants.lock().unwrap().follow(name);
         let waits = &mut process.world.history().waits;
@@ -48,19 +48,19 @@ impl Waiting {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for WaitRecorder {
     fn drop(&mut self) {
         self.process.world.history().waits[self.index].span.end = time::now();
     }
 }
 
 /// Records a lease as its holder sees it.
-struct Holding<'a> {
+struct TenureRecorder<'a> {
     process: &'a Process,
     index: usize,
 }
 
-impl<'a> Holding<'a> {
+impl<'a> TenureRecorder<'a> {
     fn begin(process: &'a Process, name: &str, term: u64) -> Self {
         info!(name, term, "work begins");
         process.world.work_begun.notify_waiters();
@@ -90,7 +90,7 @@ impl<'a> Holding<'a> {
         change(&mut self.process.world.history().tenures[self.index]);
     }
 
-    fn act(&self, remaining: Duration, may_work: bool) {
+    fn record_work(&self, remaining: Duration, may_work: bool) {
         if may_work || !remaining.is_zero() {
             self.promise(remaining, if may_work { Notice::MayWork } else { Notice::None });
         }
@@ -111,7 +111,7 @@ impl<'a> Holding<'a> {
     /// Work takes a moment to stop.
     async fn stop(self, reason: EndReason) {
         let max_ms = whole_ms(self.process.world.history().max_stop_time);
-        let takes = draw_ms(&mut self.process.world.rng(), max_ms.div_ceil(200)..max_ms);
+        let takes = random_duration_ms(&mut self.process.world.rng(), max_ms.div_ceil(200)..max_ms);
         self.stop_after(reason, takes).await;
     }
 
@@ -126,7 +126,7 @@ impl<'a> Holding<'a> {
                 tenure.later_terms = world.voters_with_later_term(&tenure.name, tenure.term);
             });
         }
-        world.turning_points.notify_waiters();
+        world.critical_moments.notify_waiters();
         sleep(takes).await;
         let tenure = &mut world.history().tenures[self.index];
         info!(name = tenure.name, ?reason, "work ends");
@@ -166,19 +166,19 @@ pub fn config(process: &Process) -> Config {
 }
 
 /// Works for so long, or until the lease or the process has to end. The caller releases the lease.
-pub async fn work(process: &Process, leadership: &Leadership, lasts: Duration) {
-    let holding = Holding::begin(process, leadership.election(), leadership.term());
+pub async fn work(process: &Process, leadership: &Leadership, duration: Duration) {
+    let holding = TenureRecorder::begin(process, leadership.election(), leadership.term());
     let acting = async {
         loop {
-            holding.act(leadership.remaining(), leadership.may_work());
-            sleep(ACT_INTERVAL).await;
+            holding.record_work(leadership.remaining(), leadership.may_work());
+            sleep(WORK_INTERVAL).await;
         }
     };
     let reason = tokio::select! {
         biased;
         never = acting => never,
         reason = leadership.wait() => reason,
-        () = sleep(lasts) => EndReason::Resigned,
+        () = sleep(duration) => EndReason::Resigned,
         () = process.shutdown.cancelled() => EndReason::Resigned,
     };
     if reason == EndReason::Lapsed {

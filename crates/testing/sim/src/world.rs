@@ -15,7 +15,7 @@ use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
 use tracing::info;
 
-use crate::faults::Data;
+use crate::faults::RestartData;
 use crate::grants::GrantTracker;
 use crate::history::{Exit, History};
 use crate::network::{Network, Route};
@@ -38,7 +38,7 @@ pub struct World {
     pub network: Network,
     pub(crate) voters: Vec<Arc<Mutex<Voter>>>,
     /// Notified when work has to stop, or a command begins. Faults at random instants would seldom meet these.
-    pub(crate) turning_points: Notify,
+    pub(crate) critical_moments: Notify,
     /// Notified when any work begins.
     pub(crate) work_begun: Notify,
     /// They outlive their processes.
@@ -79,8 +79,8 @@ impl World {
         Self {
             network: Network::new(rng.fork(), one_way_ms),
             voters: (0..voters).map(|_| Arc::new(Mutex::new(Voter::new(&mut rng)))).collect(),
-            hosts: (0..MAX_HOSTS).map(|number| Host::draw(number, &mut rng)).collect(),
-            turning_points: Notify::new(),
+            hosts: (0..MAX_HOSTS).map(|number| Host::random(number, &mut rng)).collect(),
+            critical_moments: Notify::new(),
             work_begun: Notify::new(),
             grants: Mutex::new(GrantTracker::new()),
             files: Mutex::default(),
@@ -115,7 +115,7 @@ impl World {
         self.history().scaled(duration)
     }
 
-    pub(crate) fn restart_voter(&self, voter: usize, data: Data) {
+    pub(crate) fn restart_voter(&self, voter: usize, data: RestartData) {
         self.voters[voter].lock().unwrap().restart(data, &mut self.rng());
         self.grants.lock().unwrap().end_all_at(&mut self.history().grants, voter);
     }
@@ -130,7 +130,7 @@ impl World {
     }
 
     /// Configures all processes for a change of voters.
-    pub fn set_lists(&self, former: Range<usize>, present: Range<usize>) {
+    pub fn set_voter_lists(&self, former: Range<usize>, present: Range<usize>) {
         let mut history = self.history();
         history.former_voters = former;
         history.present_voters = present;
@@ -146,7 +146,7 @@ impl World {
     /// Lets the voters run each request with and without the fast path, and panic if the responses or the data differ.
     pub fn compare_fast_path(&self) {
         for voter in &self.voters {
-            voter.lock().unwrap().scripts.compares = true;
+            voter.lock().unwrap().scripts.compares_fast_path = true;
         }
     }
 
@@ -160,7 +160,7 @@ impl World {
             self.redis(voter, &["HGET", "quorate:memory", field]).split(' ').nth(2)?.parse::<u64>().ok()
         };
         // A released record may have been merged into the summary of its group.
-        let fields = [format!("={name}"), format!(":rest:{:03x}", quorate_proto::group_of(name))];
+        let fields = [format!("={name}"), format!(":rest:{:03x}", quorate_proto::hash_bucket_of(name))];
         let stored_term = |voter| fields.iter().find_map(|field| term_in(voter, field));
         (0..self.voters.len()).filter(|&voter| stored_term(voter) > Some(term)).collect()
     }
@@ -178,7 +178,7 @@ impl World {
         let own = Arc::clone(&process);
         simulated::enter(process.clone(), || {
             let running = program(Arc::clone(&own));
-            tokio::task::spawn_local(task::own(async move {
+            tokio::task::spawn_local(task::bind_to_process(async move {
                 running.await;
                 own.world.end(&own, false);
             }));

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, ServerOptions};
 
-use super::candidate::{boot, since};
+use super::candidate::{boot_time, since};
 use super::forwarder::Forwarder;
 use super::sentinels::hosts;
 use super::{TEST_TIMEOUT, Version, start};
 
 /// A node listens for other nodes so far above its port.
-const BUS: u16 = 10_000;
+const BUS_PORT_OFFSET: u16 = 10_000;
 /// The primaries' slots.
 const SLOTS: [std::ops::Range<u16>; 3] = [0..5461, 5461..10923, 10923..16384];
 
@@ -19,7 +19,7 @@ pub struct Cluster {
     /// The first has the slot of `quorate` at the start; the last is its replica.
     pub nodes: Vec<LocalServer>,
     /// Through which the nodes reach each other.
-    buses: Vec<Forwarder>,
+    bus_forwarders: Vec<Forwarder>,
 }
 
 /// Another process may have the port of the bus.
@@ -40,8 +40,8 @@ impl Cluster {
         // Without it, Redis 7.0 crashes at a `MEET` whose sender has hung up, as after a slow handshake.
         let options = options.line("cluster-announce-ip 127.0.0.1");
         let nodes: Vec<_> = (0..4).map(|_| start_node(&options)).collect();
-        let buses = nodes.iter().map(|node| Forwarder::to(node.port() + BUS)).collect();
-        let cluster = Self { nodes, buses };
+        let bus_forwarders = nodes.iter().map(|node| Forwarder::to(node.port() + BUS_PORT_OFFSET)).collect();
+        let cluster = Self { nodes, bus_forwarders };
         let own = cluster.slot("quorate");
         let mut ranges = SLOTS;
         ranges.sort_by_key(|range| !range.contains(&own));
@@ -58,11 +58,11 @@ impl Cluster {
                 "CONFIG",
                 "SET",
                 "cluster-announce-bus-port",
-                &cluster.buses[index].port().to_string(),
+                &cluster.bus_forwarders[index].port().to_string(),
             ])
             .unwrap();
         }
-        until("the nodes know each other", || {
+        wait_until("the nodes know each other", || {
             let knows_all = |node: &LocalServer| {
                 let nodes = node.command(&["CLUSTER", "NODES"]).unwrap();
                 nodes.lines().filter(|line| !line.contains("handshake")).count() == 4
@@ -70,12 +70,12 @@ impl Cluster {
             for index in (0..4).filter(|&index| !knows_all(&cluster.nodes[index])) {
                 (0..4)
                     .filter(|&other| other != index)
-                    .for_each(|other| cluster.meet(index, other, cluster.buses[other].port()));
+                    .for_each(|other| cluster.meet(index, other, cluster.bus_forwarders[other].port()));
             }
             cluster.nodes.iter().all(knows_all)
         });
         cluster.nodes[3].command(&["CLUSTER", "REPLICATE", &cluster.id(0)]).unwrap();
-        until("the cluster is up", || {
+        wait_until("the cluster is up", || {
             cluster.nodes[3].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up")
                 && cluster.nodes.iter().all(|node| {
                     let nodes = node.command(&["CLUSTER", "NODES"]).unwrap();
@@ -107,7 +107,7 @@ impl Cluster {
 
     /// A planned failover to the replica.
     pub fn fail_over(&self) {
-        until("the replica has taken over", || {
+        wait_until("the replica has taken over", || {
             let _ = self.nodes[3].command(&["CLUSTER", "FAILOVER"]);
             std::thread::sleep(Duration::from_millis(300));
             self.has_replica_taken_over(1)
@@ -120,13 +120,13 @@ impl Cluster {
         self.configure("cluster-replica-validity-factor", "0");
         self.configure("cluster-replica-no-failover", "no");
         self.configure("cluster-node-timeout", "1000");
-        until("the replica has taken over", || self.has_replica_taken_over(1));
+        wait_until("the replica has taken over", || self.has_replica_taken_over(1));
         self.configure("cluster-node-timeout", "600000");
     }
 
     /// No node hears of another any more.
     pub fn cut(&self) {
-        self.buses.iter().for_each(Forwarder::cut);
+        self.bus_forwarders.iter().for_each(Forwarder::cut);
     }
 
     /// Cuts the first node off from the others, and forces a failover. Clients reach all, and the first stays a primary.
@@ -134,8 +134,8 @@ impl Cluster {
         self.cut();
         self.nodes[3].command(&["CLUSTER", "FAILOVER", "TAKEOVER"]).unwrap();
         // The others hear of it on connections of their own.
-        until("the others know of the takeover", || {
-            (1..3).for_each(|other| self.meet(3, other, self.nodes[other].port() + BUS));
+        wait_until("the others know of the takeover", || {
+            (1..3).for_each(|other| self.meet(3, other, self.nodes[other].port() + BUS_PORT_OFFSET));
             (1..3).all(|other| self.has_replica_taken_over(other))
         });
     }
@@ -148,7 +148,7 @@ impl Cluster {
         target.command(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &self.id(from)]).unwrap();
         source.command(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &self.id(to)]).unwrap();
         meanwhile();
-        until("the keys have moved", || {
+        wait_until("the keys have moved", || {
             let keys = source.command(&["CLUSTER", "GETKEYSINSLOT", &slot, "100"]).unwrap();
             for key in keys.lines() {
                 source
@@ -171,16 +171,16 @@ impl Cluster {
         self.nodes[node].command(&["CLUSTER", "MEET", "127.0.0.1", &port, &bus.to_string()]).unwrap();
     }
 
-    fn has_replica_taken_over(&self, asked: usize) -> bool {
-        let nodes = self.nodes[asked].command(&["CLUSTER", "NODES"]).unwrap();
+    fn has_replica_taken_over(&self, node: usize) -> bool {
+        let nodes = self.nodes[node].command(&["CLUSTER", "NODES"]).unwrap();
         let id = self.id(3);
         // The ninth field has slots.
         nodes.lines().any(|line| line.starts_with(&id) && line.split(' ').count() > 8)
     }
 }
 
-fn until(what: &str, mut is_done: impl FnMut() -> bool) {
-    let begun = boot();
+fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
+    let begun = boot_time();
     while !is_done() {
         assert!(since(begun) < 4 * TEST_TIMEOUT, "never: {what}");
         std::thread::sleep(Duration::from_millis(100));

@@ -12,7 +12,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Gives the example the names and URLs of three servers that can vote at once. Panics if it fails or hangs.
 pub fn run(example: impl AsyncFnOnce(Vec<(&'static str, String)>) -> Result<(), Box<dyn Error>>) {
-    let servers = Voters::experienced(3, TTL);
+    let servers = Voters::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime
         .block_on(async { tokio::time::timeout(TIMEOUT, example(servers.urls())).await })

@@ -5,28 +5,28 @@ use std::time::Duration;
 use quorate_local_redis::LocalServer;
 
 use super::Version;
-use super::candidate::{LETTERS, Launch, Voters, eventually, field, record};
+use super::candidate::{Launch, VOTER_NAMES, Voters, eventually, memory_field, record};
 use super::forwarder::Forwarder;
 
 /// Voters of which the first `pairs` have a replica.
-pub struct World {
+pub struct FailoverFixture {
     pub voters: Voters,
     pub replicas: Vec<LocalServer>,
     pub addresses: Vec<Forwarder>,
     ttl: Duration,
 }
 
-impl World {
+impl FailoverFixture {
     pub fn new(count: usize, pairs: usize, ttl: Duration) -> Self {
         let voters = Voters::new(count);
         let replicas: Vec<_> = (0..pairs).map(|_| Version::Redis70.start()).collect();
         for (primary, replica) in voters.servers.iter().zip(&replicas) {
-            follow(replica, primary);
+            replicate_and_wait(replica, primary);
         }
         // Only now: a first replica gives its primary a new replication history, which counts as a loss of data.
-        voters.educate(ttl);
+        voters.warm_up(ttl);
         eventually("the replicas remember as much", || {
-            replicas.iter().all(|replica| !field(replica, ":floor").is_empty())
+            replicas.iter().all(|replica| !memory_field(replica, ":floor").is_empty())
         });
         let addresses = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
         Self { voters, replicas, addresses, ttl }
@@ -34,7 +34,11 @@ impl World {
 
     /// A candidate that knows the addresses, and not the servers behind them.
     pub fn launch(&self, identity: &str) -> Launch {
-        Launch::new(identity, LETTERS.into_iter().zip(self.addresses.iter().map(Forwarder::url)), self.ttl)
+        Launch::new(
+            identity,
+            VOTER_NAMES.into_iter().zip(self.addresses.iter().map(Forwarder::url)),
+            self.ttl,
+        )
     }
 
     /// Promotes the replica. What the primary stores from now on is lost …
@@ -48,8 +52,8 @@ impl World {
     }
 
     /// The way back: the old primary becomes a replica, is promoted, and misses later writes.
-    pub fn split_back(&self, pair: usize) {
-        follow(&self.voters.servers[pair], &self.replicas[pair]);
+    pub fn promote_old_primary(&self, pair: usize) {
+        replicate_and_wait(&self.voters.servers[pair], &self.replicas[pair]);
         self.voters.servers[pair].replicate(None).unwrap();
     }
 
@@ -59,7 +63,7 @@ impl World {
 }
 
 /// Makes the replica copy everything, also later writes.
-pub fn follow(replica: &LocalServer, primary: &LocalServer) {
+pub fn replicate_and_wait(replica: &LocalServer, primary: &LocalServer) {
     replica.replicate(Some(primary)).unwrap();
     eventually("the replica has copied everything", || {
         replica.command(&["INFO", "replication"]).unwrap().contains("master_link_status:up")

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use socket2::SockRef;
 
-use super::candidate::boot;
+use super::candidate::boot_time;
 
 /// Time between two checks of a waiting connection whether the network is back.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -27,17 +27,17 @@ struct Shared {
     delay_us: AtomicU64,
     target: AtomicU16,
     /// The targets that connections go to in turn; if empty, all go to `target`.
-    in_turn: Vec<u16>,
+    round_robin_ports: Vec<u16>,
     is_cut: AtomicBool,
     /// Whether a cut lets data from the target through.
     is_one_way: AtomicBool,
-    is_over: AtomicBool,
+    should_stop: AtomicBool,
     /// How many packets to the target have been read and not delivered.
-    held: AtomicUsize,
+    delayed_packets: AtomicUsize,
     /// How many connections have been made to this address.
     accepted: AtomicUsize,
     /// So many connections, from the first on, lose all their packets.
-    forgotten: AtomicUsize,
+    blackholed_connections: AtomicUsize,
     open: Mutex<Vec<Arc<Connection>>>,
 }
 
@@ -49,8 +49,8 @@ struct Packet {
 struct Connection {
     /// How many were accepted before it.
     number: usize,
-    near: TcpStream,
-    far: TcpStream,
+    client: TcpStream,
+    upstream: TcpStream,
     is_reset: AtomicBool,
 }
 
@@ -76,25 +76,25 @@ impl Forwarder {
         Self::listen(address, 0, targets.to_vec())
     }
 
-    fn listen(address: SocketAddr, target: u16, in_turn: Vec<u16>) -> Self {
+    fn listen(address: SocketAddr, target: u16, round_robin_ports: Vec<u16>) -> Self {
         let listener = TcpListener::bind(address).unwrap();
         let address = listener.local_addr().unwrap();
         let shared = Arc::new(Shared {
             delay_us: AtomicU64::new(0),
             target: AtomicU16::new(target),
-            in_turn,
+            round_robin_ports,
             is_cut: AtomicBool::new(false),
             is_one_way: AtomicBool::new(false),
-            is_over: AtomicBool::new(false),
-            held: AtomicUsize::new(0),
+            should_stop: AtomicBool::new(false),
+            delayed_packets: AtomicUsize::new(0),
             accepted: AtomicUsize::new(0),
-            forgotten: AtomicUsize::new(0),
+            blackholed_connections: AtomicUsize::new(0),
             open: Mutex::new(Vec::new()),
         });
         let accepting = Arc::clone(&shared);
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                if accepting.is_over.load(Ordering::SeqCst) {
+                if accepting.should_stop.load(Ordering::SeqCst) {
                     return;
                 }
                 let number = accepting.accepted.fetch_add(1, Ordering::SeqCst);
@@ -125,8 +125,8 @@ impl Forwarder {
     }
 
     /// Whether data for the target waits until the network is back.
-    pub fn holds_something(&self) -> bool {
-        self.shared.is_cut.load(Ordering::SeqCst) && self.shared.held.load(Ordering::SeqCst) > 0
+    pub fn has_delayed_request(&self) -> bool {
+        self.shared.is_cut.load(Ordering::SeqCst) && self.shared.delayed_packets.load(Ordering::SeqCst) > 0
     }
 
     /// Repairs the network. What was under way arrives now.
@@ -142,8 +142,8 @@ impl Forwarder {
     }
 
     /// The connections made so far stay open and lose all packets, as behind a firewall that has restarted. New ones work.
-    pub fn forget_connections(&self) {
-        self.shared.forgotten.store(self.accepted(), Ordering::SeqCst);
+    pub fn blackhole_connections(&self) {
+        self.shared.blackholed_connections.store(self.accepted(), Ordering::SeqCst);
     }
 
     /// Resets the open connections: both ends get an error, and lose what was under way.
@@ -170,7 +170,7 @@ impl Forwarder {
 
 impl Drop for Forwarder {
     fn drop(&mut self) {
-        self.shared.is_over.store(true, Ordering::SeqCst);
+        self.shared.should_stop.store(true, Ordering::SeqCst);
         self.shared.close(false);
         // This only wakes up the listener.
         let _ = TcpStream::connect_timeout(&self.address, Duration::from_secs(1));
@@ -184,30 +184,30 @@ impl Shared {
         }
     }
 
-    fn wait_for_the_network(&self) {
-        while self.is_cut.load(Ordering::SeqCst) && !self.is_over.load(Ordering::SeqCst) {
+    fn wait_while_cut(&self) {
+        while self.is_cut.load(Ordering::SeqCst) && !self.should_stop.load(Ordering::SeqCst) {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn serve(self: &Arc<Self>, number: usize, near: TcpStream) {
-        self.wait_for_the_network();
+    fn serve(self: &Arc<Self>, number: usize, client: TcpStream) {
+        self.wait_while_cut();
         let target = self.target.load(Ordering::SeqCst);
-        let port = self.in_turn.iter().cycle().nth(number).copied().unwrap_or(target);
-        let Ok(far) = TcpStream::connect((Ipv4Addr::LOCALHOST, port)) else { return };
-        let connection = Arc::new(Connection { number, near, far, is_reset: AtomicBool::new(false) });
+        let port = self.round_robin_ports.iter().cycle().nth(number).copied().unwrap_or(target);
+        let Ok(upstream) = TcpStream::connect((Ipv4Addr::LOCALHOST, port)) else { return };
+        let connection = Arc::new(Connection { number, client, upstream, is_reset: AtomicBool::new(false) });
         {
             let mut open = self.open.lock().unwrap();
             open.retain(|other| Arc::strong_count(other) > 1);
             open.push(Arc::clone(&connection));
         }
-        if self.target.load(Ordering::SeqCst) != target || self.is_over.load(Ordering::SeqCst) {
+        if self.target.load(Ordering::SeqCst) != target || self.should_stop.load(Ordering::SeqCst) {
             connection.close(false);
         }
         let upwards = Arc::clone(self);
         let both = Arc::clone(&connection);
-        std::thread::spawn(move || upwards.copy(&both.near, &both.far, &both));
-        self.copy(&connection.far, &connection.near, &connection);
+        std::thread::spawn(move || upwards.copy(&both.client, &both.upstream, &both));
+        self.copy(&connection.upstream, &connection.client, &connection);
     }
 
     /// Packets are under way side by side, so that the delay of one does not add to that of the next.
@@ -215,24 +215,24 @@ impl Shared {
         let (send, in_flight) = sync_channel(MAX_IN_FLIGHT);
         std::thread::scope(|scope| {
             scope.spawn(|| connection.deliver(in_flight, to));
-            self.take(from, connection, send);
+            self.read_packets(from, connection, send);
         });
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "the end of the sender ends the delivery")]
-    fn take(&self, mut from: &TcpStream, connection: &Connection, send: SyncSender<Packet>) {
+    fn read_packets(&self, mut from: &TcpStream, connection: &Connection, send: SyncSender<Packet>) {
         let mut bytes = [0; 4096];
         while let Ok(count @ 1..) = from.read(&mut bytes) {
-            let is_for_target = usize::from(std::ptr::eq(from, &raw const connection.near));
-            self.held.fetch_add(is_for_target, Ordering::SeqCst);
+            let is_for_target = usize::from(std::ptr::eq(from, &raw const connection.client));
+            self.delayed_packets.fetch_add(is_for_target, Ordering::SeqCst);
             if is_for_target == 1 || !self.is_one_way.load(Ordering::SeqCst) {
-                self.wait_for_the_network();
+                self.wait_while_cut();
             }
-            self.held.fetch_sub(is_for_target, Ordering::SeqCst);
-            if connection.number < self.forgotten.load(Ordering::SeqCst) {
+            self.delayed_packets.fetch_sub(is_for_target, Ordering::SeqCst);
+            if connection.number < self.blackholed_connections.load(Ordering::SeqCst) {
                 continue;
             }
-            let due = boot() + Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
+            let due = boot_time() + Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
             if send.send(Packet { due, bytes: bytes[..count].to_vec() }).is_err() {
                 break;
             }
@@ -245,7 +245,7 @@ impl Connection {
         // Small packets must not wait for each other.
         let _ = to.set_nodelay(true);
         for Packet { due, bytes } in in_flight {
-            std::thread::sleep(due.saturating_sub(boot()));
+            std::thread::sleep(due.saturating_sub(boot_time()));
             if self.is_reset.load(Ordering::SeqCst) || to.write_all(&bytes).is_err() {
                 break;
             }
@@ -258,7 +258,7 @@ impl Connection {
     fn close(&self, with_reset: bool) {
         self.is_reset.fetch_or(with_reset, Ordering::SeqCst);
         let how = if with_reset { Shutdown::Read } else { Shutdown::Both };
-        for stream in [&self.near, &self.far] {
+        for stream in [&self.client, &self.upstream] {
             if with_reset {
                 SockRef::from(stream).set_linger(Some(Duration::ZERO)).unwrap();
             }

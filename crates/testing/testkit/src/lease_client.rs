@@ -87,19 +87,19 @@ impl Client {
     }
 
     /// Sends `POST /leases`.
-    pub fn request(&self, wanted: &Value) -> Pending {
-        self.send("POST", "/leases", &[JSON], wanted.to_string().as_bytes()).unwrap()
+    pub fn request(&self, lease_request: &Value) -> Pending {
+        self.send("POST", "/leases", &[JSON], lease_request.to_string().as_bytes()).unwrap()
     }
 
     /// The response to `POST /leases`.
-    pub fn try_take(&self, wanted: &Value) -> Response {
-        self.request(wanted).response().unwrap()
+    pub fn try_take(&self, lease_request: &Value) -> Response {
+        self.request(lease_request).response().unwrap()
     }
 
     /// Takes a lease, which must succeed.
-    pub fn take(&self, wanted: &Value) -> Lease {
+    pub fn take(&self, lease_request: &Value) -> Lease {
         loop {
-            if let Some(lease) = self.begin(self.try_take(wanted)) {
+            if let Some(lease) = self.begin(self.try_take(lease_request)) {
                 return lease;
             }
         }
@@ -160,7 +160,7 @@ impl Lease {
     }
 
     /// Takes in the response to a `keep`.
-    pub fn kept(&mut self, response: &Response) {
+    pub fn apply_keep_response(&mut self, response: &Response) {
         assert!([200, 410].contains(&response.code), "{}", response.text);
         self.times.kept(response.sent, clock::now().at, response.promise());
         self.reason = self.reason.take().or_else(|| response.body["reason"].as_str().map(str::to_owned));
@@ -168,7 +168,7 @@ impl Lease {
 
     pub fn keep(&mut self, wait: Duration) -> Response {
         let response = self.send_keep(wait).and_then(Pending::response).unwrap();
-        self.kept(&response);
+        self.apply_keep_response(&response);
         response
     }
 

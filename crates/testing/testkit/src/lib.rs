@@ -37,8 +37,8 @@ use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, ServerOptions};
 use quorate_proto::{
-    Ballot, GrantTerm, HighWater, Instance, MAX_TTL, Observation, Operation, RecordVersion, VoterRequest,
-    VoterResponse,
+    Ballot, GrantTerm, Instance, MAX_TTL, Observation, Operation, RecordVersion, VersionHighWaterMark,
+    VoterRequest, VoterResponse,
 };
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 
@@ -48,12 +48,12 @@ pub use self::sentinels::Sentinels;
 /// Longer than anything on loopback takes on a busy machine.
 pub const TEST_TIMEOUT: Duration = Duration::from_secs(15);
 pub const TTL: Duration = Duration::from_secs(10);
-pub const WHO: &str = r#"{"identity":"tester"}"#;
+pub const HOLDER_JSON: &str = r#"{"identity":"tester"}"#;
 /// As in docs/operate/redis.md. Redis 6.2 refuses it without `resetchannels`, because its users begin with all channels.
-pub const RIGHTS: &str = "~quorate:* resetchannels &quorate:* +evalsha +script|load +hget +hmget +hset +hdel +hscan +persist \
+pub const ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +evalsha +script|load +hget +hmget +hset +hdel +hscan +persist \
                           +set +get +del +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select";
 /// As documented at commit 1723ee8. It has to keep working.
-pub const FORMER_RIGHTS: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
+pub const LEGACY_ACL_RULES: &str = "~quorate:* resetchannels &quorate:* +eval +evalsha +script|load +hget +hmget +hset \
                                  +hincrby +persist +set +get +del +pttl +pexpire +time +info +publish +subscribe \
                                  +unsubscribe +ping +hello";
 pub const NAMES: [&str; 3] = ["c", "a", "b"];
@@ -130,7 +130,7 @@ impl Version {
     }
 
     /// Whether the server knows the flags of `#!lua`, by which it may refuse a script before that begins.
-    pub fn knows_flags(self) -> bool {
+    pub fn supports_script_flags(self) -> bool {
         self != Self::Redis62
     }
 }
@@ -208,13 +208,13 @@ pub fn scope() -> Scope {
 }
 
 /// A server, a voter connected to it, and one election.
-pub struct Rig {
+pub struct VoterFixture {
     pub server: LocalServer,
     pub voter: Voter,
     pub scope: Scope,
 }
 
-impl Rig {
+impl VoterFixture {
     pub fn new(version: Version) -> Self {
         Self::with(version.options())
     }
@@ -234,17 +234,21 @@ impl Rig {
 
     pub async fn join(&self, term: u64) -> Observation {
         let instance = self.propose(1).await.memory.instance;
-        assert_eq!(self.send_request(ripen(instance, term, TTL)).await, VoterResponse::Joined);
+        assert_eq!(self.send_request(join_as_aged(instance, term, TTL)).await, VoterResponse::Joined);
         self.observe().await
     }
 
-    pub async fn put(&self, operation: Operation, high_water: Option<HighWater>) -> Reply {
+    pub async fn send_with_high_water(
+        &self,
+        operation: Operation,
+        high_water: Option<VersionHighWaterMark>,
+    ) -> Reply {
         let request = VoterRequest { high_water, ..operation.into() };
-        self.voter.send_request(&self.scope, &request, WHO, TEST_TIMEOUT).await
+        self.voter.send_request(&self.scope, &request, HOLDER_JSON, TEST_TIMEOUT).await
     }
 
     pub async fn send_request(&self, operation: Operation) -> VoterResponse {
-        let reply = self.put(operation, None).await;
+        let reply = self.send_with_high_water(operation, None).await;
         assert_ne!(reply.response, VoterResponse::Silent, "{operation:?}: {:?}", reply.error);
         reply.response
     }
@@ -269,7 +273,7 @@ impl Rig {
         self.send_request(Operation::Release { ballot: Ballot(ballot) }).await
     }
 
-    pub async fn taken_by(&self, ballot: u128) -> Observation {
+    pub async fn grant_and_observe(&self, ballot: u128) -> Observation {
         let response = self.grant(ballot, 0, self.observe().await.seen).await;
         assert!(matches!(response, VoterResponse::Granted { .. }), "{response:?}");
         self.observe().await
@@ -289,14 +293,14 @@ impl Rig {
     }
 
     /// The whole memory and the lease key, to see that nothing changed.
-    pub fn everything(&self) -> String {
+    pub fn dump_state(&self) -> String {
         let memory = self.redis(&["HGETALL", self.scope.memory_key()]);
         format!("{memory}\n-\n{}", self.lease())
     }
 }
 
 /// Makes a new memory count as an old one: it gets a floor, and an age beyond any ttl.
-pub fn ripen(instance: Instance, floor: u64, ttl: Duration) -> Operation {
+pub fn join_as_aged(instance: Instance, floor: u64, ttl: Duration) -> Operation {
     Operation::Join {
         instance,
         floor: Some(floor),
@@ -318,19 +322,19 @@ pub fn observation(response: VoterResponse) -> Observation {
     }
 }
 
-pub fn above(instance: Instance, version: u64) -> HighWater {
-    HighWater { instance, version }
+pub fn high_water_at(instance: Instance, version: u64) -> VersionHighWaterMark {
+    VersionHighWaterMark { instance, version }
 }
 
 /// A backup, as `redis-cli` makes it.
 pub fn back_up(server: &LocalServer) {
     let file = server.directory().join("backup.rdb");
     let port = server.port().to_string();
-    process::said(std::process::Command::new("redis-cli").args(["-p", &port, "--rdb"]).arg(&file));
+    process::stdout_of(std::process::Command::new("redis-cli").args(["-p", &port, "--rdb"]).arg(&file));
 }
 
 /// A port that sends the same bytes to every connection, until the test ends.
-pub fn port_that_says(what: Vec<u8>, is_endless: bool) -> u16 {
+pub fn serve_fixed_response(what: Vec<u8>, is_endless: bool) -> u16 {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let port = listener.local_addr().unwrap().port();
     std::thread::spawn(move || {

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::candidate::{Agent, Launch, boot, eventually};
+use crate::candidate::{Agent, Launch, boot_time, eventually};
 use crate::lease_client::Client;
 
 /// For how long a client works.
-const WORK: Duration = Duration::from_millis(20);
+const WORK_DURATION: Duration = Duration::from_millis(20);
 
 /// Work that was allowed from its beginning to its end, on `CLOCK_BOOTTIME`.
 #[derive(Clone, Copy, Debug)]
-struct Hold {
+struct HoldInterval {
     term: u64,
     from: Duration,
     until: Duration,
@@ -23,23 +23,23 @@ struct Hold {
 
 /// Of all clients of the lock.
 #[derive(Clone, Default)]
-pub struct Holds(Arc<Mutex<Vec<Hold>>>);
+pub struct LockHistory(Arc<Mutex<Vec<HoldInterval>>>);
 
 /// `quorate agent` and its client. Both end when it is dropped.
 pub struct Locker {
-    is_over: Arc<AtomicBool>,
+    should_stop: Arc<AtomicBool>,
     client: Option<JoinHandle<()>>,
     _agent: Agent,
     _directory: tempfile::TempDir,
 }
 
-impl Holds {
+impl LockHistory {
     pub fn count(&self) -> usize {
         self.0.lock().unwrap().len()
     }
 
     /// Waits until the lock has been taken some more times.
-    pub fn go_on(&self) {
+    pub fn wait_for_more_locks(&self) {
         let before = self.count();
         eventually("the lock is taken", || self.count() > before + 5);
     }
@@ -56,32 +56,32 @@ impl Holds {
 
 impl Locker {
     /// `launch` is of [`Launch::agent`].
-    pub fn start(launch: Launch, holds: &Holds) -> Self {
+    pub fn start(launch: Launch, holds: &LockHistory) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let is_over = Arc::new(AtomicBool::new(false));
+        let should_stop = Arc::new(AtomicBool::new(false));
         let socket = directory.path().join("agent.sock");
         let agent = launch.flag("--socket", socket.to_str().unwrap()).start();
         let client = Client::Socket(socket);
         let holds = holds.clone();
-        let ends = Arc::clone(&is_over);
+        let ends = Arc::clone(&should_stop);
         let client = std::thread::spawn(move || {
             while !ends.load(Ordering::SeqCst) {
                 match hold(&client) {
                     Some(hold) => holds.0.lock().unwrap().push(hold),
-                    None => std::thread::sleep(WORK),
+                    None => std::thread::sleep(WORK_DURATION),
                 }
             }
         });
-        Self { is_over, client: Some(client), _agent: agent, _directory: directory }
+        Self { should_stop, client: Some(client), _agent: agent, _directory: directory }
     }
 }
 
-fn hold(client: &Client) -> Option<Hold> {
+fn hold(client: &Client) -> Option<HoldInterval> {
     let response = client.try_take(&json!({ "name": "stock", "waitMs": 1000 }));
     let lease = client.begin(Some(response).filter(|response| response.code == 200)?)?;
-    let from = boot();
-    std::thread::sleep(WORK);
-    let hold = Some(Hold { term: lease.term, from, until: boot() }).filter(|_| lease.may_work());
+    let from = boot_time();
+    std::thread::sleep(WORK_DURATION);
+    let hold = Some(HoldInterval { term: lease.term, from, until: boot_time() }).filter(|_| lease.may_work());
     // On a busy machine it may have lapsed.
     client.send_request("DELETE", &format!("/leases/{}", lease.id), &[], b"");
     hold
@@ -89,7 +89,7 @@ fn hold(client: &Client) -> Option<Hold> {
 
 impl Drop for Locker {
     fn drop(&mut self) {
-        self.is_over.store(true, Ordering::SeqCst);
+        self.should_stop.store(true, Ordering::SeqCst);
         let ended = self.client.take().map(JoinHandle::join);
         assert!(std::thread::panicking() || matches!(ended, Some(Ok(()))), "the client has failed");
     }

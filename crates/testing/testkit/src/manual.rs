@@ -1,7 +1,7 @@
 //! Reads the manual, and compares the output that it shows with what a program has printed.
 //!
 //! An example of output is a `console` block after a comment `<!-- output: NAME -->`. In it, a line `…` stands for any lines, and
-//! `…` within a line for any text. All else must be equal, except for spacing and for the values in `VARYING`.
+//! `…` within a line for any text. All else must be equal, except for spacing and for the values in `REDACTIONS`.
 //!
 //! Tests with `documented` in their name generate the reference from the code. `make pages` lets them write it.
 
@@ -12,11 +12,11 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::candidate::{boot, since};
+use crate::candidate::{boot_time, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
 /// What differs from run to run, and what stands for it in the comparison.
-const VARYING: [(&str, &str); 14] = [
+const REDACTIONS: [(&str, &str); 14] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"@\[[\d.]+\]", "TIME"),
     (r"\b[0-9a-f]{32,}\b", "ID"),
@@ -84,13 +84,13 @@ fn blocks_in(text: &str, language: &str) -> Vec<String> {
 }
 
 /// An example of output.
-pub struct Shown {
+pub struct DocumentedOutput {
     place: String,
     commands: Option<String>,
     output: String,
 }
 
-impl Shown {
+impl DocumentedOutput {
     pub fn on(page_name: &str, name: &str) -> Self {
         let place = format!("the output {name:?} of {page_name}");
         let text = page(page_name);
@@ -105,40 +105,40 @@ impl Shown {
     }
 
     pub fn is(&self, printed: &str) -> bool {
-        let lines: String = comparable(&self.output).lines().map(pattern_of).collect();
-        Regex::new(&format!(r"\A{lines}\z")).unwrap().is_match(&comparable(printed))
+        let lines: String = normalize(&self.output).lines().map(pattern_of).collect();
+        Regex::new(&format!(r"\A{lines}\z")).unwrap().is_match(&normalize(printed))
     }
 
     #[track_caller]
-    pub fn assert_is(&self, printed: &str) {
+    pub fn assert_matches(&self, printed: &str) {
         assert!(self.is(printed), "{} is\n{}\nbut this was printed:\n{printed}", self.place, self.output);
     }
 
     /// Repeats a command that only reads, until its output is the one that is shown.
     #[track_caller]
-    pub fn assert_becomes(&self, mut run: impl FnMut() -> String) {
-        let begun = boot();
+    pub fn assert_eventually_matches(&self, mut run: impl FnMut() -> String) {
+        let begun = boot_time();
         let mut printed = run();
         while !self.is(&printed) && since(begun) < 2 * TEST_TIMEOUT {
             std::thread::sleep(poll_interval(since(begun)));
             printed = run();
         }
-        self.assert_is(&printed);
+        self.assert_matches(&printed);
     }
 
     /// Its lines that a log does not have, in any order.
     pub fn missing_from(&self, log: &str) -> Vec<&str> {
-        let log = comparable(log);
+        let log = normalize(log);
         let is_logged = |line: &str| {
-            Regex::new(&format!("(?m)^{}", pattern_of(comparable(line).trim_end()))).unwrap().is_match(&log)
+            Regex::new(&format!("(?m)^{}", pattern_of(normalize(line).trim_end()))).unwrap().is_match(&log)
         };
         self.output.lines().filter(|line| !is_logged(line)).collect()
     }
 }
 
-fn comparable(text: &str) -> String {
-    static PATTERNS: LazyLock<[(Regex, &str); VARYING.len()]> =
-        LazyLock::new(|| VARYING.map(|(pattern, name)| (Regex::new(pattern).unwrap(), name)));
+fn normalize(text: &str) -> String {
+    static PATTERNS: LazyLock<[(Regex, &str); REDACTIONS.len()]> =
+        LazyLock::new(|| REDACTIONS.map(|(pattern, name)| (Regex::new(pattern).unwrap(), name)));
     let replace =
         |text: String, (pattern, name): &(Regex, &str)| pattern.replace_all(&text, *name).into_owned();
     let text = PATTERNS.iter().fold(text.trim().to_owned(), replace);

@@ -85,7 +85,7 @@ pub fn bulk(text: &str) -> String {
 
 /// What Redis responds to all commands but those that run scripts. `hello` are further fields of its response to
 /// `HELLO`, and `memory` those of `INFO memory`.
-pub fn like_redis(words: &[String], hello: &[(&str, &str)], memory: &str) -> Option<String> {
+pub fn default_redis_reply(words: &[String], hello: &[(&str, &str)], memory: &str) -> Option<String> {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     Some(match words[..] {
         ["HELLO", ..] => {

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::candidate::{Agent, body, boot, send_request};
+use super::candidate::{Agent, body, boot_time, send_request};
 
 /// Time between two rounds of requests to one candidate. A round takes some milliseconds of processor time.
-const PAUSE: Duration = Duration::from_millis(20);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The requests to which a leader says yes: to the first two until `soft`, to the others until `until`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asked {
+pub enum LeaderEndpoint {
     Leaderz,
     Readyz,
     Status,
@@ -23,7 +23,7 @@ pub enum Asked {
     Watch,
 }
 
-impl Asked {
+impl LeaderEndpoint {
     /// The requests whose response has an end.
     pub const ALL: [Self; 4] = [Self::Leaderz, Self::Readyz, Self::Status, Self::Metrics];
 
@@ -37,7 +37,7 @@ impl Asked {
         }
     }
 
-    fn is_yes(self, code: u16, response: &str) -> bool {
+    fn reports_leader(self, code: u16, response: &str) -> bool {
         match self {
             Self::Leaderz | Self::Readyz => code == 200,
             Self::Status => body(response)["role"] == "leader",
@@ -71,87 +71,90 @@ fn header(response: &str, prefix: &str) -> Option<u64> {
 
 /// One yes, computed between the two instants.
 #[derive(Clone, Debug)]
-pub struct Yes {
+pub struct LeaderSample {
     pub identity: String,
-    pub asked: Asked,
+    pub endpoint: LeaderEndpoint,
     pub term: Option<u64>,
     pub sent: Duration,
     pub received: Duration,
-    /// Only of [`Asked::Leaderz`], [`Asked::Status`] and [`Asked::Watch`].
+    /// Only of [`LeaderEndpoint::Leaderz`], [`LeaderEndpoint::Status`] and [`LeaderEndpoint::Watch`].
     pub validity: Duration,
 }
 
 /// Polls candidates, each on a thread of its own.
-pub struct Onlookers {
-    is_over: Arc<AtomicBool>,
-    threads: Vec<JoinHandle<Vec<Yes>>>,
+pub struct LeaderSampler {
+    should_stop: Arc<AtomicBool>,
+    threads: Vec<JoinHandle<Vec<LeaderSample>>>,
 }
 
-impl Onlookers {
+impl LeaderSampler {
     pub fn watch(agents: &[&Agent]) -> Self {
         Self::at(agents.iter().map(|agent| (agent.identity.clone(), agent.address)).collect())
     }
 
     /// The same for the processes that are, or will be, at these addresses.
     pub fn at(candidates: Vec<(String, SocketAddr)>) -> Self {
-        let is_over = Arc::new(AtomicBool::new(false));
+        let should_stop = Arc::new(AtomicBool::new(false));
         let thread = |(identity, address): (String, SocketAddr)| {
-            let is_over = Arc::clone(&is_over);
+            let should_stop = Arc::clone(&should_stop);
             std::thread::spawn(move || {
-                let mut seen = Vec::new();
+                let mut samples = Vec::new();
                 loop {
                     // Read before the round, so that one whole round follows the end of the watch.
-                    let is_last = is_over.load(Ordering::SeqCst);
-                    for asked in Asked::ALL {
-                        let sent = boot();
+                    let is_last = should_stop.load(Ordering::SeqCst);
+                    for endpoint in LeaderEndpoint::ALL {
+                        let sent = boot_time();
                         // A candidate that has ended or is stopped does not respond, which is not a yes.
-                        let Ok((code, response)) = send_request(address, asked.path()) else { continue };
-                        let received = boot();
-                        if asked.is_yes(code, &response) {
-                            let term = asked.term(&response);
-                            let validity = asked.validity(&response);
+                        let Ok((code, response)) = send_request(address, endpoint.path()) else { continue };
+                        let received = boot_time();
+                        if endpoint.reports_leader(code, &response) {
+                            let term = endpoint.term(&response);
+                            let validity = endpoint.validity(&response);
                             let identity = identity.clone();
-                            seen.push(Yes { identity, asked, term, sent, received, validity });
+                            samples.push(LeaderSample { identity, endpoint, term, sent, received, validity });
                         }
                     }
                     if is_last {
-                        break seen;
+                        break samples;
                     }
-                    std::thread::sleep(PAUSE);
+                    std::thread::sleep(SAMPLE_INTERVAL);
                 }
             })
         };
-        Self { threads: candidates.into_iter().map(thread).collect(), is_over }
+        Self { threads: candidates.into_iter().map(thread).collect(), should_stop }
     }
 
     /// Ends the watch; panics if there were two leaders at the same time.
-    pub fn finish(self) -> Vec<Yes> {
-        self.is_over.store(true, Ordering::SeqCst);
-        let seen: Vec<_> = self.threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect();
-        never_two_leaders(&seen);
-        seen
+    pub fn finish(self) -> Vec<LeaderSample> {
+        self.should_stop.store(true, Ordering::SeqCst);
+        let samples: Vec<_> = self.threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect();
+        assert_single_leader(&samples);
+        samples
     }
 }
 
 /// A term has one leader, and no yes of a term comes after a yes of a later one.
-pub fn never_two_leaders(seen: &[Yes]) {
-    let mut first: BTreeMap<u64, &Yes> = BTreeMap::new();
-    for (yes, term) in seen.iter().filter_map(|yes| Some((yes, yes.term?))) {
-        let known = first.entry(term).or_insert(yes);
-        assert_eq!(known.identity, yes.identity, "two leaders of term {term}");
-        if yes.received < known.received {
-            *known = yes;
+pub fn assert_single_leader(samples: &[LeaderSample]) {
+    let mut first: BTreeMap<u64, &LeaderSample> = BTreeMap::new();
+    for (sample, term) in samples.iter().filter_map(|sample| Some((sample, sample.term?))) {
+        let known = first.entry(term).or_insert(sample);
+        assert_eq!(known.identity, sample.identity, "two leaders of term {term}");
+        if sample.received < known.received {
+            *known = sample;
         }
     }
-    for (yes, term) in seen.iter().filter_map(|yes| Some((yes, yes.term?))) {
+    for (sample, term) in samples.iter().filter_map(|sample| Some((sample, sample.term?))) {
         for (_, later) in first.range(term + 1..) {
-            assert!(yes.sent < later.received, "two leaders at once: {yes:?} after {later:?}");
+            assert!(sample.sent < later.received, "two leaders at once: {sample:?} after {later:?}");
         }
     }
 }
 
 /// When the last request was sent to which the candidate said yes.
-pub fn last_yes(seen: &[Yes], identity: &str, asked: Asked) -> Duration {
-    let of_it = seen.iter().filter(|yes| yes.identity == identity && yes.asked == asked);
-    of_it.map(|yes| yes.sent).max().unwrap_or_else(|| panic!("{identity} never said yes to {asked:?}"))
+pub fn last_leader_sample_at(samples: &[LeaderSample], identity: &str, endpoint: LeaderEndpoint) -> Duration {
+    let matching = samples.iter().filter(|sample| sample.identity == identity && sample.endpoint == endpoint);
+    matching
+        .map(|sample| sample.sent)
+        .max()
+        .unwrap_or_else(|| panic!("{identity} never said yes to {endpoint:?}"))
 }

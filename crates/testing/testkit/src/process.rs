@@ -42,7 +42,7 @@ pub fn outcome(output: Output) -> Result<String, String> {
 }
 
 /// What a command prints, which has to succeed.
-pub fn said(command: &mut Command) -> String {
+pub fn stdout_of(command: &mut Command) -> String {
     outcome(command.output().unwrap()).unwrap_or_else(|reported| panic!("{command:?}: {reported}"))
 }
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_local_redis::{LocalServer, ServerOptions};
 
-use super::candidate::{boot, eventually, since};
-use super::failover::follow;
+use super::candidate::{boot_time, eventually, since};
+use super::failover::replicate_and_wait;
 use super::forwarder::Forwarder;
 use super::{TEST_TIMEOUT, Version, start};
 
@@ -29,7 +29,7 @@ impl Sentinels {
     /// Servers and Sentinels have these options.
     pub fn of(options: &ServerOptions) -> Self {
         let servers = vec![start(options.clone()), start(options.clone())];
-        follow(&servers[1], &servers[0]);
+        replicate_and_wait(&servers[1], &servers[0]);
         let sentinels = (0..3).map(|_| start_sentinel(options, &servers[0])).collect();
         Self { sentinels, servers, options: options.clone(), replaced: Vec::new() }
     }
@@ -49,14 +49,14 @@ impl Sentinels {
     }
 
     /// Returns when each Sentinel lists the others.
-    pub fn meet(&self) {
-        self.meet_at(&self.sentinels.iter().map(LocalServer::port).collect::<Vec<_>>());
+    pub fn wait_for_peers(&self) {
+        self.wait_for_peers_at(&self.sentinels.iter().map(LocalServer::port).collect::<Vec<_>>());
     }
 
-    fn meet_at(&self, ports: &[u16]) {
+    fn wait_for_peers_at(&self, ports: &[u16]) {
         eventually("the Sentinels know each other", || {
             (0..ports.len()).all(|sentinel| {
-                let listed = self.facts_of_peers(sentinel, "port");
+                let listed = self.peer_field_values(sentinel, "port");
                 ports.iter().filter(|port| listed.contains(&u64::from(**port))).count() == ports.len() - 1
             })
         });
@@ -70,20 +70,24 @@ impl Sentinels {
         for (sentinel, port) in self.sentinels.iter().zip(&ports) {
             sentinel.command(&["SENTINEL", "CONFIG", "SET", "announce-port", &port.to_string()]).unwrap();
         }
-        self.meet_at(&ports);
+        self.wait_for_peers_at(&ports);
         eventually("their pings are answered", || {
             forwarders.iter().all(|forwarder| forwarder.accepted() >= 2)
-                && (0..ports.len()).all(|sentinel| self.facts_of_peers(sentinel, "last-ping-sent") == [0, 0])
+                && (0..ports.len())
+                    .all(|sentinel| self.peer_field_values(sentinel, "last-ping-sent") == [0, 0])
         });
         forwarders
     }
 
     /// How long each peer that this Sentinel lists has not answered its pings.
     pub fn silence_of_peers(&self, sentinel: usize) -> Vec<Duration> {
-        self.facts_of_peers(sentinel, "last-ok-ping-reply").into_iter().map(Duration::from_millis).collect()
+        self.peer_field_values(sentinel, "last-ok-ping-reply")
+            .into_iter()
+            .map(Duration::from_millis)
+            .collect()
     }
 
-    fn facts_of_peers(&self, sentinel: usize, name: &str) -> Vec<u64> {
+    fn peer_field_values(&self, sentinel: usize, name: &str) -> Vec<u64> {
         let text = self.sentinels[sentinel].command(&["SENTINEL", "SENTINELS", "main"]).unwrap();
         let pairs = text.lines().zip(text.lines().skip(1));
         pairs.filter(|(key, _)| *key == name).map(|(_, value)| value.parse().unwrap()).collect()
@@ -92,14 +96,14 @@ impl Sentinels {
     /// Ends a Sentinel, and starts one with another id and address, as for a pod. Returns when all have met.
     pub fn replace_sentinel(&mut self, sentinel: usize) {
         self.sentinels[sentinel].kill();
-        let primary = &self.servers[self.named_by((sentinel + 1) % self.sentinels.len())];
+        let primary = &self.servers[self.primary_reported_by((sentinel + 1) % self.sentinels.len())];
         let new = start_sentinel(&self.options, primary);
         self.replaced.push(std::mem::replace(&mut self.sentinels[sentinel], new));
-        self.meet();
+        self.wait_for_peers();
     }
 
     /// Lets a Sentinel watch another server, under the epoch 0. It forgets its peers.
-    pub fn point(&self, sentinel: usize, port: u16) {
+    pub fn monitor_instead(&self, sentinel: usize, port: u16) {
         self.sentinels[sentinel].command(&["SENTINEL", "REMOVE", "main"]).unwrap();
         self.monitor(sentinel, port);
     }
@@ -122,13 +126,13 @@ impl Sentinels {
 
     /// Kills the primary, and returns when all Sentinels name the other server.
     pub fn lose_primary(&mut self) {
-        let old = self.named_by(0);
+        let old = self.primary_reported_by(0);
         self.servers[old].kill();
         self.fail_over();
     }
 
     /// The index of the server that this Sentinel names.
-    pub fn named_by(&self, sentinel: usize) -> usize {
+    pub fn primary_reported_by(&self, sentinel: usize) -> usize {
         let address =
             self.sentinels[sentinel].command(&["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main"]).unwrap();
         self.servers.iter().position(|server| address.ends_with(&format!("\n{}", server.port()))).unwrap()
@@ -136,10 +140,10 @@ impl Sentinels {
 
     /// A planned failover. Returns when all Sentinels name the other server; the old primary is writable for long after.
     pub fn fail_over(&self) {
-        let old = self.named_by(0);
-        self.until_they_name(1 - old, || {
+        let old = self.primary_reported_by(0);
+        self.wait_for_primary(1 - old, || {
             // Refused while no replica is known, or while a failover is under way.
-            if self.named_by(0) == old {
+            if self.primary_reported_by(0) == old {
                 let _ = self.sentinels[0].command(&["SENTINEL", "FAILOVER", "main"]);
             }
         });
@@ -154,7 +158,7 @@ impl Sentinels {
                 facts.contains("slaves=1,sentinels=3")
             })
         });
-        let old = self.named_by(0);
+        let old = self.primary_reported_by(0);
         let primary = &self.servers[old];
         primary.command(&["CONFIG", "SET", "port", "0"]).unwrap();
         let clients = primary.command(&["CLIENT", "LIST"]).unwrap();
@@ -167,15 +171,15 @@ impl Sentinels {
         for sentinel in &self.sentinels {
             sentinel.command(&["SENTINEL", "SET", "main", "down-after-milliseconds", "2000"]).unwrap();
         }
-        self.until_they_name(1 - old, || {});
+        self.wait_for_primary(1 - old, || {});
     }
 
     /// A Sentinel that has waited for the processor for two seconds does nothing for thirty.
-    fn until_they_name(&self, server: usize, urge: impl Fn()) {
-        let begun = boot();
-        while (0..self.sentinels.len()).any(|sentinel| self.named_by(sentinel) != server) {
+    fn wait_for_primary(&self, server: usize, trigger_failover: impl Fn()) {
+        let begun = boot_time();
+        while (0..self.sentinels.len()).any(|sentinel| self.primary_reported_by(sentinel) != server) {
             assert!(since(begun) < 8 * TEST_TIMEOUT, "no failover");
-            urge();
+            trigger_failover();
             std::thread::sleep(Duration::from_millis(50));
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::unistd::Pid;
 
-use crate::candidate::{boot, eventually, since};
+use crate::candidate::{boot_time, eventually, since};
 use crate::{TEST_TIMEOUT, poll_interval};
 
 /// A thread that never sleeps has finished its step after this much processor time, in ticks of 10 ms.
@@ -33,7 +33,7 @@ impl Thread {
         Some(Self { path: path.to_owned(), name: name.to_owned(), state: rest.chars().next()?, ticks })
     }
 
-    fn is_in_step(&self, waited: Duration) -> bool {
+    fn is_busy(&self, waited: Duration) -> bool {
         Self::read(&self.path).is_some_and(|now| match now.state {
             'R' => now.ticks < self.ticks + MAX_STEP_TICKS && waited < TEST_TIMEOUT,
             'D' => waited < MAX_BLOCKED,
@@ -49,9 +49,9 @@ pub(crate) fn of(process: Pid) -> Vec<Thread> {
 
 /// Returns when each thread has finished what it is doing now, or is suspended.
 pub(crate) fn wait_until_idle(mut threads: Vec<Thread>) {
-    let begun = boot();
+    let begun = boot_time();
     loop {
-        threads.retain(|thread| thread.is_in_step(since(begun)));
+        threads.retain(|thread| thread.is_busy(since(begun)));
         if threads.is_empty() {
             return;
         }

@@ -53,11 +53,11 @@ pub fn write_program(path: &Path, script: &str) {
 /// Compiled once per process.
 fn library() -> &'static Path {
     static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
-    LIBRARY.get_or_init(|| compiled("wall_clock"))
+    LIBRARY.get_or_init(|| compile_preload_library("wall_clock"))
 }
 
 /// A library for `LD_PRELOAD`, compiled from a source next to this file.
-pub fn compiled(name: &str) -> PathBuf {
+pub fn compile_preload_library(name: &str) -> PathBuf {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("src/{name}.c"));
     let library = crate::scratch_directory().join(format!("{name}-{}.so", std::process::id()));
     let options = ["-shared", "-fPIC", "-O2", "-Wall", "-Werror", "-o"];

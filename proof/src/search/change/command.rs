@@ -6,12 +6,12 @@
 use std::collections::HashMap;
 
 use quorate_proto::{
-    ChangeSettings, ChangeStep, Memory, Moment, Mutation, Observation, Operation, ServerLife, VoterChange,
+    ChangeSettings, ChangeStep, Memory, Moment, Mutation, Observation, Operation, ServerRunId, VoterChange,
     VoterIndex, VoterResponse, observer_wait,
 };
 
 use super::super::voters::{VoterId, small};
-use super::voters::{Ask, List, TTL, Voters};
+use super::voters::{List, ModelRequest, TTL, Voters};
 use super::{Bounds, named};
 use crate::rng::Rng;
 
@@ -19,7 +19,7 @@ use crate::rng::Rng;
 pub(super) type CommandId = u16;
 
 /// A voter, its memory, and whether it has lost its data.
-type AskedVoter = (VoterIndex, VoterId, bool);
+type TargetVoter = (VoterIndex, VoterId, bool);
 
 /// A command that has just begun.
 pub(super) const BEGUN: CommandId = 0;
@@ -30,7 +30,7 @@ pub(super) struct Commands {
     /// By all that `Debug` shows, which is every field.
     numbers: HashMap<String, CommandId>,
     /// The next command and memory.
-    rounds: HashMap<(CommandId, AskedVoter), Option<(CommandId, VoterId)>>,
+    rounds: HashMap<(CommandId, TargetVoter), Option<(CommandId, VoterId)>>,
 }
 
 impl Commands {
@@ -62,7 +62,7 @@ impl Commands {
         &mut self,
         voters: &mut Voters,
         command: CommandId,
-        (voter, memory, has_lost): AskedVoter,
+        (voter, memory, has_lost): TargetVoter,
     ) -> Option<(CommandId, VoterId)> {
         let key = (command, (voter, memory, has_lost));
         if let Some(&known) = self.rounds.get(&key) {
@@ -73,12 +73,14 @@ impl Commands {
         let after = requests.iter().find(|(asked, _)| *asked == voter).and_then(|(_, request)| {
             let list = List::ALL.into_iter().find(|list| Some(list.version()) == request.list)?;
             let ask = match request.operation {
-                Operation::Raise { instance, floor } => {
-                    Ask::Raise { floor: small(floor), is_read: instance.proposal == u128::from(has_lost) }
-                }
-                _ => Ask::Poll,
+                Operation::Raise { instance, floor } => ModelRequest::Raise {
+                    floor: small(floor),
+                    is_read: instance.proposal == u128::from(has_lost),
+                },
+                _ => ModelRequest::Poll,
             };
-            let outcome = Some(voters.ask(memory, list, ask)).filter(|outcome| outcome.is_heard)?;
+            let outcome =
+                Some(voters.send_request(memory, list, ask)).filter(|outcome| outcome.is_list_accepted)?;
             let response = of_voter(voters.response(memory, list, ask), voter, has_lost);
             next.on_round(Moment::default(), &[(voter, response)]);
             Some((self.number(next), outcome.voter))
@@ -103,7 +105,7 @@ fn of_voter(response: VoterResponse, voter: VoterIndex, has_lost: bool) -> Voter
     let VoterResponse::Observed(Observation { memory, run, .. }) = response else { return response };
     let Memory { mut instance, has_floor, highest, longest_ttl, .. } = memory;
     instance.proposal = has_lost.into();
-    let run = ServerLife { process: [u8::try_from(voter).unwrap_or_default(); 20], ..run };
+    let run = ServerRunId { process: [u8::try_from(voter).unwrap_or_default(); 20], ..run };
     let memory = Memory { has_floor, highest, longest_ttl, ..Memory::new(instance) };
     VoterResponse::Observed(Observation::without_record(memory, run))
 }

@@ -7,7 +7,7 @@ use super::super::voters::small;
 use super::Bounds;
 use super::command::{BEGUN, Commands};
 use super::state::{Attempt, Phase, Rejoin, State};
-use super::voters::{Ask, EARLIER_TERM, List, Voters};
+use super::voters::{EARLIER_TERM, List, ModelRequest, Voters};
 use crate::invariants::Invariant;
 
 /// One thing that happens.
@@ -83,11 +83,11 @@ impl Rules {
             }
         }
         if let Some(voter) = self.joining(state) {
-            let asking = lists().filter(|&list| self.list(list).asked().contains(voter));
+            let asking = lists().filter(|&list| self.list(list).active_voters().contains(voter));
             steps.extend(asking.flat_map(|list| [Step::Reseeds(voter, list), Step::Resets(voter, list)]));
         }
         for (index, attempt) in state.attempts.iter().enumerate() {
-            let asked = self.list(attempt.list).asked().iter();
+            let asked = self.list(attempt.list).active_voters().iter();
             match attempt.phase {
                 Phase::Idle if index == 0 || state.attempts[0].phase != Phase::Idle => {
                     for list in lists() {
@@ -122,7 +122,7 @@ impl Rules {
             Step::Grants(voter, attempt, list) => self.grant(state, voter, attempt, list)?,
             Step::Confirms(voter, index) => {
                 let Attempt { list, term, .. } = state.attempts[index];
-                self.ask(state, voter, list, Ask::Confirm(index, term))??;
+                self.send_request(state, voter, list, ModelRequest::Confirm(index, term))??;
                 state.attempts[index].acks.insert(voter);
                 self.end_round(&mut state.attempts[index]);
             }
@@ -131,13 +131,13 @@ impl Rules {
                 let Attempt { list, term, .. } = state.attempts[index];
                 let holder = self.voters.view(state.voters[voter]).holder;
                 let lacks_proof =
-                    self.joining(state) == Some(voter) && self.for_leases(list).blocks(only(voter));
+                    self.joining(state) == Some(voter) && self.for_leases(list).can_block_quorum(only(voter));
                 (holder != Some(index) && (!lacks_proof || self.may_begin_epoch(state, list)))
                     .then_some(())?;
                 if holder == Some(1 - index) {
-                    state.outwait(1 - index, voter);
+                    state.expire_acknowledgement(1 - index, voter);
                 }
-                self.ask(state, voter, list, Ask::Adopt(index, term))??;
+                self.send_request(state, voter, list, ModelRequest::Adopt(index, term))??;
                 state.attempts[index].begin_round();
             }
             Step::Renews(index) => state.attempts[index].begin_round(),
@@ -150,9 +150,9 @@ impl Rules {
                 attempt.list = list;
                 self.end_round(attempt);
             }
-            Step::Forgets(voter) => self.forget(state, voter),
+            Step::Forgets(voter) => self.lose_data(state, voter),
             Step::Reseeds(voter, list) => {
-                let may_reseed = self.bounds.has_released || self.has_asked_present_list(state, list);
+                let may_reseed = self.bounds.has_released || self.has_polled_new_voter_list(state, list);
                 let floor = state.rejoin.floors[list as usize].filter(|_| may_reseed)?;
                 self.join(state, voter, list, floor)?;
             }
@@ -176,10 +176,10 @@ impl Rules {
     fn grant(&mut self, state: &mut State, voter: VoterIndex, index: AttemptIndex, list: List) -> Option<()> {
         (!self.for_leases(list).needed(state.attempts[index].voters, [voter]).is_empty()).then_some(())?;
         if !self.voters.view(state.voters[voter]).has_record {
-            self.ask(state, voter, list, Ask::CountWaiting)?;
+            self.send_request(state, voter, list, ModelRequest::CountWaiting)?;
         }
-        let term = self.ask(state, voter, list, Ask::Grant(index))??;
-        state.outwait(1 - index, voter);
+        let term = self.send_request(state, voter, list, ModelRequest::Grant(index))??;
+        state.expire_acknowledgement(1 - index, voter);
         let is_later = state.attempts[1 - index].was_elected();
         let attempt = &mut state.attempts[index];
         if attempt.phase == Phase::Idle {
@@ -211,7 +211,7 @@ impl Rules {
         }
     }
 
-    fn forget(&mut self, state: &mut State, voter: VoterIndex) {
+    fn lose_data(&mut self, state: &mut State, voter: VoterIndex) {
         let stored = state.voters.iter().map(|&memory| small(self.voters.view(memory).memory.highest));
         state.rejoin.outside = stored.max().unwrap_or_default();
         // A voter without a list allows all that one with a list does. So it keeps its list only at the stated limit.
@@ -225,10 +225,12 @@ impl Rules {
     fn poll_for_floor(&mut self, state: &mut State) {
         let Some(lost) = self.joining(state) else { return };
         for list in self.used_lists(state) {
-            let others = self.list(list).asked().without(only(lost)).iter();
+            let others = self.list(list).active_voters().without(only(lost)).iter();
             let mut read: Vec<_> = others
                 .map(|voter| (voter, state.voters[voter]))
-                .filter(|&(_, memory)| self.voters.ask(memory, list, Ask::Poll).is_heard)
+                .filter(|&(_, memory)| {
+                    self.voters.send_request(memory, list, ModelRequest::Poll).is_list_accepted
+                })
                 .collect();
             let answered = read.iter().map(|&(voter, _)| voter).chain([lost]).collect();
             if list.version().stage == ListStage::Former && self.list(list).is_present_majority(answered) {
@@ -236,25 +238,26 @@ impl Rules {
             }
             let highest = |memory| small(self.voters.view(memory).memory.highest);
             read.sort_by_key(|&(_, memory)| highest(memory));
-            let is_hasty = self.planted.has(Bug::ReseedFromFormerOnly) && list == List::Both;
-            let floor = self.list(if is_hasty { List::Former } else { list }).at_quorum(read).map(highest);
+            let ignores_obstacles = self.planted.has(Bug::ReseedFromFormerOnly) && list == List::Both;
+            let floor =
+                self.list(if ignores_obstacles { List::Former } else { list }).at_quorum(read).map(highest);
             state.rejoin.floors[list as usize] = state.rejoin.floors[list as usize].or(floor);
         }
     }
 
     fn may_begin_epoch(&self, state: &State, list: List) -> bool {
-        self.has_asked_present_list(state, list) || self.planted.has(Bug::ResetWithoutPresentVoters)
+        self.has_polled_new_voter_list(state, list) || self.planted.has(Bug::ResetWithoutPresentVoters)
     }
 
     /// Rule C4.
-    fn has_asked_present_list(&self, state: &State, list: List) -> bool {
+    fn has_polled_new_voter_list(&self, state: &State, list: List) -> bool {
         list.version().stage != ListStage::Former
             || state.rejoin.present_answered[list as usize]
             || self.bounds.has_stale
     }
 
     fn join(&mut self, state: &mut State, voter: VoterIndex, list: List, floor: Term) -> Option<()> {
-        self.ask(state, voter, list, Ask::Join(floor))?;
+        self.send_request(state, voter, list, ModelRequest::Join(floor))?;
         state.rejoin = Rejoin::default();
         Some(())
     }
@@ -308,10 +311,16 @@ impl Rules {
 
     /// `None`: the voter has another list. Else its term, if it has granted or confirmed.
     #[expect(clippy::option_option, reason = "callers end a step by one `?` or by two")]
-    fn ask(&mut self, state: &mut State, voter: VoterIndex, list: List, ask: Ask) -> Option<Option<Term>> {
-        let outcome = self.voters.ask(state.voters[voter], list, ask);
+    fn send_request(
+        &mut self,
+        state: &mut State,
+        voter: VoterIndex,
+        list: List,
+        ask: ModelRequest,
+    ) -> Option<Option<Term>> {
+        let outcome = self.voters.send_request(state.voters[voter], list, ask);
         state.voters[voter] = outcome.voter;
-        outcome.is_heard.then_some(outcome.yes)
+        outcome.is_list_accepted.then_some(outcome.acknowledged_term)
     }
 
     /// The voter that has no floor.

@@ -73,7 +73,7 @@ impl State {
     }
 
     /// Somebody has waited for O since the voter's last acknowledgement to this attempt.
-    pub(super) fn outwait(&mut self, attempt: AttemptIndex, voter: VoterIndex) {
+    pub(super) fn expire_acknowledgement(&mut self, attempt: AttemptIndex, voter: VoterIndex) {
         let attempt = &mut self.attempts[attempt];
         if attempt.voters.with(attempt.acks).contains(voter) {
             attempt.end();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_fakes::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, GrantTerm, ListStage, ListVersion, Memory, Mutation, Observation, Operation, RecordLocation,
-    ServerLife, VoterRequest, VoterResponse, observer_wait,
+    ServerRunId, VoterRequest, VoterResponse, observer_wait,
 };
 
 use super::super::rules::{AttemptIndex, Term};
@@ -54,7 +54,7 @@ impl List {
 
 /// A request to a voter. It names the instance and version that are there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ask {
+pub(super) enum ModelRequest {
     Poll,
     /// Makes the memory old enough to grant.
     CountWaiting,
@@ -70,7 +70,7 @@ pub(super) enum Ask {
     },
 }
 
-impl Ask {
+impl ModelRequest {
     const COUNT: usize = 10 * TERMS;
 
     fn place(self) -> usize {
@@ -93,9 +93,9 @@ impl Ask {
 pub(super) struct Outcome {
     pub(super) voter: VoterId,
     /// Whether the voter has the caller's list, or none.
-    pub(super) is_heard: bool,
+    pub(super) is_list_accepted: bool,
     /// The voter's term, if it has granted or confirmed.
-    pub(super) yes: Option<Term>,
+    pub(super) acknowledged_term: Option<Term>,
 }
 
 /// What a voter stores.
@@ -135,8 +135,8 @@ impl Voters {
     /// A voter as the search begins.
     pub(super) fn initial(&mut self, is_former: bool) -> VoterId {
         let mut memory = VoterModel::new(self.planted);
-        let asks = [Ask::Join(0), Ask::CountWaiting].into_iter();
-        for ask in asks.chain(is_former.then_some(Ask::Grant(EARLIER_LEADER))) {
+        let asks = [ModelRequest::Join(0), ModelRequest::CountWaiting].into_iter();
+        for ask in asks.chain(is_former.then_some(ModelRequest::Grant(EARLIER_LEADER))) {
             self.apply(&mut memory, List::Former, ask);
         }
         self.number(memory)
@@ -155,30 +155,31 @@ impl Voters {
         &self.lists
     }
 
-    pub(super) fn ask(&mut self, voter: VoterId, list: List, ask: Ask) -> Outcome {
+    pub(super) fn send_request(&mut self, voter: VoterId, list: List, ask: ModelRequest) -> Outcome {
         let index = usize::from(voter);
-        let place = list as usize * Ask::COUNT + ask.place();
+        let place = list as usize * ModelRequest::COUNT + ask.place();
         if let Some(outcome) = self.outcomes[index][place] {
             return outcome;
         }
         let mut memory = self.memories[index].clone();
         let response = self.apply(&mut memory, list, ask);
-        let is_heard = !matches!(response, VoterResponse::LaterList(_) | VoterResponse::Mismatch { .. });
-        let yes = match response {
+        let is_list_accepted =
+            !matches!(response, VoterResponse::LaterList(_) | VoterResponse::Mismatch { .. });
+        let acknowledged_term = match response {
             VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } => Some(small(term)),
             _ => None,
         };
-        if yes.is_some() {
+        if acknowledged_term.is_some() {
             // Its age matters only without a record, and nobody releases.
-            self.apply(&mut memory, list, Ask::CountWaiting);
+            self.apply(&mut memory, list, ModelRequest::CountWaiting);
         }
-        let outcome = Outcome { voter: self.number(memory), is_heard, yes };
+        let outcome = Outcome { voter: self.number(memory), is_list_accepted, acknowledged_term };
         self.outcomes[index][place] = Some(outcome);
         outcome
     }
 
     /// The whole response, for the command.
-    pub(super) fn response(&self, voter: VoterId, list: List, ask: Ask) -> VoterResponse {
+    pub(super) fn response(&self, voter: VoterId, list: List, ask: ModelRequest) -> VoterResponse {
         self.apply(&mut self.memories[usize::from(voter)].clone(), list, ask)
     }
 
@@ -186,7 +187,7 @@ impl Voters {
     pub(super) fn after_loss(&mut self, voter: VoterId, keeps_list: bool) -> VoterId {
         if !self.losses.contains_key(&voter) {
             let mut restarted = self.memories[usize::from(voter)].clone();
-            let other = Server { run: ServerLife { history: [2; 20], ..SERVER.run }, ..SERVER };
+            let other = Server { run: ServerRunId { history: [2; 20], ..SERVER.run }, ..SERVER };
             let own = self.own_version(&restarted);
             for server in [other, SERVER] {
                 self.send(&mut restarted, &server, own, Operation::observe(Some(0)));
@@ -199,7 +200,7 @@ impl Voters {
 
     fn number(&mut self, mut memory: VoterModel) -> VoterId {
         self.observed(&mut memory);
-        memory.forget_history(TTL);
+        memory.canonicalize(TTL);
         memory.drop_keys();
         if let Some(&number) = self.numbers.get(&memory) {
             return number;
@@ -213,13 +214,13 @@ impl Voters {
             term: small(shown.term),
             memory: shown.memory,
         });
-        self.outcomes.push(vec![None; List::ALL.len() * Ask::COUNT]);
+        self.outcomes.push(vec![None; List::ALL.len() * ModelRequest::COUNT]);
         self.memories.push(memory.clone());
         self.numbers.insert(memory, number);
         number
     }
 
-    fn apply(&self, memory: &mut VoterModel, list: List, ask: Ask) -> VoterResponse {
+    fn apply(&self, memory: &mut VoterModel, list: List, ask: ModelRequest) -> VoterResponse {
         let Observation { seen, memory: Memory { mut instance, waited, .. }, .. } = self.observed(memory);
         let ballot = |attempt: AttemptIndex| Ballot(attempt as u128);
         let grant = |attempt: AttemptIndex, term: GrantTerm| Operation::Grant {
@@ -238,15 +239,15 @@ impl Voters {
             unused_for: Duration::ZERO,
         };
         let operation = match ask {
-            Ask::Poll => Operation::observe(Some(0)),
-            Ask::CountWaiting => join(None, observer_wait(TTL).saturating_sub(waited)),
-            Ask::Grant(attempt) => grant(attempt, GrantTerm::Proposed(0)),
-            Ask::Adopt(attempt, term) => grant(attempt, GrantTerm::Adopt(term.into())),
-            Ask::Confirm(attempt, term) => {
+            ModelRequest::Poll => Operation::observe(Some(0)),
+            ModelRequest::CountWaiting => join(None, observer_wait(TTL).saturating_sub(waited)),
+            ModelRequest::Grant(attempt) => grant(attempt, GrantTerm::Proposed(0)),
+            ModelRequest::Adopt(attempt, term) => grant(attempt, GrantTerm::Adopt(term.into())),
+            ModelRequest::Confirm(attempt, term) => {
                 Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl: TTL }
             }
-            Ask::Join(floor) => join(Some(floor.into()), Duration::ZERO),
-            Ask::Raise { floor, is_read } => {
+            ModelRequest::Join(floor) => join(Some(floor.into()), Duration::ZERO),
+            ModelRequest::Raise { floor, is_read } => {
                 instance.proposal += u128::from(!is_read);
                 Operation::Raise { instance, floor: floor.into() }
             }

@@ -9,16 +9,16 @@ use quorate_host::task;
 use quorate_proto::{LeasePolicy, Timing};
 use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
 
-pub(crate) struct Configured {
+pub(crate) struct AgentSettings {
     pub(crate) settings: ElectionSettings,
     /// Receives the events of the agent's locks, for its metrics.
     pub(crate) lock_sink: Arc<dyn MetricsSink>,
 }
 
-impl Configured {
+impl AgentSettings {
     /// The settings for the election or lock `name`. `timing` and `margins` apply only if their TTL differs
     /// from the configured TTL.
-    pub(super) fn settings_of(
+    pub(super) fn settings_for(
         &self,
         name: String,
         timing: Timing,
@@ -40,14 +40,14 @@ impl Configured {
     }
 }
 
-impl fmt::Debug for Configured {
+impl fmt::Debug for AgentSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.settings.fmt(f)
     }
 }
 
 impl super::ElectionBuilder {
-    pub(crate) fn configured(configured: Configured, preference: quorate_steering::Preference) -> Self {
+    pub(crate) fn configured(configured: AgentSettings, preference: quorate_steering::Preference) -> Self {
         let quorate_steering::Preference { priority, failback } = preference;
         Self {
             priority: Some(priority),
@@ -59,7 +59,7 @@ impl super::ElectionBuilder {
 
     /// Starts the candidate like [`start`](Self::start), and also returns an entry that the caller can add to
     /// its directory of elections.
-    pub(crate) fn start_listed(
+    pub(crate) fn start_with_entry(
         self,
         voters: &crate::Voters,
         sink: Arc<dyn MetricsSink>,
@@ -68,7 +68,7 @@ impl super::ElectionBuilder {
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, entry) = voters
             .node(self.prefix())
-            .join_listed(settings, self.preference(), sink)
+            .join_with_entry(settings, self.preference(), sink)
             .map_err(|error| crate::Error::for_election(&error))?;
         let (election, run) = crate::Election::new(joined, voter_timeout);
         task::spawn(run);

@@ -51,11 +51,11 @@ impl StopSender {
 
     /// Sends the `Stop` assignment and returns true, unless the program has ended the leadership by itself.
     pub(super) fn report(&self, reason: EndReason) -> bool {
-        let is_news = reason != EndReason::Resigned || self.inner.handle.is_handed_over(self.term);
-        if is_news {
+        let must_report = reason != EndReason::Resigned || self.inner.handle.is_handed_over(self.term);
+        if must_report {
             self.send(reason);
         }
-        is_news
+        must_report
     }
 
     pub(super) fn send(&self, reason: EndReason) {

@@ -29,7 +29,7 @@ pub(super) struct ElectionWorker {
     pub(super) removed: CancellationToken,
     pub(super) assignments: AssignmentSender,
     /// How long this program does not campaign after it has resigned the election by itself.
-    pub(super) pause: Duration,
+    pub(super) cooldown: Duration,
 }
 
 impl ElectionWorker {
@@ -39,7 +39,7 @@ impl ElectionWorker {
             let leadership = match won {
                 Ok(leadership) => leadership,
                 Err(error) => {
-                    let may_pass = matches!(
+                    let is_transient = matches!(
                         error,
                         Error::OtherVoters { .. }
                             | Error::OtherFormat { .. }
@@ -50,14 +50,14 @@ impl ElectionWorker {
                     // Keeps the election until its name is removed, because others may read its status.
                     tokio::select! {
                         () = self.removed.cancelled() => return,
-                        () = self.election.repaired(), if may_pass => continue,
+                        () = self.election.mismatch_resolved(), if is_transient => continue,
                     }
                 }
             };
             let stop = Arc::new(StopSender::new(&leadership, self.assignments.clone()));
-            let unheard = self.assignments.send(Message::Lead(leadership, Arc::downgrade(&stop)));
-            if let Err(mpsc::error::SendError(Message::Lead(leadership, _))) = unheard {
-                leadership.has_stopped();
+            let send_result = self.assignments.send(Message::Lead(leadership, Arc::downgrade(&stop)));
+            if let Err(mpsc::error::SendError(Message::Lead(leadership, _))) = send_result {
+                leadership.mark_work_stopped();
             }
             self.lead(&stop).await;
         }
@@ -67,8 +67,8 @@ impl ElectionWorker {
     async fn lead(&self, stop: &StopSender) {
         let inner = &stop.inner;
         let term = stop.term;
-        let is_told_to_stop = tokio::select! {
-            reason = inner.must_stop(term) => reason.is_some_and(|reason| stop.report(reason)),
+        let was_stop_sent = tokio::select! {
+            reason = inner.wait_for_stop(term) => reason.is_some_and(|reason| stop.report(reason)),
             () = self.removed.cancelled() => {
                 inner.handle.drain();
                 inner.give_up(term);
@@ -79,8 +79,8 @@ impl ElectionWorker {
         let mut progress = inner.control.progress();
         // An error means that the election's task is gone.
         let _ = progress.wait_for(|progress| progress.settled >= term).await;
-        if !is_told_to_stop {
-            let _ = tokio::time::timeout(self.pause, self.removed.cancelled()).await;
+        if !was_stop_sent {
+            let _ = tokio::time::timeout(self.cooldown, self.removed.cancelled()).await;
         }
     }
 }

@@ -15,11 +15,11 @@ use tracing::instrument::WithSubscriber;
 use tracing::warn;
 
 use super::{Leadership, LeadershipGuard};
-use crate::deadline::pass;
+use crate::deadline::wait_until;
 use crate::leadership_slot::SlotState;
 
 pub(super) struct HoldLimit {
-    longest: Duration,
+    max_hold: Duration,
     /// The instant at which the work must begin to stop.
     soft: Moment,
     /// When the lock stops being valid and is released, whatever the renewals.
@@ -44,30 +44,30 @@ impl HoldLimit {
 }
 
 impl Leadership {
-    /// Tells the work to stop after `longest`, and releases the lease once the stop grace and the fence margin have
+    /// Tells the work to stop after `max_hold`, and releases the lease once the stop grace and the fence margin have
     /// passed, too. Call it once, before the program gets this leadership.
-    pub(crate) fn hold_at_most(&self, longest: Option<Duration>) {
-        let Some(longest) = longest else { return };
+    pub(crate) fn hold_at_most(&self, max_hold: Option<Duration>) {
+        let Some(max_hold) = max_hold else { return };
         let margins = self.guard.inner.handle.candidate_info().margins;
-        let soft = clock::now().at.plus(longest);
+        let soft = clock::now().at.plus(max_hold);
         let until = soft.plus(margins.stop_grace + margins.fence_margin);
         self.guard.limit.get_or_init(|| {
             let guard = Arc::downgrade(&self.guard);
             let reason = Arc::new(OnceLock::new());
-            let noted = Arc::clone(&reason);
+            let timer_reason = Arc::clone(&reason);
             let runtime = self.guard.inner.runtime.clone();
             let timer = async move {
-                pass(soft, &runtime).await;
+                wait_until(soft, &runtime).await;
                 if let Some(guard) = guard.upgrade() {
-                    guard.stop_work(longest, &noted);
+                    guard.stop_work(max_hold, &timer_reason);
                 }
-                pass(until, &runtime).await;
+                wait_until(until, &runtime).await;
                 if let Some(guard) = guard.upgrade() {
-                    guard.inner.slot.let_go(None);
+                    guard.inner.slot.mark_dropped(None);
                 }
             };
             let timer = AbortOnDropHandle::new(task::spawn(timer.with_current_subscriber()));
-            HoldLimit { longest, soft, until, reason, _timer: timer }
+            HoldLimit { max_hold, soft, until, reason, _timer: timer }
         });
     }
 }
@@ -75,15 +75,15 @@ impl Leadership {
 impl LeadershipGuard {
     /// Waits until `hold_at_most` has passed, tells the work to stop, and returns why the work must stop. Returns
     /// `None` at once if there is no limit.
-    pub(super) async fn reach_limit(&self) -> Option<EndReason> {
+    pub(super) async fn wait_for_hold_limit(&self) -> Option<EndReason> {
         let limit = self.limit.get()?;
         // Boxed, so that the futures of locks without `hold_at_most` stay small.
-        Box::pin(pass(limit.soft, &self.inner.runtime)).await;
-        self.stop_work(limit.longest, &limit.reason);
+        Box::pin(wait_until(limit.soft, &self.inner.runtime)).await;
+        self.stop_work(limit.max_hold, &limit.reason);
         limit.reason()
     }
 
-    fn stop_work(&self, longest: Duration, reason: &OnceLock<EndReason>) {
+    fn stop_work(&self, max_hold: Duration, reason: &OnceLock<EndReason>) {
         let Self { term, inner, .. } = self;
         inner.slot.end(*term, EndReason::HeldTooLong);
         inner.control.end(*term);
@@ -92,7 +92,7 @@ impl LeadershipGuard {
             && first == EndReason::HeldTooLong
         {
             warn!(election = %inner.handle.candidate_info().election, term,
-                "the lock ends, because it was held for {longest:?} (hold_at_most): its work may hang");
+                "the lock ends, because it was held for {max_hold:?} (hold_at_most): its work may hang");
         }
     }
 }

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::{clock, task};
-use quorate_runtime::admission::{Caller, Full, Permit, Place};
-use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, REQUESTS_OF_ONE_TRY};
+use quorate_runtime::admission::{Caller, LimitExceeded, Permit, RequestReservation};
+use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, TRY_LOCK_ROUND_TRIPS};
 use quorate_steering::Node;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::instrument::WithSubscriber;
 
 use super::LockBuilder;
-use crate::builder::SILENCE;
+use crate::builder::DISCARD_LOGS;
 use crate::election::Election;
 use crate::error::Error;
-use crate::overload::why_not_admitted;
+use crate::overload::admission_timeout_error;
 
 /// Everything that is needed to start the candidate of a lock.
 pub(crate) struct LockRequest {
@@ -28,13 +28,17 @@ pub(crate) struct LockRequest {
 
 impl LockBuilder {
     /// Counts a lock request as open until the returned guard is dropped. Fails if too many requests are open.
-    pub(super) fn take_place(&self, name: &str) -> Result<Place, Error> {
-        self.voters.admission.places().take(name, 1).map_err(|full| {
+    pub(super) fn reserve_request(&self, name: &str) -> Result<RequestReservation, Error> {
+        self.voters.admission.request_limiter().take(name, 1).map_err(|full| {
             let lock = name.to_owned();
             let waited = Duration::ZERO;
             match full {
-                Full::All(requests) => Error::Overloaded { lock, requests, are_for_name: false, waited },
-                Full::Name(requests) => Error::Overloaded { lock, requests, are_for_name: true, waited },
+                LimitExceeded::All(requests) => {
+                    Error::Overloaded { lock, requests, are_for_name: false, waited }
+                }
+                LimitExceeded::Name(requests) => {
+                    Error::Overloaded { lock, requests, are_for_name: true, waited }
+                }
             }
         })
     }
@@ -45,7 +49,8 @@ impl LockBuilder {
         request: Box<LockRequest>,
         wait: Option<Duration>,
     ) -> Result<Election, Error> {
-        let caller = if self.voters.held.has_any_here() { Caller::Holder } else { self.caller.clone() };
+        let caller =
+            if self.voters.held.is_any_held_by_caller() { Caller::Holder } else { self.caller.clone() };
         if let Some(permit) = self.voters.admission.try_permit_to_start(&caller) {
             return Ok(request.start(permit));
         }
@@ -65,17 +70,17 @@ impl LockRequest {
     /// result must not depend on the load.
     async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
         let name = &self.settings.candidate_info.election;
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         tracing::dispatcher::with_default(&self.lock_log.dispatch, || {
             tracing::debug!(election = %name, queued = self.node.admission().load().queued,
                 "waiting for admission: too many candidates of this process have open requests");
         });
         let given_up = async {
-            if !self.lock_log.is_one_try {
+            if !self.lock_log.is_try_lock {
                 return tokio::time::sleep(wait.unwrap_or(Duration::MAX)).await;
             }
             loop {
-                tokio::time::sleep(self.settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY).await;
+                tokio::time::sleep(self.settings.timing.voter_timeout * TRY_LOCK_ROUND_TRIPS).await;
                 if self.node.missing_voters().is_some() {
                     return;
                 }
@@ -85,8 +90,8 @@ impl LockRequest {
             biased;
             permit = self.node.admission().permit_to_start(name, caller) => Ok(permit),
             () = given_up => {
-                let waited = wait.unwrap_or_else(|| clock::now().at.observer_elapsed(begun));
-                Err(why_not_admitted(&self.node, name.clone(), waited))
+                let waited = wait.unwrap_or_else(|| clock::now().at.observer_elapsed(started_at));
+                Err(admission_timeout_error(&self.node, name.clone(), waited))
             }
         }
     }
@@ -105,7 +110,7 @@ impl LockRequest {
         let (election, run) = Election::new(joined, voter_timeout);
         // Campaign at once, so that the admission permit is not held idle until the caller's future is polled again.
         control.campaign();
-        task::spawn(run.with_subscriber(SILENCE.clone()));
+        task::spawn(run.with_subscriber(DISCARD_LOGS.clone()));
         election
     }
 }

@@ -10,14 +10,13 @@ use futures_util::future::{join_all, try_join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{Ballot, LeaseKey, Operation, VoterIndex, VoterList, VoterResponse, VoterSet};
 use quorate_redis::Reply;
-use quorate_runtime::{HolderInfo, Leader, REQUESTS_OF_ONE_TRY, ScopedVoter};
+use quorate_runtime::{HolderInfo, Leader, ScopedVoter, TRY_LOCK_ROUND_TRIPS};
 
 use super::LockBuilder;
 use crate::error::Error;
 
-/// The voters' responses about one lock, grouped by holder.
 #[derive(Default)]
-struct Tally {
+struct HolderVotes {
     /// For each holder, the voters that have its lease.
     held: Vec<(Ballot, Leader, VoterSet)>,
     /// The voters that have the key of another kind of Redis lock.
@@ -27,7 +26,7 @@ struct Tally {
     missing: BTreeMap<String, String>,
 }
 
-enum Verdict {
+enum LockState {
     Free,
     Held(Leader),
     Foreign,
@@ -80,7 +79,7 @@ impl LockBuilder {
     async fn holder_of(&self, slot: usize) -> Result<Option<Leader>, Error> {
         let settings = self.candidate.for_lock(None, slot).lock_settings(&self.voters)?;
         let lock = settings.candidate_info.election;
-        let timeout = settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY;
+        let timeout = settings.timing.voter_timeout * TRY_LOCK_ROUND_TRIPS;
         let poll = |(index, ScopedVoter { voter, scope })| async move {
             let reply = voter.send_request(&scope, &Operation::observe(None).into(), "", timeout).await;
             (index, voter, reply)
@@ -88,24 +87,24 @@ impl LockBuilder {
         let node = self.voters.node(self.candidate.prefix());
         let asked = node.scoped(&lock).enumerate().filter(|(_, one)| !one.is_retired());
         let mut polls: FuturesUnordered<_> = asked.map(poll).collect();
-        let mut tally = Tally::default();
+        let mut holder_votes = HolderVotes::default();
         while let Some((index, voter, reply)) = polls.next().await {
-            tally.add(index, voter.name(), reply);
-            match tally.verdict(node.lists().list()) {
-                Some(Verdict::Free) => return Ok(None),
-                Some(Verdict::Held(holder)) => return Ok(Some(holder)),
-                Some(Verdict::Foreign) => return Err(Error::Locked { lock, holder: None }),
+            holder_votes.add(index, voter.name(), reply);
+            match holder_votes.lock_state(node.lists().list()) {
+                Some(LockState::Free) => return Ok(None),
+                Some(LockState::Held(holder)) => return Ok(Some(holder)),
+                Some(LockState::Foreign) => return Err(Error::Locked { lock, holder: None }),
                 None => {}
             }
         }
-        Err(Error::HolderUnknown { lock, missing: tally.missing })
+        Err(Error::HolderUnknown { lock, missing: holder_votes.missing })
     }
 }
 
-impl Tally {
+impl HolderVotes {
     fn add(&mut self, index: VoterIndex, voter: &str, Reply { response, details, error, .. }: Reply) {
-        let shown = match response {
-            VoterResponse::Observed(shown) => shown,
+        let observation = match response {
+            VoterResponse::Observed(observation) => observation,
             // A server without data, such as a new one, stores no lease and counts as free.
             VoterResponse::Amnesia => return self.free.insert(index),
             _ => {
@@ -114,17 +113,17 @@ impl Tally {
                 return;
             }
         };
-        match (shown.key, shown.seen.holder) {
+        match (observation.key, observation.seen.holder) {
             (LeaseKey::Foreign { .. }, _) => self.foreign.insert(index),
-            (LeaseKey::Holders { .. }, Some(ballot)) if !shown.seen.released => {
+            (LeaseKey::Holders { .. }, Some(ballot)) if !observation.seen.released => {
                 if let Some((_, holder, voters)) = self.held.iter_mut().find(|(known, ..)| *known == ballot) {
                     // The smallest term is the holder's: a re-admitted voter may store a later term, but each quorum
                     // includes a voter that elected the holder.
-                    holder.term = holder.term.min(shown.term);
+                    holder.term = holder.term.min(observation.term);
                     voters.insert(index);
                 } else {
                     let who = HolderInfo::parse(&details.unwrap_or_default().who);
-                    self.held.push((ballot, who.leading(shown.term), [index].into_iter().collect()));
+                    self.held.push((ballot, who.leading(observation.term), [index].into_iter().collect()));
                 }
             }
             (LeaseKey::Holders { .. } | LeaseKey::Free, _) => self.free.insert(index),
@@ -133,15 +132,15 @@ impl Tally {
 
     /// Decides whether the lock is held. Returns `None` while the voters without a response could still
     /// complete a holder's quorum.
-    fn verdict(&self, list: VoterList) -> Option<Verdict> {
+    fn lock_state(&self, list: VoterList) -> Option<LockState> {
         if let Some((_, holder, _)) = self.held.iter().find(|(.., held)| list.is_quorum(*held)) {
-            return Some(Verdict::Held(holder.clone()));
+            return Some(LockState::Held(holder.clone()));
         }
-        if list.blocks(self.foreign) {
-            return Some(Verdict::Foreign);
+        if list.can_block_quorum(self.foreign) {
+            return Some(LockState::Foreign);
         }
         let shares = || self.held.iter().map(|(.., held)| *held).chain([self.foreign]);
         let unknown = shares().fold(list.all().without(self.free), VoterSet::without);
-        shares().all(|share| !list.is_quorum(share.with(unknown))).then_some(Verdict::Free)
+        shares().all(|share| !list.is_quorum(share.with(unknown))).then_some(LockState::Free)
     }
 }

@@ -12,7 +12,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use futures_util::future::{join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{Timing, VoterIndex, VoterSet};
-use quorate_runtime::{REQUESTS_OF_ONE_TRY, ScopedVoter};
+use quorate_runtime::{ScopedVoter, TRY_LOCK_ROUND_TRIPS};
 
 use super::LockBuilder;
 
@@ -89,7 +89,7 @@ impl<'a> LookAhead<'a> {
                 }
             }
         };
-        let _ = tokio::time::timeout(self.timing.voter_timeout * REQUESTS_OF_ONE_TRY, at_quorum).await;
+        let _ = tokio::time::timeout(self.timing.voter_timeout * TRY_LOCK_ROUND_TRIPS, at_quorum).await;
     }
 
     fn later_names(&self) -> &[String] {

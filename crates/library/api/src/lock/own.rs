@@ -13,7 +13,7 @@ use quorate_proto::Term;
 use tokio::task;
 use tracing::warn;
 
-use super::{IfHeld, Lock, LockBuilder, is_one_try};
+use super::{IfHeld, Lock, LockBuilder, is_try_lock};
 use crate::error::NotAcquired;
 use crate::leadership::Leadership;
 
@@ -27,16 +27,16 @@ pub(crate) struct HeldLocks(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {
-    by_name: HashMap<Key, (Taker, Term)>,
+    by_name: HashMap<Key, (LockOwner, Term)>,
     /// How many locks each task or thread holds.
-    counts: HashMap<Taker, usize>,
+    counts: HashMap<LockOwner, usize>,
 }
 
 /// A guard that removes a lock's entry from [`HeldLocks`] when it is dropped.
 pub(super) struct HeldLock {
     all: Arc<HeldLocks>,
     key: Key,
-    taker: Taker,
+    owner: LockOwner,
     term: Term,
 }
 
@@ -44,16 +44,15 @@ pub(super) struct HeldLock {
 type Key = (String, String);
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Taker {
+enum LockOwner {
     Task(task::Id),
     /// A thread that runs a future outside any task, by `block_on`, as `main` does.
     Thread(ThreadId),
 }
 
 impl HeldLocks {
-    /// Whether the task or thread that calls this has taken a lock.
-    pub(super) fn has_any_here(&self) -> bool {
-        self.entries().counts.contains_key(&Taker::current())
+    pub(super) fn is_any_held_by_caller(&self) -> bool {
+        self.entries().counts.contains_key(&LockOwner::current())
     }
 
     fn entries(&self) -> MutexGuard<'_, Entries> {
@@ -68,13 +67,13 @@ impl Drop for HeldLock {
         if entries.by_name.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
             entries.by_name.remove(&self.key);
         }
-        if let Some(count @ 2..) = entries.counts.remove(&self.taker) {
-            entries.counts.insert(self.taker, count - 1);
+        if let Some(count @ 2..) = entries.counts.remove(&self.owner) {
+            entries.counts.insert(self.owner, count - 1);
         }
     }
 }
 
-impl Taker {
+impl LockOwner {
     fn current() -> Self {
         task::try_id().map_or_else(|| Self::Thread(thread::current().id()), Self::Task)
     }
@@ -84,21 +83,21 @@ impl LockBuilder {
     pub(super) fn record_held(&self, leadership: &Leadership) -> HeldLock {
         let key = (self.candidate.prefix().to_owned(), leadership.election().to_owned());
         let all = Arc::clone(&self.voters.held);
-        let taker = Taker::current();
+        let owner = LockOwner::current();
         let term = leadership.term();
         let mut entries = self.voters.held.entries();
-        entries.by_name.insert(key.clone(), (taker, term));
-        *entries.counts.entry(taker).or_default() += 1;
-        HeldLock { all, key, taker, term }
+        entries.by_name.insert(key.clone(), (owner, term));
+        *entries.counts.entry(owner).or_default() += 1;
+        HeldLock { all, key, owner, term }
     }
 
     /// Runs `taking`, and logs once if it waits for locks that this task has taken.
-    pub(super) async fn warn_if_own(
+    pub(super) async fn warn_on_self_deadlock(
         &self,
         if_held: IfHeld,
         mut taking: Pin<&mut impl Future<Output = Result<Lock, NotAcquired>>>,
     ) -> Result<Lock, NotAcquired> {
-        if if_held == IfHeld::GiveUp || is_one_try(if_held, self.wait) {
+        if if_held == IfHeld::GiveUp || is_try_lock(if_held, self.wait) {
             return taking.await;
         }
         let Some(before) = self.own_terms() else { return taking.await };
@@ -120,11 +119,11 @@ impl LockBuilder {
     /// The term of each slot of the lock, if this task has taken them all.
     fn own_terms(&self) -> Option<Vec<Term>> {
         let name = self.candidate.lock_name().ok()?;
-        let taker = Taker::current();
+        let owner = LockOwner::current();
         let entries = self.voters.held.entries();
         let own_term = |slot| {
             let key = (self.candidate.prefix().to_owned(), quorate_redis::slot_name(&name, slot));
-            entries.by_name.get(&key).filter(|(by, _)| *by == taker).map(|(_, term)| *term)
+            entries.by_name.get(&key).filter(|(by, _)| *by == owner).map(|(_, term)| *term)
         };
         (0..self.limit).map(own_term).collect()
     }

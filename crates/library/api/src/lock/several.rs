@@ -16,8 +16,8 @@ use quorate_redis::check_election;
 use quorate_runtime::admission::Caller;
 
 use super::look_ahead::LookAhead;
-use super::slots::left_of;
-use super::{IfHeld, Lock, LockBuilder, is_one_try};
+use super::slots::remaining_wait;
+use super::{IfHeld, Lock, LockBuilder, is_try_lock};
 use crate::error::{Error, NotAcquired};
 use crate::voters::Voters;
 
@@ -134,15 +134,15 @@ impl LocksBuilder {
     }
 
     async fn acquire(&self, if_held: IfHeld) -> Result<Locks, NotAcquired> {
-        self.each.check_hold()?;
+        self.each.check_hold_limit()?;
         let names = self.ordered_names()?;
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         let first = self.each.candidate.for_lock(names.first().map(String::as_str), 0);
         let look_ahead = LookAhead::new(&self.each, first.lock_settings(&self.each.voters)?.timing, &names);
         loop {
             let mut locks = Locks { all: Vec::with_capacity(names.len()) };
             let taken = tokio::select! {
-                taken = self.take_in_order(&names, if_held, begun, &mut locks, &look_ahead) => taken,
+                taken = self.take_in_order(&names, if_held, started_at, &mut locks, &look_ahead) => taken,
                 never = look_ahead.keep_marking() => match never {},
             };
             let lost = match taken {
@@ -158,8 +158,8 @@ impl LocksBuilder {
                 look_ahead.mark_once().await;
             }
             let lock = lost?;
-            let waited = clock::now().at.leader_elapsed(begun);
-            if is_one_try(if_held, self.each.wait) || self.each.wait.is_some_and(|limit| waited >= limit) {
+            let waited = clock::now().at.leader_elapsed(started_at);
+            if is_try_lock(if_held, self.each.wait) || self.each.wait.is_some_and(|limit| waited >= limit) {
                 return Err(Error::Undecided { lock, waited }.into());
             }
         }
@@ -171,7 +171,7 @@ impl LocksBuilder {
         &self,
         names: &[String],
         if_held: IfHeld,
-        begun: Moment,
+        started_at: Moment,
         locks: &mut Locks,
         look_ahead: &LookAhead<'_>,
     ) -> Result<Option<String>, NotAcquired> {
@@ -182,7 +182,7 @@ impl LocksBuilder {
             look_ahead.advance_to(index);
             let next = LockBuilder {
                 candidate: self.each.candidate.for_lock(Some(name), 0),
-                wait: left_of(self.each.wait, begun),
+                wait: remaining_wait(self.each.wait, started_at),
                 hold_at_most: None,
                 ..self.each.clone()
             };
@@ -203,7 +203,8 @@ impl LocksBuilder {
     /// The validated names, sorted and without duplicates. Names are normalised to NFC first, because two
     /// Unicode spellings of a name are one lock.
     fn ordered_names(&self) -> Result<Vec<String>, Error> {
-        let check = |name: &String| check_election(name).map_err(|unfit| Error::unfit("lock", name, unfit));
+        let check =
+            |name: &String| check_election(name).map_err(|invalid| Error::invalid("lock", name, invalid));
         let names = self.names.iter().map(check).collect::<Result<BTreeSet<_>, _>>()?;
         let remedy = match names.len() {
             0 => "give a name, or do not lock",

@@ -10,7 +10,7 @@ use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_validation::LOCK_LIMIT;
 
-use super::{IfHeld, Lock, LockBuilder, is_one_try};
+use super::{IfHeld, Lock, LockBuilder, is_try_lock};
 use crate::error::{Error, NotAcquired};
 
 impl LockBuilder {
@@ -39,10 +39,10 @@ impl LockBuilder {
         }
         // Boxed, so that the future of a plain lock stays small.
         Box::pin(async {
-            if is_one_try(if_held, self.wait) {
+            if is_try_lock(if_held, self.wait) {
                 return self.try_each_slot(IfHeld::GiveUp).await;
             }
-            let begun = clock::now().at;
+            let started_at = clock::now().at;
             // Spend half of the time limit on single tries. The other half is for waiting, and for finding
             // out who holds the slots.
             let for_tries = self.wait.map_or(Duration::MAX, |limit| limit / 2);
@@ -50,7 +50,7 @@ impl LockBuilder {
             if let Ok(Ok(lock)) = tokio::time::timeout(for_tries, self.try_each_slot(each)).await {
                 return Ok(lock);
             }
-            self.wait_for_all_slots(if_held, left_of(self.wait, begun)).await
+            self.wait_for_all_slots(if_held, remaining_wait(self.wait, started_at)).await
         })
         .await
     }
@@ -68,27 +68,27 @@ impl LockBuilder {
                 result => return result,
             }
         }
-        Err(self.summary(refusals)?)
+        Err(self.combine_refusals(refusals)?)
     }
 
     /// Waits for all slots concurrently, and returns the first slot that is acquired. Dropping the other
     /// futures releases their grants.
     async fn wait_for_all_slots(&self, if_held: IfHeld, wait: Option<Duration>) -> Result<Lock, NotAcquired> {
         let take = |slot| async move { (slot, self.take_slot(slot, if_held, wait).await) };
-        let mut takers: FuturesUnordered<_> = (0..self.limit).map(take).collect();
+        let mut waiters: FuturesUnordered<_> = (0..self.limit).map(take).collect();
         let mut refusals = Vec::new();
-        while let Some((slot, result)) = takers.next().await {
+        while let Some((slot, result)) = waiters.next().await {
             match result {
-                Err(refused) if may_pass(&refused.error) => refusals.push((slot, refused)),
+                Err(refused) if is_transient(&refused.error) => refusals.push((slot, refused)),
                 result => return result,
             }
         }
         refusals.sort_by_key(|(slot, _)| *slot);
-        Err(self.summary(refusals.into_iter().map(|(_, refused)| refused).collect())?)
+        Err(self.combine_refusals(refusals.into_iter().map(|(_, refused)| refused).collect())?)
     }
 
     /// Combines the refusals of all slots, given in slot order, into one error.
-    fn summary(&self, refusals: Vec<NotAcquired>) -> Result<NotAcquired, Error> {
+    fn combine_refusals(&self, refusals: Vec<NotAcquired>) -> Result<NotAcquired, Error> {
         let retry_in = refusals.iter().filter_map(|refused| refused.retry_in).min();
         let mut holders = Vec::new();
         for refused in refusals {
@@ -100,15 +100,15 @@ impl LockBuilder {
     }
 }
 
-/// The time that remains of the limit `wait` since `begun`. A non-zero limit never shrinks to zero, because zero
+/// The time that remains of the limit `wait` since `started_at`. A non-zero limit never shrinks to zero, because zero
 /// requests a single try, which could outlast the limit.
-pub(super) fn left_of(wait: Option<Duration>, begun: Moment) -> Option<Duration> {
-    let waited = clock::now().at.leader_elapsed(begun);
+pub(super) fn remaining_wait(wait: Option<Duration>, started_at: Moment) -> Option<Duration> {
+    let waited = clock::now().at.leader_elapsed(started_at);
     wait.map(|limit| limit.saturating_sub(waited).max(limit.min(Duration::from_millis(1))))
 }
 
 /// Whether the error may be temporary, so that waiting can help.
-fn may_pass(error: &Error) -> bool {
+fn is_transient(error: &Error) -> bool {
     matches!(
         error,
         Error::Locked { .. }

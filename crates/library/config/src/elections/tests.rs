@@ -80,7 +80,7 @@ fn a_file_of_comments_is_an_empty_list_and_an_empty_file_is_an_error() {
 
 #[test]
 fn what_other_tools_read_in_another_way_gets_a_warning() {
-    let slips: [(&str, &[&str]); 6] = [
+    let mistakes: [(&str, &[&str]); 6] = [
         ("like a range", &["s{0...3}", "s{0-3}", "s[0-3]", "s[00:15]", "s{a..d}", "s[a-d]", "s{0..=3}"]),
         ("like a range", &["s{0..8..2}", "s{ 0 .. 3 }", "s{0…3}", "s-0..3", "s{0..3", "{0..1}-{0-3}"]),
         ("like a list", &["s-{eu,us}", "s-eu,s-us", "a; b", "orders,"]),
@@ -88,7 +88,7 @@ fn what_other_tools_read_in_another_way_gets_a_warning() {
         ("a remark", &["orders # old", "orders #old", "orders // old", "// orders", "; orders"]),
         ("quotes", &["\"orders\"", "'s{0..3}'", "“orders”", "\"orders\","]),
     ];
-    for (warning, texts) in slips.into_iter().chain([("YAML", &["- orders", "elections:"][..])]) {
+    for (warning, texts) in mistakes.into_iter().chain([("YAML", &["- orders", "elections:"][..])]) {
         for text in texts {
             assert!(typo(text).is_some_and(|found| found.contains(warning)), "{text}: {:?}", typo(text));
         }

@@ -18,7 +18,7 @@ pub(super) type TimerKey = (u64, u64);
 
 type ByRuntime = Vec<(runtime::Id, Weak<TimerQueue>)>;
 
-static ALL: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
+static QUEUES_BY_RUNTIME: ProcessLocal<Mutex<ByRuntime>> = ProcessLocal::new(Mutex::new(Vec::new()));
 
 /// The armed alarms of one runtime. The queue is dropped with the runtime's last alarm.
 pub(super) struct TimerQueue {
@@ -36,7 +36,7 @@ struct TimerState {
 #[derive(Default)]
 struct PendingTimers {
     last_number: u64,
-    alarms: BTreeMap<TimerKey, Waker>,
+    wakers: BTreeMap<TimerKey, Waker>,
     /// When the timer expires, if it is armed.
     armed: Option<u64>,
 }
@@ -44,8 +44,8 @@ struct PendingTimers {
 impl TimerQueue {
     /// The queue of the current runtime, or a new one with `new_timer`. A timer works only as long as the runtime
     /// that it was made on.
-    pub(super) fn present(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
-        ALL.with(|all| Self::find_or_start(&mut lock(all), new_timer))
+    pub(super) fn for_current_runtime(new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
+        QUEUES_BY_RUNTIME.with(|all| Self::find_or_start(&mut lock(all), new_timer))
     }
 
     fn find_or_start(all: &mut ByRuntime, new_timer: fn() -> io::Result<Timer>) -> io::Result<Arc<Self>> {
@@ -70,18 +70,18 @@ impl TimerQueue {
         let mut waiting = lock(&self.shared.waiting);
         waiting.last_number += 1;
         let timer_key = (boot_ns, waiting.last_number);
-        waiting.alarms.insert(timer_key, waker);
+        waiting.wakers.insert(timer_key, waker);
         self.shared.arm(&mut waiting)?;
         Ok(timer_key)
     }
 
     pub(super) fn remove(&self, timer_key: TimerKey) {
-        lock(&self.shared.waiting).alarms.remove(&timer_key);
+        lock(&self.shared.waiting).wakers.remove(&timer_key);
     }
 
     pub(super) fn has_fired(&self, timer_key: TimerKey) -> bool {
         timer_key.0 <= self.shared.fired_until.load(Ordering::Acquire)
-            && !lock(&self.shared.waiting).alarms.contains_key(&timer_key)
+            && !lock(&self.shared.waiting).wakers.contains_key(&timer_key)
     }
 }
 
@@ -94,7 +94,7 @@ impl Drop for TimerQueue {
 impl TimerState {
     /// Sets the timer for the first alarm, unless the timer expires earlier anyway.
     fn arm(&self, waiting: &mut PendingTimers) -> io::Result<()> {
-        let Some(&(first, _)) = waiting.alarms.keys().next() else { return Ok(()) };
+        let Some(&(first, _)) = waiting.wakers.keys().next() else { return Ok(()) };
         if waiting.armed.is_some_and(|armed| armed <= first) {
             return Ok(());
         }
@@ -108,7 +108,7 @@ impl TimerState {
         let mut waiting = lock(&self.waiting);
         let now = clock::now().at.boot_ns();
         let mut due = Vec::new();
-        while let Some(first) = waiting.alarms.first_entry().filter(|first| first.key().0 <= now) {
+        while let Some(first) = waiting.wakers.first_entry().filter(|first| first.key().0 <= now) {
             due.push(first.remove());
         }
         self.fired_until.fetch_max(now, Ordering::Release);

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use super::rule::{self, MemberId, Members, Order};
+use super::rule::{self, BalanceAction, MemberId, Members};
 
 /// What a member of a set knows about the leader of one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum ObservedLeader {
     /// The given member leads the election.
     Led(MemberId),
     /// The election has no leader, although a member could be elected.
@@ -30,7 +30,7 @@ pub struct Balancer {
 
 /// For how many grace periods a member keeps an election that it adopted because the assigned member left it free.
 /// The time doubles with each further adoption.
-const KEPT: u32 = 4;
+const KEEP_ADOPTED_GRACE_PERIODS: u32 = 4;
 /// The most doublings of the time for which a member keeps an election that is assigned to another member. After that
 /// many, the assigned member is unlikely ever to take the election.
 const MAX_DOUBLINGS: u32 = 6;
@@ -63,41 +63,49 @@ impl Balancer {
         grace_period: Duration,
         me: MemberId,
         members: &Members,
-        seen: &[Seen],
-    ) -> Vec<Order> {
+        seen: &[ObservedLeader],
+    ) -> Vec<BalanceAction> {
         if self.members != *members {
             self.members.clone_from(members);
             self.elections.fill(TrackedElection::default());
         }
-        let leader = |seen: &Seen| if let Seen::Led(member) = seen { Some(*member) } else { None };
+        let leader =
+            |seen: &ObservedLeader| if let ObservedLeader::Led(member) = seen { Some(*member) } else { None };
         let leaders: Vec<_> = seen.iter().map(leader).collect();
         let orders = rule::orders(me, members, &leaders);
-        let noted = self.elections.iter_mut().zip(seen);
+        let tracked = self.elections.iter_mut().zip(seen);
         orders
             .into_iter()
-            .zip(noted)
-            .map(|(order, (noted, seen))| noted.next(order, *seen, now, grace_period))
+            .zip(tracked)
+            .map(|(order, (tracked, seen))| tracked.next(order, *seen, now, grace_period))
             .collect()
     }
 }
 
 impl TrackedElection {
-    fn next(&mut self, order: Order, seen: Seen, now: Duration, grace_period: Duration) -> Order {
-        let lasts = |since: &mut Option<Duration>, is_so: bool| {
-            *since = is_so.then(|| since.unwrap_or(now));
+    fn next(
+        &mut self,
+        order: BalanceAction,
+        seen: ObservedLeader,
+        now: Duration,
+        grace_period: Duration,
+    ) -> BalanceAction {
+        let has_outlasted_grace = |since: &mut Option<Duration>, condition: bool| {
+            *since = condition.then(|| since.unwrap_or(now));
             since.is_some_and(|since| now.saturating_sub(since) >= grace_period)
         };
-        let is_neglected = lasts(&mut self.free_since, seen == Seen::Free);
-        let is_settled = lasts(&mut self.surplus_since, order == Order::HandOver) && now >= self.kept_until;
+        let is_unclaimed = has_outlasted_grace(&mut self.free_since, seen == ObservedLeader::Free);
+        let is_settled = has_outlasted_grace(&mut self.surplus_since, order == BalanceAction::HandOver)
+            && now >= self.kept_until;
         match order {
-            Order::HandOver if !is_settled => Order::Campaign,
-            Order::Watch if is_neglected => {
+            BalanceAction::HandOver if !is_settled => BalanceAction::Campaign,
+            BalanceAction::Watch if is_unclaimed => {
                 if now >= self.kept_until {
                     self.adopted += 1;
                 }
-                let times = KEPT * (1 << (self.adopted - 1).min(MAX_DOUBLINGS));
+                let times = KEEP_ADOPTED_GRACE_PERIODS * (1 << (self.adopted - 1).min(MAX_DOUBLINGS));
                 self.kept_until = now + grace_period * times;
-                Order::Campaign
+                BalanceAction::Campaign
             }
             order => order,
         }

@@ -12,7 +12,7 @@ pub type Members = BTreeMap<MemberId, u16>;
 
 /// What a member of a set does about one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum BalanceAction {
     /// Request the lease as soon as the election is free, or keep leading.
     Campaign,
     /// Leave the election to other members.
@@ -40,8 +40,8 @@ struct Load {
 /// For each election exactly one standby campaigns: the member that should take over if the leader leaves, or
 /// if the leader has more than its share.
 #[must_use]
-pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<Order> {
-    let mut orders = vec![Order::Watch; leaders.len()];
+pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<BalanceAction> {
+    let mut orders = vec![BalanceAction::Watch; leaders.len()];
     let mut group: Vec<_> = members
         .iter()
         .map(|(&id, &weight)| Member { id, weight: usize::from(weight.max(1)), leads: Vec::new() })
@@ -62,17 +62,17 @@ pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> 
         let surplus = member.leads.split_off(share.min(member.leads.len()));
         if place == me {
             for &election in &member.leads {
-                orders[election] = Order::Campaign;
+                orders[election] = BalanceAction::Campaign;
             }
             for &election in &surplus {
-                orders[election] = Order::HandOver;
+                orders[election] = BalanceAction::HandOver;
             }
         }
         moving.extend(surplus);
     }
     moving.sort_unstable();
-    let lacks = group.iter().zip(&shares).map(|(member, &share)| share - member.leads.len());
-    let mut mine = part_of(me, lacks, &moving).to_vec();
+    let deficits = group.iter().zip(&shares).map(|(member, &share)| share - member.leads.len());
+    let mut mine = slice_for_member(me, deficits, &moving).to_vec();
 
     // Also stand by for the elections that this member would get if one other member left.
     for (gone, member) in group.iter().enumerate().filter(|(place, _)| *place != me) {
@@ -83,12 +83,12 @@ pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> 
         let loads: Vec<_> =
             (0..group.len()).filter(rest).map(|place| group[place].load(shares[place])).collect();
         let larger = self::shares(&loads, leaders.len());
-        let lacks = larger.iter().zip(&loads).map(|(&share, load)| share.saturating_sub(load.leads));
-        mine.extend(part_of(me - usize::from(gone < me), lacks, &member.leads));
+        let deficits = larger.iter().zip(&loads).map(|(&share, load)| share.saturating_sub(load.leads));
+        mine.extend(slice_for_member(me - usize::from(gone < me), deficits, &member.leads));
     }
     for election in mine {
-        if orders[election] == Order::Watch {
-            orders[election] = Order::Campaign;
+        if orders[election] == BalanceAction::Watch {
+            orders[election] = BalanceAction::Campaign;
         }
     }
     orders
@@ -116,11 +116,11 @@ fn shares(loads: &[Load], elections: usize) -> Vec<usize> {
 
 /// The slice of `elections` for one member, if the members in turn take as many as they lack. The assignment is stable: after
 /// one election has been taken, the others still go to the same members.
-fn part_of(me: usize, lacks: impl Iterator<Item = usize>, elections: &[usize]) -> &[usize] {
+fn slice_for_member(me: usize, deficits: impl Iterator<Item = usize>, elections: &[usize]) -> &[usize] {
     let mut first = 0;
     let mut mine = 0;
-    for (place, lack) in lacks.enumerate().take(me + 1) {
-        (first, mine) = if place == me { (first, lack) } else { (first + lack, 0) };
+    for (place, deficit) in deficits.enumerate().take(me + 1) {
+        (first, mine) = if place == me { (first, deficit) } else { (first + deficit, 0) };
     }
     let first = first.min(elections.len());
     &elections[first..(first + mine).min(elections.len())]

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Balancer, MemberId, Members, Order, Seen, orders};
+use super::{BalanceAction, Balancer, MemberId, Members, ObservedLeader, orders};
 
 /// The same seed, the same numbers.
-struct Chance(u64);
+struct TestRng(u64);
 
-impl Chance {
+impl TestRng {
     fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).unwrap_or_default() % bound.max(1)
@@ -64,23 +64,23 @@ fn plan(members: &Members, leaders: &Leaders) -> (BTreeSet<usize>, Vec<Vec<Membe
         for (election, order) in orders(member, members, leaders).into_iter().enumerate() {
             let leads = leaders[election] == Some(member);
             match order {
-                Order::HandOver => assert!(leads && moves.insert(election)),
-                Order::Campaign if !leads => next[election].push(member),
-                Order::Campaign => {}
-                Order::Watch => assert!(!leads, "it would neither keep nor release it"),
+                BalanceAction::HandOver => assert!(leads && moves.insert(election)),
+                BalanceAction::Campaign if !leads => next[election].push(member),
+                BalanceAction::Campaign => {}
+                BalanceAction::Watch => assert!(!leads, "it would neither keep nor release it"),
             }
         }
     }
     (moves, next)
 }
 
-fn random(seed: u64) -> (Chance, Members, Leaders) {
-    let mut chance = Chance(seed);
-    let members = chance.members(7);
-    let elections = chance.below(50);
-    let leader = |_| if chance.below(4) == 0 { Some(5000) } else { chance.member(&members) };
+fn random(seed: u64) -> (TestRng, Members, Leaders) {
+    let mut rng = TestRng(seed);
+    let members = rng.members(7);
+    let elections = rng.below(50);
+    let leader = |_| if rng.below(4) == 0 { Some(5000) } else { rng.member(&members) };
     let leaders: Leaders = (0..elections).map(leader).collect();
-    (chance, members, leaders)
+    (rng, members, leaders)
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn members_that_know_the_same_agree_and_move_as_little_as_possible() {
 #[test]
 fn in_whatever_order_they_act_nothing_moves_twice() {
     for seed in 0..300 {
-        let (mut chance, members, mut leaders) = random(seed);
+        let (mut rng, members, mut leaders) = random(seed);
         let fewest = fewest_moves(&members, &leaders);
         let mut moved = 0;
         loop {
@@ -115,7 +115,7 @@ fn in_whatever_order_they_act_nothing_moves_twice() {
                 |election: &usize| leaders[*election].is_none_or(|leader| !members.contains_key(&leader));
             let mut acts: Vec<_> = (0..leaders.len()).filter(is_free).collect();
             acts.extend(surplus);
-            let Some(&election) = acts.get(chance.below(acts.len())) else { break };
+            let Some(&election) = acts.get(rng.below(acts.len())) else { break };
             if is_free(&election) {
                 leaders[election] = next[election].first().copied();
             } else {
@@ -130,7 +130,7 @@ fn in_whatever_order_they_act_nothing_moves_twice() {
 #[test]
 fn what_a_member_leaves_behind_goes_to_all_others_without_another_move() {
     for seed in 0..500 {
-        let (mut chance, mut members, mut leaders) = random(seed);
+        let (mut rng, mut members, mut leaders) = random(seed);
         let (_, next) = plan(&members, &leaders);
         for (leader, next) in leaders.iter_mut().zip(next) {
             *leader = next.first().copied();
@@ -144,7 +144,7 @@ fn what_a_member_leaves_behind_goes_to_all_others_without_another_move() {
             leaders[election] = next[election].first().copied();
         }
         let (_, next) = plan(&members, &leaders);
-        let Some(gone) = chance.member(&members).filter(|_| members.len() > 1) else { continue };
+        let Some(gone) = rng.member(&members).filter(|_| members.len() > 1) else { continue };
         for (leader, next) in leaders.iter_mut().zip(next).filter(|(leader, _)| **leader == Some(gone)) {
             *leader = next.first().copied();
         }
@@ -154,107 +154,114 @@ fn what_a_member_leaves_behind_goes_to_all_others_without_another_move() {
 }
 
 /// One member with what it believes.
-struct Believer {
+struct SimulatedMember {
     id: MemberId,
     balancer: Balancer,
-    seen: Vec<Seen>,
+    seen: Vec<ObservedLeader>,
     members: Members,
 }
 
-struct World {
-    chance: Chance,
+struct BalanceSimulation {
+    rng: TestRng,
     now: Duration,
     members: Members,
     leaders: Leaders,
-    believers: Vec<Believer>,
+    simulated_members: Vec<SimulatedMember>,
 }
 
 const ROUND: Duration = Duration::from_secs(1);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(3);
 
-impl World {
+impl BalanceSimulation {
     fn new(seed: u64) -> Self {
-        let mut chance = Chance(seed);
-        let members = chance.members(5);
-        let elections = 1 + chance.below(30);
-        let mut world = Self {
-            chance,
+        let mut rng = TestRng(seed);
+        let members = rng.members(5);
+        let elections = 1 + rng.below(30);
+        let mut simulation = Self {
+            rng,
             now: Duration::ZERO,
             members,
             leaders: vec![None; elections],
-            believers: Vec::new(),
+            simulated_members: Vec::new(),
         };
-        world.believers = world.members.keys().map(|&id| Believer::new(id, elections)).collect();
-        world
+        simulation.simulated_members =
+            simulation.members.keys().map(|&id| SimulatedMember::new(id, elections)).collect();
+        simulation
     }
 
-    /// Everybody learns something, then acts on it; `wrong` of 100 things that they learn are not so. How many hand over.
-    fn round(&mut self, wrong: usize) -> usize {
+    /// Everybody learns something, then acts on it; `error_percent` of 100 things that they learn are not so. How many hand over.
+    fn round(&mut self, error_percent: usize) -> usize {
         let mut moved = 0;
-        let mut wanted = vec![Vec::new(); self.leaders.len()];
+        let mut campaigners = vec![Vec::new(); self.leaders.len()];
         self.now += ROUND;
-        for believer in &mut self.believers {
-            believer.learn(&mut self.chance, wrong, &self.members, &self.leaders);
-            let Believer { id, balancer, seen, members } = believer;
+        for simulated in &mut self.simulated_members {
+            simulated.refresh_view(&mut self.rng, error_percent, &self.members, &self.leaders);
+            let SimulatedMember { id, balancer, seen, members } = simulated;
             for (election, order) in
                 balancer.decide(self.now, WAIT_TIMEOUT, *id, members, seen).into_iter().enumerate()
             {
                 let leader = &mut self.leaders[election];
                 match order {
-                    Order::HandOver if *leader == Some(*id) => {
+                    BalanceAction::HandOver if *leader == Some(*id) => {
                         *leader = None;
                         moved += 1;
                     }
-                    Order::Campaign => wanted[election].push(*id),
-                    Order::HandOver | Order::Watch => {}
+                    BalanceAction::Campaign => campaigners[election].push(*id),
+                    BalanceAction::HandOver | BalanceAction::Watch => {}
                 }
             }
         }
-        for (leader, wanted) in self.leaders.iter_mut().zip(&wanted) {
-            *leader = leader.or_else(|| wanted.get(self.chance.below(wanted.len())).copied());
+        for (leader, campaigners) in self.leaders.iter_mut().zip(&campaigners) {
+            *leader = leader.or_else(|| campaigners.get(self.rng.below(campaigners.len())).copied());
         }
         moved
     }
 
-    fn rounds(&mut self, rounds: usize, wrong: usize) -> usize {
-        (0..rounds).map(|_| self.round(wrong)).sum()
+    fn rounds(&mut self, rounds: usize, error_percent: usize) -> usize {
+        (0..rounds).map(|_| self.round(error_percent)).sum()
     }
 
     fn join(&mut self) -> MemberId {
         let id = 10_000 + self.now.as_secs();
         self.members.insert(id, 1);
-        self.believers.push(Believer::new(id, self.leaders.len()));
+        self.simulated_members.push(SimulatedMember::new(id, self.leaders.len()));
         id
     }
 
     fn crash(&mut self) {
-        let Some(gone) = self.chance.member(&self.members) else { return };
+        let Some(gone) = self.rng.member(&self.members) else { return };
         self.members.remove(&gone);
-        self.believers.retain(|believer| believer.id != gone);
+        self.simulated_members.retain(|simulated| simulated.id != gone);
         self.leaders.iter_mut().filter(|leader| **leader == Some(gone)).for_each(|leader| *leader = None);
     }
 }
 
-impl Believer {
+impl SimulatedMember {
     fn new(id: MemberId, elections: usize) -> Self {
-        let seen = vec![Seen::Unclear; elections];
+        let seen = vec![ObservedLeader::Unclear; elections];
         Self { id, balancer: Balancer::new(elections), seen, members: Members::new() }
     }
 
-    fn learn(&mut self, chance: &mut Chance, wrong: usize, members: &Members, leaders: &Leaders) {
-        if chance.below(100) >= wrong {
+    fn refresh_view(
+        &mut self,
+        rng: &mut TestRng,
+        error_percent: usize,
+        members: &Members,
+        leaders: &Leaders,
+    ) {
+        if rng.below(100) >= error_percent {
             self.members.clone_from(members);
-        } else if chance.below(2) == 0 {
-            self.members = chance.members(5);
+        } else if rng.below(2) == 0 {
+            self.members = rng.members(5);
         }
         self.members.insert(self.id, members[&self.id]);
         for (seen, leader) in self.seen.iter_mut().zip(leaders) {
             let is_mine = *leader == Some(self.id);
-            if is_mine || *seen == Seen::Led(self.id) || chance.below(100) >= wrong {
-                *seen = leader.map_or(Seen::Free, Seen::Led);
-            } else if chance.below(2) == 0 {
-                let another = chance.member(members).filter(|&another| another != self.id);
-                *seen = another.map_or(Seen::Unclear, Seen::Led);
+            if is_mine || *seen == ObservedLeader::Led(self.id) || rng.below(100) >= error_percent {
+                *seen = leader.map_or(ObservedLeader::Free, ObservedLeader::Led);
+            } else if rng.below(2) == 0 {
+                let another = rng.member(members).filter(|&another| another != self.id);
+                *seen = another.map_or(ObservedLeader::Unclear, ObservedLeader::Led);
             }
         }
     }
@@ -263,48 +270,58 @@ impl Believer {
 #[test]
 fn after_wrong_and_missing_knowledge_everybody_leads_its_share_and_nothing_moves_any_more() {
     for seed in 0..60 {
-        let mut world = World::new(seed);
-        world.rounds(20, 40);
-        if world.members.len() > 1 {
-            world.crash();
+        let mut simulation = BalanceSimulation::new(seed);
+        simulation.rounds(20, 40);
+        if simulation.members.len() > 1 {
+            simulation.crash();
         }
-        world.rounds(10, 40);
-        world.join();
-        world.rounds(10, 40);
+        simulation.rounds(10, 40);
+        simulation.join();
+        simulation.rounds(10, 40);
         // What was taken from a member that seemed not to want it is kept for a while.
-        world.rounds(200, 0);
-        assert!(is_balanced(&world.members, &world.leaders), "seed {seed}: {:?}", world.leaders);
-        assert_eq!(world.rounds(20, 0), 0, "seed {seed}: it does not rest");
+        simulation.rounds(200, 0);
+        assert!(
+            is_balanced(&simulation.members, &simulation.leaders),
+            "seed {seed}: {:?}",
+            simulation.leaders
+        );
+        assert_eq!(simulation.rounds(20, 0), 0, "seed {seed}: it does not rest");
     }
 }
 
 #[test]
 fn a_new_member_gets_its_share_by_as_few_moves_as_possible_and_a_crash_takes_none() {
     for seed in 0..150 {
-        let mut world = World::new(seed);
-        assert_eq!(world.rounds(10, 0), 0, "seed {seed}: nobody leads yet");
-        world.members.values_mut().for_each(|weight| *weight = 1);
-        world.rounds(10, 0);
-        world.join();
-        let fewest = fewest_moves(&world.members, &world.leaders);
-        assert_eq!(world.rounds(10, 0), fewest, "seed {seed}");
-        assert!(is_balanced(&world.members, &world.leaders), "seed {seed}");
-        world.crash();
-        assert_eq!(world.rounds(10, 0), 0, "seed {seed}");
-        assert!(is_balanced(&world.members, &world.leaders), "seed {seed}");
+        let mut simulation = BalanceSimulation::new(seed);
+        assert_eq!(simulation.rounds(10, 0), 0, "seed {seed}: nobody leads yet");
+        simulation.members.values_mut().for_each(|weight| *weight = 1);
+        simulation.rounds(10, 0);
+        simulation.join();
+        let fewest = fewest_moves(&simulation.members, &simulation.leaders);
+        assert_eq!(simulation.rounds(10, 0), fewest, "seed {seed}");
+        assert!(is_balanced(&simulation.members, &simulation.leaders), "seed {seed}");
+        simulation.crash();
+        assert_eq!(simulation.rounds(10, 0), 0, "seed {seed}");
+        assert!(is_balanced(&simulation.members, &simulation.leaders), "seed {seed}");
     }
 }
 
 #[test]
 fn an_election_that_its_member_does_not_take_is_led_by_another_and_not_handed_over_each_time() {
-    let mut world = World::new(0);
-    world.leaders = vec![None; 10];
-    world.members = Members::from([(1, 1)]);
-    world.believers = vec![Believer::new(1, world.leaders.len())];
-    world.rounds(5, 0);
+    let mut simulation = BalanceSimulation::new(0);
+    simulation.leaders = vec![None; 10];
+    simulation.members = Members::from([(1, 1)]);
+    simulation.simulated_members = vec![SimulatedMember::new(1, simulation.leaders.len())];
+    simulation.rounds(5, 0);
     // It says that it takes part, and never asks for anything.
-    world.members.insert(2, 1);
-    let moved = world.rounds(1000, 0);
-    assert!(world.leaders.iter().filter(|leader| leader.is_none()).count() <= world.leaders.len() / 2);
-    assert!((1..=8 * world.leaders.len()).contains(&moved), "{moved} for {} elections", world.leaders.len());
+    simulation.members.insert(2, 1);
+    let moved = simulation.rounds(1000, 0);
+    assert!(
+        simulation.leaders.iter().filter(|leader| leader.is_none()).count() <= simulation.leaders.len() / 2
+    );
+    assert!(
+        (1..=8 * simulation.leaders.len()).contains(&moved),
+        "{moved} for {} elections",
+        simulation.leaders.len()
+    );
 }

@@ -1,6 +1,6 @@
 //! One attempt to be elected: collect grants, raise the term, and verify (protocol.md §4, rules 3 to 5).
 //!
-//! An attempt sends its own requests, and returns its [`Progress`]. The engine releases the ballot of a
+//! An attempt sends its own requests, and returns its [`AttemptProgress`]. The engine releases the ballot of a
 //! failed attempt.
 
 mod grants;
@@ -25,21 +25,21 @@ use crate::voter_set::VoterSet;
 const MAX_WALL_MS: Term = 1 << 43;
 /// How far a granted term may exceed the Unix time in ms before the attempt waits for the clock. Voters accept twice
 /// as much.
-const MAX_AHEAD_MS: Term = 250;
+const MAX_TERM_AHEAD_OF_CLOCK_MS: Term = 250;
 /// How long an attempt pauses so that the wall clock catches up with the term. Terms follow the Unix time in
 /// milliseconds, but each grant adds at least one.
-const PAUSE_AHEAD: Duration = Duration::from_millis(2);
+const CLOCK_CATCH_UP_DELAY: Duration = Duration::from_millis(2);
 
 /// What an attempt knows when it begins.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Plan {
+pub(super) struct AttemptPlan {
     /// Voters that are not asked, because they stayed silent in the last attempt.
-    pub(super) spared: VoterSet,
+    pub(super) skipped_voters: VoterSet,
     /// The previous holder's release, if a release notification triggered this attempt.
     pub(super) release: Option<OngoingRelease>,
     /// Whether `release` is the first release since the candidate's turn in a lock's queue began. Other waiters then
     /// request no grants (ADR 0016).
-    pub(super) is_in_turn: bool,
+    pub(super) is_queue_turn: bool,
     /// The voters have not been polled: the election is only expected to be free.
     pub(super) expects_free: bool,
 }
@@ -47,7 +47,7 @@ pub(super) struct Plan {
 /// The state of an attempt after an event.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
-pub(super) enum Progress {
+pub(super) enum AttemptProgress {
     Pending,
     /// The whole granting quorum has acknowledged a confirm of `term` that was sent at `verified`.
     Won {
@@ -63,15 +63,15 @@ enum Phase {
     /// Waiting for grants from a quorum of voters.
     Granting,
     /// Waiting for every voter of the granting quorum to confirm the largest granted term.
-    Raising(Round),
+    Raising(ConfirmRound),
     /// Waiting for the final confirms, which prove that the ballot held the whole granting quorum at one
     /// instant.
-    Verifying(Round),
+    Verifying(ConfirmRound),
 }
 
 /// One round of confirm requests, sent to exactly the voters of the granting quorum.
 #[derive(Clone, Copy, Debug)]
-struct Round {
+struct ConfirmRound {
     term: Term,
     sent: Moment,
     acknowledged: VoterSet,
@@ -84,9 +84,9 @@ pub(super) struct Attempt {
     /// The term that all grants of the attempt propose.
     proposed_term: Term,
     /// The time just before the first grant was sent (t₀ in protocol.md).
-    begun: Moment,
+    started_at: Moment,
     phase: Phase,
-    phase_begun: Moment,
+    phase_started_at: Moment,
     /// The timeout of each phase. Voters that stop responding during the attempt do not extend the timeout.
     timeout: Duration,
     /// The end of a short delay that lets the wall clock catch up with a granted term. Until then the attempt neither
@@ -94,14 +94,14 @@ pub(super) struct Attempt {
     paused_until: Option<Moment>,
     grants: Grants,
     /// The first quorum of voters that granted (W in protocol.md). Empty until that quorum is complete.
-    electors: VoterSet,
+    granting_quorum: VoterSet,
     /// Voters whose requests ended without a response.
     silent: VoterSet,
 }
 
 impl Attempt {
     /// Creates an attempt without sending any request. Call [`Attempt::request_grants`] next.
-    pub(super) fn new(cx: &mut Context<'_>, ballot: Ballot, plan: Plan) -> Self {
+    pub(super) fn new(cx: &mut Context<'_>, ballot: Ballot, plan: AttemptPlan) -> Self {
         let now = cx.now();
         let proposed_term = next_term(cx);
         cx.trace(|_| Decision::AttemptBegan {
@@ -125,13 +125,13 @@ impl Attempt {
         Self {
             ballot,
             proposed_term,
-            begun: now,
+            started_at: now,
             phase: Phase::Granting,
-            phase_begun: now,
+            phase_started_at: now,
             timeout: cx.voters.timeout(),
             paused_until: None,
             grants,
-            electors: VoterSet::EMPTY,
+            granting_quorum: VoterSet::EMPTY,
             silent: VoterSet::EMPTY,
         }
     }
@@ -140,17 +140,16 @@ impl Attempt {
         self.ballot
     }
 
-    pub(super) fn begun(&self) -> Moment {
-        self.begun
+    pub(super) fn started_at(&self) -> Moment {
+        self.started_at
     }
 
-    pub(super) fn plan(&self) -> &Plan {
+    pub(super) fn plan(&self) -> &AttemptPlan {
         self.grants.plan()
     }
 
-    /// Voters to which a grant request was sent.
-    pub(super) fn asked(&self) -> VoterSet {
-        self.grants.asked()
+    pub(super) fn requested_voters(&self) -> VoterSet {
+        self.grants.requested_voters()
     }
 
     /// The voters that were asked for a grant and have not refused, and so may hold the ballot.
@@ -163,68 +162,70 @@ impl Attempt {
     }
 
     /// The first quorum of voters that granted. Empty until that quorum is complete.
-    pub(super) fn electors(&self) -> VoterSet {
-        self.electors
+    pub(super) fn granting_quorum(&self) -> VoterSet {
+        self.granting_quorum
     }
 
     /// The voters that the next attempt should avoid, if this one fails now.
     pub(super) fn silent_voters(&self, cx: &Context<'_>) -> VoterSet {
-        if self.has_timed_out(cx) { self.silent.with(self.unanswered()) } else { self.silent }
+        if self.has_timed_out(cx) { self.silent.with(self.pending_voters()) } else { self.silent }
     }
 
     /// Whether a failed attempt is retried without backoff: the voters have not been polled yet, or a whole
     /// queue waits for this candidate.
-    pub(super) fn is_retried_at_once(&self) -> bool {
-        self.plan().expects_free || self.plan().is_in_turn
+    pub(super) fn skips_backoff(&self) -> bool {
+        self.plan().expects_free || self.plan().is_queue_turn
     }
 
     /// Whether responses come only from voters that were asked, and confirms go to a quorum that has granted.
     pub(super) fn is_consistent(&self, voters: &Voters) -> bool {
         let (Phase::Raising(round) | Phase::Verifying(round)) = self.phase else {
-            return self.grants.is_consistent() && self.electors.is_empty();
+            return self.grants.is_consistent() && self.granting_quorum.is_empty();
         };
         self.grants.is_consistent()
-            && voters.is_lease_quorum(self.electors)
-            && self.electors.without(self.grants.granted_voters()).is_empty()
-            && round.acknowledged.without(self.electors).is_empty()
+            && voters.is_lease_quorum(self.granting_quorum)
+            && self.granting_quorum.without(self.grants.granted_voters()).is_empty()
+            && round.acknowledged.without(self.granting_quorum).is_empty()
     }
 
     /// Called after each event: more voters may have become eligible, or the phase may have timed out.
-    pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> Progress {
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> AttemptProgress {
         if self.has_timed_out(cx) {
             self.timed_out()
         } else if self.is_too_slow(cx) {
-            Progress::Failed(AttemptFailure::TooSlow)
+            AttemptProgress::Failed(AttemptFailure::TooSlow)
         } else if cx.is_inert() {
-            Progress::Failed(AttemptFailure::Inert)
+            AttemptProgress::Failed(AttemptFailure::Inert)
         } else if !matches!(self.phase, Phase::Granting) {
-            Progress::Pending
+            AttemptProgress::Pending
         } else if !cx.voters.is_lease_quorum(self.grants.granted_voters()) {
             self.request_grants(cx)
         } else if self.is_paused(cx.now()) {
-            Progress::Pending
+            AttemptProgress::Pending
         } else {
             self.on_quorum_granted(cx)
         }
     }
 
-    pub(super) fn request_grants(&mut self, cx: &mut Context<'_>) -> Progress {
-        match self.grants.next_to_ask(cx.voters, self.phase_begun, cx.now()) {
-            Ok(wanted) => cx.voters.quick_ones_first(wanted).for_each(|voter| self.request_grant(cx, voter)),
+    pub(super) fn request_grants(&mut self, cx: &mut Context<'_>) -> AttemptProgress {
+        match self.grants.next_voters_to_request(cx.voters, self.phase_started_at, cx.now()) {
+            Ok(selected) => {
+                cx.voters.slow_voters_last(selected).for_each(|voter| self.request_grant(cx, voter));
+            }
             Err(_) if self.is_paused(cx.now()) => {}
-            Err(reason) => return Progress::Failed(reason),
+            Err(reason) => return AttemptProgress::Failed(reason),
         }
-        Progress::Pending
+        AttemptProgress::Pending
     }
 
     fn request_grant(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
-        let Some(basis) = cx.take_grant_basis(voter) else { return };
-        self.grants.record_asked(voter);
+        let Some(precondition) = cx.take_grant_precondition(voter) else { return };
+        self.grants.record_requested(voter);
         // A poll may meanwhile have shown that the voter has a record of this election, even a released one. The
         // voter would then refuse `GrantTerm::Free`.
-        let is_free = self.plan().expects_free && !cx.voters[voter].shows_a_record();
+        let is_free = self.plan().expects_free && !cx.voters[voter].has_election_record();
         let term = if is_free { GrantTerm::Free } else { GrantTerm::Proposed };
-        cx.grant(voter, self.ballot, basis, term(self.proposed_term));
+        cx.grant(voter, self.ballot, precondition, term(self.proposed_term));
     }
 
     pub(super) fn on_grant_response(
@@ -234,12 +235,12 @@ impl Attempt {
         ballot: Ballot,
         received: Moment,
         response: &VoterResponse,
-    ) -> Progress {
+    ) -> AttemptProgress {
         if self.ballot == ballot && self.has_timed_out(cx) {
             return self.timed_out();
         }
         if self.ballot != ballot && !cx.planted().has(Bug::StaleReplyAccepted) {
-            return Progress::Pending;
+            return AttemptProgress::Pending;
         }
         let voter = request.voter;
         match *response {
@@ -247,8 +248,8 @@ impl Attempt {
             VoterResponse::Refused(Refusal::Changed | Refusal::Joining | Refusal::Released) => {
                 self.grants.record_denied(voter);
                 let now = cx.now();
-                let hedge_at = self.grants.hedge_at(cx.voters, self.phase_begun);
-                cx.voters[voter].polls.outdate(now);
+                let hedge_at = self.grants.hedge_at(cx.voters, self.phase_started_at);
+                cx.voters[voter].polls.invalidate(now);
                 cx.voters[voter].polls.schedule(hedge_at.latest(now));
             }
             VoterResponse::Silent => {
@@ -258,46 +259,52 @@ impl Attempt {
             // Any other failure may be temporary, so a late duplicate of the grant could still succeed.
             _ => self.grants.record_failed(voter),
         }
-        Progress::Pending
+        AttemptProgress::Pending
     }
 
     fn on_granted(&mut self, cx: &Context<'_>, grant: Grant) {
         if self.grants.record_granted(grant) {
-            self.phase_begun = cx.now();
+            self.phase_started_at = cx.now();
         }
         // A voter lowers a proposed term only if the term is ahead of the voter's clock.
-        let is_ahead = grant.term > cx.wall_ms() + MAX_AHEAD_MS || grant.term < self.proposed_term;
+        let is_ahead =
+            grant.term > cx.wall_ms() + MAX_TERM_AHEAD_OF_CLOCK_MS || grant.term < self.proposed_term;
         if is_ahead && !cx.planted().has(Bug::NoPauseAhead) {
-            self.paused_until.get_or_insert(cx.now().plus(PAUSE_AHEAD));
+            self.paused_until.get_or_insert(cx.now().plus(CLOCK_CATCH_UP_DELAY));
         }
     }
 
     /// Selects the granting quorum and its largest term. Then raises the quorum's terms if they differ, and
     /// otherwise begins to verify.
-    fn on_quorum_granted(&mut self, cx: &mut Context<'_>) -> Progress {
+    fn on_quorum_granted(&mut self, cx: &mut Context<'_>) -> AttemptProgress {
         let granted = self.grants.granted().iter();
-        let electors =
+        let granting_quorum =
             cx.voters.list().for_leases().needed(VoterSet::EMPTY, granted.clone().map(|grant| grant.voter));
-        let mut terms = granted.filter(|grant| electors.contains(grant.voter)).map(|grant| grant.term);
+        let mut terms = granted.filter(|grant| granting_quorum.contains(grant.voter)).map(|grant| grant.term);
         let term = terms.clone().max().unwrap_or_default();
         let needs_raise = terms.any(|other| other != term);
-        self.electors = electors;
-        cx.trace(|_| Decision::Granted { voters: electors, term, needs_raise });
+        self.granting_quorum = granting_quorum;
+        cx.trace(|_| Decision::Granted { voters: granting_quorum, term, needs_raise });
         if needs_raise { self.begin_round(cx, term, Phase::Raising) } else { self.verify(cx, term) }
     }
 
-    fn verify(&mut self, cx: &mut Context<'_>, term: Term) -> Progress {
+    fn verify(&mut self, cx: &mut Context<'_>, term: Term) -> AttemptProgress {
         if cx.planted().has(Bug::NoVerify) {
-            return self.win(cx, term, self.begun);
+            return self.win(cx, term, self.started_at);
         }
         self.begin_round(cx, term, Phase::Verifying)
     }
 
-    fn begin_round(&mut self, cx: &mut Context<'_>, term: Term, phase: fn(Round) -> Phase) -> Progress {
-        self.phase = phase(Round { term, sent: cx.now(), acknowledged: VoterSet::EMPTY });
-        self.phase_begun = cx.now();
-        self.electors.iter().for_each(|voter| cx.confirm(voter, self.ballot, term));
-        Progress::Pending
+    fn begin_round(
+        &mut self,
+        cx: &mut Context<'_>,
+        term: Term,
+        phase: fn(ConfirmRound) -> Phase,
+    ) -> AttemptProgress {
+        self.phase = phase(ConfirmRound { term, sent: cx.now(), acknowledged: VoterSet::EMPTY });
+        self.phase_started_at = cx.now();
+        self.granting_quorum.iter().for_each(|voter| cx.confirm(voter, self.ballot, term));
+        AttemptProgress::Pending
     }
 
     /// Handles the response to a confirm. Every voter of the granting quorum must confirm exactly the round's
@@ -308,27 +315,27 @@ impl Attempt {
         request: &PendingRequest,
         ballot: Ballot,
         response: &VoterResponse,
-    ) -> Progress {
+    ) -> AttemptProgress {
         let has_timed_out = self.has_timed_out(cx);
         let (Phase::Raising(round) | Phase::Verifying(round)) = &mut self.phase else {
-            return Progress::Pending;
+            return AttemptProgress::Pending;
         };
         if self.ballot != ballot || request.sent != round.sent {
-            return Progress::Pending;
+            return AttemptProgress::Pending;
         }
         if has_timed_out {
             return self.timed_out();
         }
-        let Round { term, sent, .. } = *round;
+        let ConfirmRound { term, sent, .. } = *round;
         if *response != (VoterResponse::Confirmed { term }) {
             if *response == VoterResponse::Silent {
                 self.silent.insert(request.voter);
             }
-            return Progress::Failed(AttemptFailure::NotConfirmed { voter: request.voter });
+            return AttemptProgress::Failed(AttemptFailure::NotConfirmed { voter: request.voter });
         }
         round.acknowledged.insert(request.voter);
-        if round.acknowledged != self.electors {
-            Progress::Pending
+        if round.acknowledged != self.granting_quorum {
+            AttemptProgress::Pending
         } else if matches!(self.phase, Phase::Raising(_)) {
             cx.trace(|_| Decision::Raised { term });
             self.verify(cx, term)
@@ -338,25 +345,25 @@ impl Attempt {
     }
 
     /// Completes the attempt as won, provided that it took less time than a lease is valid.
-    fn win(&self, cx: &mut Context<'_>, term: Term, verified: Moment) -> Progress {
+    fn win(&self, cx: &mut Context<'_>, term: Term, verified: Moment) -> AttemptProgress {
         if self.is_too_slow(cx) {
-            return Progress::Failed(AttemptFailure::TooSlow);
+            return AttemptProgress::Failed(AttemptFailure::TooSlow);
         }
         cx.trace(|_| Decision::Verified { term });
-        Progress::Won { term, verified }
+        AttemptProgress::Won { term, verified }
     }
 
-    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+    pub(super) fn schedule_wakeups(&self, voters: &Voters, wake: &mut Wake) {
         if matches!(self.phase, Phase::Granting) {
-            wake.at(self.grants.hedge_at(voters, self.phase_begun));
-            let waits_until = self.grants.waits_until(voters, self.phase_begun);
-            waits_until.into_iter().chain(self.paused_until).for_each(|end| wake.at(end));
+            wake.at(self.grants.hedge_at(voters, self.phase_started_at));
+            let deadline_after_refusal = self.grants.deadline_after_refusal(voters, self.phase_started_at);
+            deadline_after_refusal.into_iter().chain(self.paused_until).for_each(|end| wake.at(end));
         }
         wake.at(self.deadline());
     }
 
     fn deadline(&self) -> Moment {
-        self.phase_begun.plus(self.timeout)
+        self.phase_started_at.plus(self.timeout)
     }
 
     /// Whether the current phase has timed out. Checked before each response, because after a suspend
@@ -365,12 +372,12 @@ impl Attempt {
         self.deadline().is_at_or_before(cx.now())
     }
 
-    fn timed_out(&self) -> Progress {
-        Progress::Failed(AttemptFailure::TimedOut { silent: self.unanswered() })
+    fn timed_out(&self) -> AttemptProgress {
+        AttemptProgress::Failed(AttemptFailure::TimedOut { silent: self.pending_voters() })
     }
 
     fn is_too_slow(&self, cx: &Context<'_>) -> bool {
-        !cx.now().is_before(self.begun.plus(cx.validity()))
+        !cx.now().is_before(self.started_at.plus(cx.validity()))
     }
 
     fn is_paused(&self, now: Moment) -> bool {
@@ -378,10 +385,12 @@ impl Attempt {
     }
 
     /// Voters that have not responded in the present phase.
-    fn unanswered(&self) -> VoterSet {
+    fn pending_voters(&self) -> VoterSet {
         match self.phase {
-            Phase::Granting => self.grants.unanswered(),
-            Phase::Raising(round) | Phase::Verifying(round) => self.electors.without(round.acknowledged),
+            Phase::Granting => self.grants.pending_voters(),
+            Phase::Raising(round) | Phase::Verifying(round) => {
+                self.granting_quorum.without(round.acknowledged)
+            }
         }
     }
 }
@@ -390,5 +399,5 @@ impl Attempt {
 /// larger. The clock makes terms grow even if the voters that store the largest term are unreachable.
 fn next_term(cx: &Context<'_>) -> Term {
     let is_sane = cx.wall_ms() < MAX_WALL_MS && !cx.planted().has(Bug::TermWithoutClock);
-    (cx.voters.largest_term_of_name() + 1).max(if is_sane { cx.wall_ms() } else { 0 })
+    (cx.voters.largest_election_term() + 1).max(if is_sane { cx.wall_ms() } else { 0 })
 }

@@ -7,41 +7,41 @@ use crate::time::Moment;
 
 /// The shortest backoff, in round trips. This time usually lets the candidate that asked first win, even if
 /// many candidates have asked the same voters.
-const MIN_PAUSE_ROUND_TRIPS: u32 = 8;
+const MIN_BACKOFF_ROUND_TRIPS: u32 = 8;
 /// The random part of the backoff, in round trips; doubled with each further failure in a row.
-const PAUSE_ROUND_TRIPS: u32 = 4;
+const JITTER_ROUND_TRIPS: u32 = 4;
 /// How often the random part of the backoff is doubled at most.
 const MAX_DOUBLINGS: u32 = 6;
 /// The backoff lasts at most the TTL divided by this number, so that a split vote does not cost a whole TTL.
-const MAX_PAUSE_OF_TTL: u32 = 8;
+const MAX_BACKOFF_TTL_DIVISOR: u32 = 8;
 
 /// Tracks recent failed attempts, each of which lengthens the next backoff.
 #[derive(Debug, Default)]
 pub(super) struct Backoff {
     /// Failed attempts in a row, each less than a TTL after the one before.
-    failures_in_a_row: u32,
+    consecutive_failures: u32,
     failed_at: Option<Moment>,
 }
 
 impl Backoff {
     /// Counts a failed attempt, and returns the delay before the next one. The delay lets the candidate that asked
     /// first win undisturbed.
-    pub(super) fn next_pause(&mut self, cx: &mut Context<'_>) -> Duration {
+    pub(super) fn next_delay(&mut self, cx: &mut Context<'_>) -> Duration {
         let ttl = cx.timing().ttl;
         if self.failed_at.is_none_or(|before| cx.now().leader_elapsed(before) >= ttl) {
             self.reset();
         }
         self.failed_at = Some(cx.now());
-        let doublings = self.failures_in_a_row.min(MAX_DOUBLINGS);
-        self.failures_in_a_row = self.failures_in_a_row.saturating_add(1);
+        let doublings = self.consecutive_failures.min(MAX_DOUBLINGS);
+        self.consecutive_failures = self.consecutive_failures.saturating_add(1);
         let round_trip = cx.voters.round_trip();
-        let max = ttl / MAX_PAUSE_OF_TTL;
-        let min = (round_trip * MIN_PAUSE_ROUND_TRIPS).min(max / 2);
-        let jitter = (round_trip * PAUSE_ROUND_TRIPS * (1 << doublings)).min(max.saturating_sub(min));
+        let max = ttl / MAX_BACKOFF_TTL_DIVISOR;
+        let min = (round_trip * MIN_BACKOFF_ROUND_TRIPS).min(max / 2);
+        let jitter = (round_trip * JITTER_ROUND_TRIPS * (1 << doublings)).min(max.saturating_sub(min));
         min + cx.random_below(jitter)
     }
 
     pub(super) fn reset(&mut self) {
-        self.failures_in_a_row = 0;
+        self.consecutive_failures = 0;
     }
 }

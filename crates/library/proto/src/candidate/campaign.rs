@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::attempt::{Attempt, Plan};
+use super::attempt::{Attempt, AttemptPlan};
 use super::backoff::Backoff;
 use super::context::Context;
 use super::deferral::Deferral;
@@ -45,8 +45,7 @@ impl Campaign {
         self.deferral.awaits_turn()
     }
 
-    /// Whether a backoff or a cooldown is still running.
-    pub(super) fn is_suspended(&self, now: Moment) -> bool {
+    pub(super) fn is_in_backoff_or_cooldown(&self, now: Moment) -> bool {
         !self.resumes_at().is_at_or_before(now)
     }
 
@@ -60,9 +59,9 @@ impl Campaign {
         cx: &mut Context<'_>,
         releaser: &Releaser,
         is_halted: bool,
-    ) -> Option<Plan> {
+    ) -> Option<AttemptPlan> {
         let now = cx.now();
-        if let Some(reason) = self.obstacle(cx, is_halted) {
+        if let Some(reason) = self.blocking_reason(cx, is_halted) {
             cx.trace(|_| Decision::Wait(reason));
             return None;
         }
@@ -78,16 +77,16 @@ impl Campaign {
             cx.trace(|_| Decision::Wait(reason));
             return None;
         }
-        Some(Plan {
-            spared: std::mem::take(&mut self.recently_silent).without(eligible),
+        Some(AttemptPlan {
+            skipped_voters: std::mem::take(&mut self.recently_silent).without(eligible),
             release,
-            is_in_turn: self.deferral.take_turn() && release.is_some(),
+            is_queue_turn: self.deferral.take_turn() && release.is_some(),
             expects_free: std::mem::take(&mut self.expects_free),
         })
     }
 
     /// The reason, if any, why the candidate may not start an attempt even if the election is free.
-    fn obstacle(&self, cx: &Context<'_>, is_halted: bool) -> Option<WaitReason> {
+    fn blocking_reason(&self, cx: &Context<'_>, is_halted: bool) -> Option<WaitReason> {
         if self.is_withdrawn {
             Some(WaitReason::Withdrawn)
         } else if is_halted {
@@ -96,7 +95,7 @@ impl Campaign {
             Some(WaitReason::Inert(mismatch))
         } else if floor::is_reset_due(cx.voters) {
             Some(WaitReason::ResetDue)
-        } else if self.is_suspended(cx.now()) {
+        } else if self.is_in_backoff_or_cooldown(cx.now()) {
             Some(if self.cooldown_ends.is_at_or_before(cx.now()) {
                 WaitReason::Backoff
             } else {
@@ -132,14 +131,14 @@ impl Campaign {
     ) {
         let now = cx.now();
         self.recently_silent = attempt.silent_voters(cx);
-        let backoff = if attempt.is_retried_at_once() { Duration::ZERO } else { self.backoff.next_pause(cx) };
+        let backoff = if attempt.skips_backoff() { Duration::ZERO } else { self.backoff.next_delay(cx) };
         cx.trace(|_| Decision::AttemptFailed { reason, backoff });
         let end = now.plus(backoff);
         self.backoff_ends = self.backoff_ends.latest(end);
         for tracked in cx.voters.iter_mut() {
-            tracked.forget_notified_release();
+            tracked.clear_notified_release();
             tracked.polls.reschedule(end);
-            tracked.polls.outdate(now);
+            tracked.polls.invalidate(now);
         }
     }
 
@@ -148,7 +147,7 @@ impl Campaign {
     pub(super) fn resign(&mut self, cooldown: Cooldown) {
         match cooldown {
             Cooldown::For(duration) => self.cooldown = self.cooldown.max(duration),
-            Cooldown::ForGood => self.is_withdrawn = true,
+            Cooldown::Indefinite => self.is_withdrawn = true,
         }
     }
 
@@ -179,18 +178,18 @@ impl Campaign {
     pub(super) fn on_queued(&mut self, cx: &mut Context<'_>, role: Role) {
         self.deferral.queue();
         if self.expects_free && role == Role::Standby {
-            poll_before_asking(cx);
+            require_fresh_polls(cx);
         }
     }
 
     pub(super) fn on_turn(&mut self, cx: &mut Context<'_>, role: Role, has_waited: bool) {
         self.deferral.begin_turn(has_waited);
         if has_waited && role == Role::Standby {
-            poll_before_asking(cx);
+            require_fresh_polls(cx);
         }
     }
 
-    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+    pub(super) fn schedule_wakeups(&self, voters: &Voters, wake: &mut Wake) {
         wake.at(self.resumes_at());
         self.deferral.ends().into_iter().for_each(|end| wake.at(end));
         let held = voters.iter().filter_map(VoterTracker::record).filter(|watch| watch.is_held());
@@ -200,7 +199,7 @@ impl Campaign {
 
 fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason {
     // Ignore this candidate's own released ballots, which polls from before the release still show.
-    match holders::observed_leader(voters, now).filter(|&(ballot, ..)| !releaser.is_dead(ballot)) {
+    match holders::observed_leader(voters, now).filter(|&(ballot, ..)| !releaser.has_released(ballot)) {
         Some((ballot, term, _)) => WaitReason::Held { ballot, term },
         None => WaitReason::TooFewEligible(eligibility::census(voters, now)),
     }
@@ -212,12 +211,12 @@ fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason
 /// A release notification from the last round trip is kept. The turn begins when the waiter ahead is elected, but
 /// that waiter's release may be reported first. Any earlier holder's release is at least three round trips old, and
 /// is dropped.
-fn poll_before_asking(cx: &mut Context<'_>) {
+fn require_fresh_polls(cx: &mut Context<'_>) {
     let now = cx.now();
     let recent = now.minus(cx.voters.round_trip());
     for tracked in cx.voters.iter_mut() {
-        tracked.forget_release_notified_before(recent);
-        tracked.polls.outdate(now);
+        tracked.clear_release_notified_before(recent);
+        tracked.polls.invalidate(now);
         tracked.polls.schedule(now);
     }
 }

@@ -8,7 +8,7 @@ use crate::record::ClockReading;
 use crate::time::{Moment, Now};
 
 /// How far two clocks may diverge before the leader steps down.
-const CLOCK_TRIP: Duration = Duration::from_millis(250);
+const MAX_CLOCK_DIVERGENCE: Duration = Duration::from_millis(250);
 
 /// A voter's clock, compared with this host's.
 #[derive(Debug, Default)]
@@ -18,8 +18,8 @@ pub(super) struct VoterClock {
     /// Since when all readings have advanced as this host's clocks did.
     agreed_since: Moment,
     /// By how much `TIME` ran ahead of this host's clocks between the last two answered polls.
-    excess: Option<Duration>,
-    /// Whether the next reading is the first of a leadership, and so sets no `excess`.
+    ran_ahead_by: Option<Duration>,
+    /// Whether the next reading is the first of a leadership, and so sets no `ran_ahead_by`.
     is_first_of_term: bool,
 }
 
@@ -32,7 +32,7 @@ impl VoterClock {
         if let Some(last) = self.last_reading.filter(|_| !is_first_of_term) {
             let own = reading.received.leader_elapsed(last.sent);
             let theirs = Duration::from_micros(reading.time_us.saturating_sub(last.time_us));
-            self.excess = Some(theirs.saturating_sub(own));
+            self.ran_ahead_by = Some(theirs.saturating_sub(own));
         }
         if !self.is_in_step(reading) {
             self.agreed_since = reading.received;
@@ -42,7 +42,7 @@ impl VoterClock {
 
     /// Keeps a step of the voter's clock before the election from ending the new leadership.
     pub(super) fn begin_term(&mut self) {
-        self.excess = None;
+        self.ran_ahead_by = None;
         self.is_first_of_term = true;
     }
 
@@ -58,29 +58,30 @@ impl VoterClock {
     fn is_in_step(&self, next: &ClockReading) -> bool {
         self.last_reading.is_some_and(|last| {
             let before = Duration::from_micros(last.time_us);
-            let earliest = (before + next.sent.observer_elapsed(last.received)).saturating_sub(CLOCK_TRIP);
-            let latest = before + next.received.leader_elapsed(last.sent) + CLOCK_TRIP;
+            let earliest =
+                (before + next.sent.observer_elapsed(last.received)).saturating_sub(MAX_CLOCK_DIVERGENCE);
+            let latest = before + next.received.leader_elapsed(last.sent) + MAX_CLOCK_DIVERGENCE;
             (earliest..=latest).contains(&Duration::from_micros(next.time_us))
         })
     }
 
-    pub(super) fn forget_comparison(&mut self) {
-        self.excess = None;
+    pub(super) fn clear_comparison(&mut self) {
+        self.ran_ahead_by = None;
     }
 
     /// Whether the voter's clock has been compared with this host's clocks, and did not run too far ahead.
     pub(super) fn agrees(&self) -> bool {
-        self.excess.is_some_and(|excess| excess <= CLOCK_TRIP)
+        self.ran_ahead_by.is_some_and(|ran_ahead_by| ran_ahead_by <= MAX_CLOCK_DIVERGENCE)
     }
 
     pub(super) fn ran_ahead(&self) -> bool {
-        self.excess.is_some_and(|excess| excess > CLOCK_TRIP)
+        self.ran_ahead_by.is_some_and(|ran_ahead_by| ran_ahead_by > MAX_CLOCK_DIVERGENCE)
     }
 }
 
 /// Whether the median of the voters' clocks has run ahead of this leader's clocks since the last round of polls.
 pub(super) fn voters_ran_ahead(voters: &Voters) -> bool {
-    let compared = voters.matching(|tracked| tracked.clock.excess.is_some());
+    let compared = voters.matching(|tracked| tracked.clock.ran_ahead_by.is_some());
     let ahead = voters.matching(|tracked| tracked.clock.ran_ahead());
     voters.list().is_quorum(compared) && ahead.len() * 2 > compared.len()
 }
@@ -90,5 +91,5 @@ pub(super) fn diverged(before: Now, now: Now) -> bool {
     let boot = Duration::from_nanos(now.at.boot_ns().saturating_sub(before.at.boot_ns()));
     let wall_before = Duration::from_micros(before.wall_us);
     let wall = Duration::from_micros(now.wall_us);
-    (wall_before + boot).abs_diff(wall) > CLOCK_TRIP
+    (wall_before + boot).abs_diff(wall) > MAX_CLOCK_DIVERGENCE
 }

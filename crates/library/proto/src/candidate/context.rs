@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use super::eligibility::{GrantBasis, grantable};
+use super::eligibility::{GrantPrecondition, grantable};
 use super::inert::Inertness;
 use super::requests::{Outbox, PendingRequest, RequestKind};
 use super::voters::Voters;
 use crate::decision::Decision;
 use crate::event::{Action, Randomness, VoterIndex};
-use crate::mark::HostReading;
+use crate::mark::HostClockReading;
 use crate::planted::Mutation;
 use crate::record::{Ballot, GrantTerm, Operation, Term, VoterRequest};
 use crate::time::{Moment, Now, nanos};
@@ -70,21 +70,27 @@ impl Context<'_> {
     }
 
     /// Whether a request of this kind to this voter is under way and has not timed out.
-    pub(super) fn is_asking(&self, voter: VoterIndex, kind: fn(RequestKind) -> bool) -> bool {
+    pub(super) fn has_request_in_flight(&self, voter: VoterIndex, kind: fn(RequestKind) -> bool) -> bool {
         self.outbox.is_waiting(voter, self.now().minus(self.timing().voter_timeout), kind)
     }
 
     /// Returns the record version on which a grant request to this voter is conditional, or `None` if the voter
     /// cannot grant. Consumes the voter's release notification, which serves for only one request.
-    pub(super) fn take_grant_basis(&mut self, voter: VoterIndex) -> Option<GrantBasis> {
-        let basis = grantable(self.voters, voter, self.now())?;
-        self.voters[voter].forget_notified_release();
-        Some(basis)
+    pub(super) fn take_grant_precondition(&mut self, voter: VoterIndex) -> Option<GrantPrecondition> {
+        let precondition = grantable(self.voters, voter, self.now())?;
+        self.voters[voter].clear_notified_release();
+        Some(precondition)
     }
 
     /// Sends a grant request to a voter. Only a leader passes `GrantTerm::Adopt`.
-    pub(super) fn grant(&mut self, voter: VoterIndex, ballot: Ballot, basis: GrantBasis, term: GrantTerm) {
-        let GrantBasis { seen, key_did_not_expire } = basis;
+    pub(super) fn grant(
+        &mut self,
+        voter: VoterIndex,
+        ballot: Ballot,
+        precondition: GrantPrecondition,
+        term: GrantTerm,
+    ) {
+        let GrantPrecondition { seen, key_did_not_expire } = precondition;
         let ttl = self.timing().ttl;
         let is_adopt = matches!(term, GrantTerm::Adopt(_));
         let kind = if is_adopt { RequestKind::Adopt(ballot) } else { RequestKind::Grant(ballot) };
@@ -102,14 +108,14 @@ impl Context<'_> {
 
     /// Sends a request, unless a completed change of voters has removed the voter.
     pub(super) fn send_request(&mut self, voter: VoterIndex, kind: RequestKind, operation: Operation) {
-        if !self.voters.list().asked().contains(voter) {
+        if !self.voters.list().active_voters().contains(voter) {
             return;
         }
         let list = self.voters.list().version();
         let request = VoterRequest {
             operation,
             high_water: self.voters[voter].high_water(),
-            sent: Some(HostReading::from(self.clocks)),
+            sent: Some(HostClockReading::from(self.clocks)),
             list: Some(list),
         };
         self.outbox.send(PendingRequest { voter, sent: self.now(), kind, list }, request);

@@ -16,7 +16,7 @@ pub(super) struct Deferral {
     /// Whether other waiters are ahead of this candidate in the queue for a lock.
     awaits_turn: bool,
     /// Whether the candidate's turn has come after a wait, and no attempt has begun since.
-    has_turn: bool,
+    is_turn_unused: bool,
 }
 
 impl Deferral {
@@ -38,12 +38,12 @@ impl Deferral {
 
     pub(super) fn begin_turn(&mut self, has_waited: bool) {
         self.awaits_turn = false;
-        self.has_turn = has_waited;
+        self.is_turn_unused = has_waited;
     }
 
     /// Whether the attempt that begins now is the first since the candidate's turn in the queue began.
     pub(super) fn take_turn(&mut self) -> bool {
-        std::mem::take(&mut self.has_turn)
+        std::mem::take(&mut self.is_turn_unused)
     }
 
     /// Whether the delay is running: the election was seen free, and no leader has been seen since.

@@ -3,7 +3,7 @@
 
 use super::memory_age;
 use super::voters::Voters;
-use crate::decision::VoterCensus;
+use crate::decision::VoterEligibility;
 use crate::event::VoterIndex;
 use crate::planted::Bug;
 use crate::record::{LeaseKey, RecordLocation, RecordVersion, Standing};
@@ -12,14 +12,14 @@ use crate::voter_set::VoterSet;
 
 /// The observed state of a voter's record on which a grant request is conditional.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct GrantBasis {
+pub(super) struct GrantPrecondition {
     /// The version that the record must still have for the grant to succeed.
     pub(super) seen: RecordVersion,
     /// Whether the lease key still exists although nobody has renewed the lease for about two TTLs (2·O in protocol.md).
     pub(super) key_did_not_expire: bool,
 }
 
-impl GrantBasis {
+impl GrantPrecondition {
     /// Creates the basis for a grant at a voter that has no lease key.
     pub(super) fn of(seen: RecordVersion) -> Self {
         Self { seen, key_did_not_expire: false }
@@ -27,24 +27,24 @@ impl GrantBasis {
 }
 
 /// Returns the record version that a grant request must name, if polls show that the voter can grant the lease now.
-pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
+pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantPrecondition> {
     let tracked = &voters[voter];
     if !tracked.is_usable() || !tracked.polls.is_up_to_date() {
         return None;
     }
     let watch = tracked.record()?;
-    let shown = &watch.observation;
-    let is_blank = shown.location == RecordLocation::Nowhere;
-    if shown.standing != Standing::Member || is_blank && !memory_age::is_free(voters, &shown.memory) {
+    let observed = &watch.observation;
+    let is_blank = observed.location == RecordLocation::Nowhere;
+    if observed.standing != Standing::Member || is_blank && !memory_age::is_free(voters, &observed.memory) {
         return None;
     }
-    let may_be_taken = match shown.key {
-        LeaseKey::Free => shown.seen.released || watch.has_stayed_unchanged(now),
-        LeaseKey::Holders { .. } => watch.has_stayed_unchanged_twice_as_long(now),
-        LeaseKey::Foreign { .. } => voters.planted().has(Bug::ForeignOverwritten) && shown.seen.released,
+    let may_be_taken = match observed.key {
+        LeaseKey::Free => observed.seen.released || watch.has_lease_expired(now),
+        LeaseKey::Holders { .. } => watch.is_unchanged_for_two_ttls(now),
+        LeaseKey::Foreign { .. } => voters.planted().has(Bug::ForeignOverwritten) && observed.seen.released,
     };
-    let key_did_not_expire = matches!(shown.key, LeaseKey::Holders { .. });
-    may_be_taken.then_some(GrantBasis { seen: shown.seen, key_did_not_expire })
+    let key_did_not_expire = matches!(observed.key, LeaseKey::Holders { .. });
+    may_be_taken.then_some(GrantPrecondition { seen: observed.seen, key_did_not_expire })
 }
 
 pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
@@ -53,13 +53,13 @@ pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
 
 /// Like `eligible`, but also accepts a voter that has sent a release notification. The voter checks the returned
 /// version against its record, so a false or late notification only costs a failed attempt.
-pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
+pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantPrecondition> {
     let tracked = &voters[voter];
     // Prefer the release notification: its record version is later than the version in the last poll.
     if let Some(release) = tracked.notified_release()
         && tracked.may_grant_after_release()
     {
-        return Some(GrantBasis::of(release.seen));
+        return Some(GrantPrecondition::of(release.seen));
     }
     eligible(voters, voter, now)
 }
@@ -69,14 +69,14 @@ pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
 }
 
 /// Groups the voters by the reason why they cannot grant. Used only for the log.
-pub(super) fn census(voters: &Voters, now: Moment) -> VoterCensus {
-    let mut census = VoterCensus::default();
-    for voter in voters.list().asked().iter() {
+pub(super) fn census(voters: &Voters, now: Moment) -> VoterEligibility {
+    let mut census = VoterEligibility::default();
+    for voter in voters.list().active_voters().iter() {
         let tracked = &voters[voter];
         let record = if tracked.polls.is_reachable() { tracked.record() } else { None };
         let set = match record {
             _ if eligible(voters, voter, now).is_some() => &mut census.eligible,
-            None if tracked.polls.is_unheard() => &mut census.awaited,
+            None if tracked.polls.awaits_first_poll() => &mut census.awaited,
             None => &mut census.unreachable,
             Some(_) if !tracked.polls.is_up_to_date() => &mut census.awaited,
             Some(_) if tracked.same_server().is_some() => &mut census.duplicate,

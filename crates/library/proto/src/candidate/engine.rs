@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use super::attempt::{Attempt, Progress};
+use super::attempt::{Attempt, AttemptProgress};
 use super::campaign::Campaign;
 use super::context::Context;
 use super::leading::Leader;
@@ -59,8 +59,8 @@ impl Engine {
 
     /// See [`super::Candidate::expect_free`].
     pub(super) fn expect_free(&mut self, voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) {
-        if optimistic_grant::inherit_memories(voters, now, known) {
-            self.releaser.share_waiting();
+        if optimistic_grant::inherit_voter_data_ages(voters, now, known) {
+            self.releaser.enable_shared_wait_time();
         }
         if optimistic_grant::assume_free(voters, now, known) {
             self.campaign.expect_free();
@@ -72,7 +72,7 @@ impl Engine {
         self.poller.next_round(voters, self.state.role()).is_at_or_before(now)
     }
 
-    /// See [`super::Candidate::share_round`].
+    /// See [`super::Candidate::reuse_shared_polls`].
     pub(super) fn skip_round(&mut self, voters: &Voters, now: Moment) {
         self.poller.skip_round(voters, now);
     }
@@ -132,7 +132,7 @@ impl Engine {
         self.release_if_due(cx);
         match &mut self.state {
             State::Standby => {
-                self.poller.poll_after_the_wait(cx);
+                self.poller.poll_after_lease_expiry(cx);
                 self.begin_attempt(cx);
             }
             State::Electing(attempt) => {
@@ -146,7 +146,7 @@ impl Engine {
             }
             State::Stopping { .. } => {}
         }
-        if self.helps_to_rejoin(cx) {
+        if self.may_help_voters_rejoin(cx) {
             self.rejoin.advance(cx);
         }
         // Send polls last, because the rules above may request a poll, or make one unnecessary.
@@ -158,20 +158,20 @@ impl Engine {
         let mut wake = Wake::after(cx.now());
         cx.voters.iter().filter_map(|tracked| tracked.polls.due()).for_each(|due| wake.at(due));
         match &self.state {
-            State::Standby => self.campaign.wakes(cx.voters, &mut wake),
-            State::Electing(attempt) => attempt.wakes(cx.voters, &mut wake),
-            State::Leading(leader) => leader.wakes(cx.voters, &mut wake),
+            State::Standby => self.campaign.schedule_wakeups(cx.voters, &mut wake),
+            State::Electing(attempt) => attempt.schedule_wakeups(cx.voters, &mut wake),
+            State::Leading(leader) => leader.schedule_wakeups(cx.voters, &mut wake),
             State::Stopping { .. } => {}
         }
-        self.releaser.wakes(&mut wake);
-        if self.helps_to_rejoin(cx) {
-            rejoin::wakes(cx.voters, &mut wake);
+        self.releaser.schedule_wakeups(&mut wake);
+        if self.may_help_voters_rejoin(cx) {
+            rejoin::schedule_wakeups(cx.voters, &mut wake);
         }
-        wake.finish_with_round(self.poller.next_round(cx.voters, self.state.role()));
+        wake.add_poll_round(self.poller.next_round(cx.voters, self.state.role()));
         wake
     }
 
-    fn helps_to_rejoin(&self, cx: &Context<'_>) -> bool {
+    fn may_help_voters_rejoin(&self, cx: &Context<'_>) -> bool {
         !cx.is_inert() && !self.campaign.is_withdrawn()
     }
 
@@ -184,8 +184,8 @@ impl Engine {
     ) -> bool {
         let Some(request) = &cx.outbox.take_pending(id) else { return false };
         let response = if response.is_plausible() { response } else { &VoterResponse::Silent };
-        let only_renews = matches!(response, VoterResponse::Confirmed { .. })
-            && self.state.leader().is_some_and(|leader| leader.only_renews(cx.voters));
+        let is_steady_state = matches!(response, VoterResponse::Confirmed { .. })
+            && self.state.leader().is_some_and(|leader| leader.is_steady_state(cx.voters));
         if let VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } = response {
             cx.voters.record_acknowledgement(request.voter, *term, received.leader_elapsed(request.sent));
         }
@@ -196,17 +196,17 @@ impl Engine {
             (RequestKind::Grant(_) | RequestKind::Confirm(_) | RequestKind::Adopt(_), _) => {
                 let progress = self.state.on_ballot_response(cx, request, received, response);
                 self.on_progress(cx, progress);
-                return !only_renews;
+                return !is_steady_state;
             }
             (RequestKind::Join, VoterResponse::Joined | VoterResponse::Refused(_)) => {
-                cx.voters[request.voter].record_join_answered(received);
+                cx.voters[request.voter].record_join_response(received);
                 polling::poll(cx, self.state.role(), request.voter);
             }
-            (RequestKind::CountWaiting, VoterResponse::Joined | VoterResponse::Refused(_))
-            | (RequestKind::Join | RequestKind::CountWaiting, VoterResponse::Amnesia) => {
+            (RequestKind::UpdateDataAge, VoterResponse::Joined | VoterResponse::Refused(_))
+            | (RequestKind::Join | RequestKind::UpdateDataAge, VoterResponse::Amnesia) => {
                 polling::poll(cx, self.state.role(), request.voter);
             }
-            (RequestKind::Join | RequestKind::CountWaiting | RequestKind::Release(_), _) => {}
+            (RequestKind::Join | RequestKind::UpdateDataAge | RequestKind::Release(_), _) => {}
         }
         true
     }
@@ -221,7 +221,7 @@ impl Engine {
         let now = cx.now();
         match response {
             _ if poll.list != cx.voters.list().version() => cx.voters[poll.voter].polls.end(now, poll.sent),
-            VoterResponse::Observed(shown) => return self.on_observed(cx, poll, received, shown),
+            VoterResponse::Observed(observed) => return self.on_observed(cx, poll, received, observed),
             VoterResponse::Unchanged(reading) => {
                 return shared_polls::record_reading(cx.voters, now, poll, reading);
             }
@@ -241,32 +241,32 @@ impl Engine {
         cx: &mut Context<'_>,
         poll: &PendingRequest,
         received: Moment,
-        shown: &Observation,
+        observed: &Observation,
     ) -> bool {
         let now = cx.now();
-        let shown = &cx.voters.with_standing(shown);
-        let is_news = !cx.voters[poll.voter].knows(shown);
-        let is_new_memory = cx.voters[poll.voter].is_new_memory(shown);
-        if is_new_memory && let Some(leader) = self.state.leader_mut() {
-            leader.on_new_memory(cx, poll, received, shown);
+        let observed = &cx.voters.with_standing(observed);
+        let has_changed = !cx.voters[poll.voter].is_redundant_observation(observed);
+        let is_new_data_instance = cx.voters[poll.voter].is_new_data_instance(observed);
+        if is_new_data_instance && let Some(leader) = self.state.leader_mut() {
+            leader.on_voter_data_loss(cx, poll, received, observed);
         }
-        if !cx.voters.record_observation(now, poll, received, shown) {
-            return is_news;
+        if !cx.voters.record_observation(now, poll, received, observed) {
+            return has_changed;
         }
-        if !shown.memory.has_floor && self.helps_to_rejoin(cx) {
-            rejoin::poll_for_floor(cx.voters, poll.voter, is_new_memory, now);
+        if !observed.memory.has_floor && self.may_help_voters_rejoin(cx) {
+            rejoin::poll_for_floor(cx.voters, poll.voter, is_new_data_instance, now);
         }
         if !self.campaign.is_withdrawn() {
-            memory_age::poll_when_old_enough(cx.voters, poll.voter, received, shown);
+            memory_age::poll_when_old_enough(cx.voters, poll.voter, received, observed);
         }
-        self.releaser.on_observed(cx, poll.voter, &shown.seen);
+        self.releaser.on_observed(cx, poll.voter, &observed.seen);
         let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
         // Even a poll that shows nothing new can unblock an attempt, which may need a poll sent after a release
         // notification.
         let matters_to_attempt = self.state.role() == Role::Electing;
         let moves_round =
-            polling::quiet_until(cx.voters, self.state.role()).is_some_and(|until| now.is_before(until));
-        is_news || matters_to_leader || matters_to_attempt || moves_round || cx.voters.any_lacks_floor()
+            polling::skip_polls_until(cx.voters, self.state.role()).is_some_and(|until| now.is_before(until));
+        has_changed || matters_to_leader || matters_to_attempt || moves_round || cx.voters.any_lacks_floor()
     }
 
     /// Handles a request that a voter rejected because it has a later version of the list of voters
@@ -274,7 +274,7 @@ impl Engine {
     fn on_later_list(&mut self, cx: &mut Context<'_>, request: &PendingRequest, version: ListVersion) {
         let now = cx.now();
         if version.number > cx.voters.list().version().number {
-            self.follow(cx, version);
+            self.switch_voter_list(cx, version);
         }
         match (request.kind, self.state.leader()) {
             (RequestKind::Observe, _) => cx.voters[request.voter].polls.end(now, request.sent),
@@ -284,22 +284,22 @@ impl Engine {
         }
     }
 
-    fn follow(&mut self, cx: &mut Context<'_>, version: ListVersion) {
+    fn switch_voter_list(&mut self, cx: &mut Context<'_>, version: ListVersion) {
         let goes_back =
             version.would_undo(cx.voters.list().version()) && !cx.planted().has(Bug::LeaderGoesBackToFormer);
-        cx.voters.follow(version);
+        cx.voters.switch_voter_list(version);
         match &mut self.state {
             // Step down if the former list of voters decides again. Its voters may have renewed this lease after the
             // change of voters began, and `change-voters` does not wait for such a lease to expire.
             State::Leading(_) if goes_back => self.end_leadership(cx, EndReason::Lost),
-            State::Leading(leader) => leader.follow(cx),
+            State::Leading(leader) => leader.switch_voter_list(cx),
             // Fail the attempt, because its term comes from a quorum of the previous list of voters.
             State::Electing(_) if !cx.planted().has(Bug::AttemptOutlivesList) => {
                 self.fail_attempt(cx, AttemptFailure::ListChanged);
             }
             State::Standby | State::Electing(_) | State::Stopping { .. } => {}
         }
-        cx.voters.poll_anew(cx.clocks.at);
+        cx.voters.restart_polling(cx.clocks.at);
     }
 
     fn on_release_notification(
@@ -319,12 +319,13 @@ impl Engine {
         // Two kinds of candidate must not base a grant on the notification. A leader takes further voters only after
         // its own polls. A candidate that backs off must poll afterwards, because a rival may have taken the lease by
         // then.
-        let may_ask = self.state.role() != Role::Leading && !self.campaign.is_suspended(now);
-        self.poller.on_release_notification(cx, voter, if may_ask { released } else { None });
+        let may_request_grant =
+            self.state.role() != Role::Leading && !self.campaign.is_in_backoff_or_cooldown(now);
+        self.poller.on_release_notification(cx, voter, if may_request_grant { released } else { None });
     }
 
     fn on_resign(&mut self, cx: &mut Context<'_>, cooldown: Cooldown) {
-        let gives_up = cooldown == Cooldown::ForGood
+        let gives_up = cooldown == Cooldown::Indefinite
             && !self.campaign.is_withdrawn()
             && self.state.role().is_contending();
         self.campaign.resign(cooldown);
@@ -340,7 +341,7 @@ impl Engine {
             State::Stopping { .. } => {}
         }
         if gives_up {
-            marks::leave_marks(cx);
+            marks::persist_wait_time(cx);
         }
     }
 
@@ -357,18 +358,18 @@ impl Engine {
             return;
         };
         let fresh = Ballot(cx.randomness.bits_128());
-        let reused = if cx.planted().has(Bug::BallotReused) { self.releaser.last_dead() } else { None };
+        let reused = if cx.planted().has(Bug::BallotReused) { self.releaser.last_released() } else { None };
         let mut attempt = Box::new(Attempt::new(cx, reused.unwrap_or(fresh), plan));
         let progress = attempt.request_grants(cx);
         self.state = State::Electing(attempt);
         self.on_progress(cx, progress);
     }
 
-    fn on_progress(&mut self, cx: &mut Context<'_>, progress: Progress) {
+    fn on_progress(&mut self, cx: &mut Context<'_>, progress: AttemptProgress) {
         match progress {
-            Progress::Pending => {}
-            Progress::Won { term, verified } => self.become_leader(cx, term, verified),
-            Progress::Failed(reason) => self.fail_attempt(cx, reason),
+            AttemptProgress::Pending => {}
+            AttemptProgress::Won { term, verified } => self.become_leader(cx, term, verified),
+            AttemptProgress::Failed(reason) => self.fail_attempt(cx, reason),
         }
     }
 

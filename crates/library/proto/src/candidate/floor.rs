@@ -23,7 +23,7 @@ const EARLY_GRACE_ROUND_TRIPS: u32 = 4;
 
 /// The values with which a join request initialises a voter that has no term floor.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seed {
+pub(super) struct JoinParameters {
     pub(super) floor: Term,
     /// The longest TTL of any leader that may still rely on the data that the voter lost.
     pub(super) ttl: Duration,
@@ -35,7 +35,9 @@ pub(super) struct Seed {
 /// Whether a majority of voters is new or has lost its data, so that an epoch reset is due. No candidate starts an
 /// attempt meanwhile, because its term would be mistaken for a term from before a loss of data.
 pub(super) fn is_reset_due(voters: &Voters) -> bool {
-    voters.list().blocks(voters.matching(|tracked| tracked.polls.is_reachable() && tracked.lacks_floor()))
+    voters
+        .list()
+        .can_block_quorum(voters.matching(|tracked| tracked.polls.is_reachable() && tracked.lacks_floor()))
 }
 
 /// How long an epoch reset waits for a voter's response, which may still show another list of voters or an
@@ -50,11 +52,11 @@ pub(super) fn grace_period(voters: &Voters) -> Duration {
 
 /// Returns the current instance of the voter's data if the voter needs a term floor: it responds, still has no floor
 /// after the last join request, and shares its server with no other voter.
-pub(super) fn seen_joining(voters: &Voters, voter: VoterIndex) -> Option<Incarnation> {
+pub(super) fn instance_needing_floor(voters: &Voters, voter: VoterIndex) -> Option<Incarnation> {
     let tracked = &voters[voter];
     let responds = tracked.polls.is_reachable() || voters.planted().has(Bug::UnansweredPollCollected);
     let counts =
-        responds && tracked.lacks_floor() && tracked.shows_last_join() && tracked.same_server().is_none();
+        responds && tracked.lacks_floor() && tracked.reflects_last_join() && tracked.same_server().is_none();
     if counts { tracked.incarnation() } else { None }
 }
 
@@ -65,24 +67,29 @@ pub(super) fn quarantine(voters: &Voters) -> Duration {
 
 /// The time until the voter's new data is about two TTLs old (2·O(T) in protocol.md). From then on, an epoch reset is
 /// allowed if too few other voters respond to compute this voter's term floor.
-pub(super) fn time_to_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> Duration {
+pub(super) fn time_until_forced_reset(voters: &Voters, voter: VoterIndex, now: Moment) -> Duration {
     let tracked = &voters[voter];
-    let shown = tracked.observation().map(|shown| shown.memory.age);
+    let observed = tracked.observation().map(|observed| observed.memory.age);
     let seen = tracked.incarnation().map(|incarnation| now.observer_elapsed(incarnation.since));
-    (2 * quarantine(voters)).saturating_sub(shown.max(seen).unwrap_or_default())
+    (2 * quarantine(voters)).saturating_sub(observed.max(seen).unwrap_or_default())
 }
 
 /// Computes a term floor for `voter` from the other voters. Returns `None` until a quorum of other voters
 /// with a floor has responded after the loss of data was seen.
-pub(super) fn reseed(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Seed> {
-    let Incarnation { since, .. } = seen_joining(voters, voter)?;
+pub(super) fn floor_from_other_voters(
+    voters: &Voters,
+    voter: VoterIndex,
+    now: Moment,
+) -> Option<JoinParameters> {
+    let Incarnation { since, .. } = instance_needing_floor(voters, voter)?;
     let planted = voters.planted();
     let terms = voters.indices().filter(|&other| other != voter).filter_map(|other| {
         let member = &voters[other];
-        let shown = member.observation()?;
-        let is_read_after = member.polls.is_answered_after(since) || planted.has(Bug::EarlyReseedReads);
-        let counts = shown.memory.has_floor && member.same_server().is_none();
-        let highest = if planted.has(Bug::FloorOfOneElection) { shown.term } else { shown.memory.highest };
+        let observed = member.observation()?;
+        let is_read_after = member.polls.has_response_after(since) || planted.has(Bug::EarlyReseedReads);
+        let counts = observed.memory.has_floor && member.same_server().is_none();
+        let highest =
+            if planted.has(Bug::FloorOfOneElection) { observed.term } else { observed.memory.highest };
         (is_read_after && counts).then_some((other, highest))
     });
     let read: VoterSet = terms.clone().map(|(other, _)| other).collect();
@@ -91,22 +98,23 @@ pub(super) fn reseed(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<
         || planted.has(Bug::ReseedFromFormerOnly)
             && list.version().stage == ListStage::Both
             && list.at(ListVersion::first(true)).is_quorum(read);
-    if !is_enough || !list_change::may_reseed(voters, since) {
+    if !is_enough || !list_change::may_take_floor_from_others(voters, since) {
         return None;
     }
     let floor = terms.map(|(_, highest)| highest).max()?;
     let age = list_change::inherited_age(voters, now, voter, since, read)?;
-    Some(Seed { floor, ttl: longest_ttl_told(voters), age })
+    Some(JoinParameters { floor, ttl: longest_known_ttl(voters), age })
 }
 
 /// The longest TTL that this candidate or any voter knows. A leader stores its TTL at all voters that it
 /// holds, and every quorum of the other voters includes such a voter.
-pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
+pub(super) fn longest_known_ttl(voters: &Voters) -> Duration {
     if voters.planted().has(Bug::LongestTtlNotPassedOn) {
         return voters.longest_ttl();
     }
-    let told = voters.iter().filter_map(VoterTracker::observation).map(|shown| shown.memory.longest_ttl);
-    told.fold(voters.longest_ttl(), Duration::max)
+    let stored_ttls =
+        voters.iter().filter_map(VoterTracker::observation).map(|observed| observed.memory.longest_ttl);
+    stored_ttls.fold(voters.longest_ttl(), Duration::max)
 }
 
 /// Finds a majority of voters that all lacked a term floor at the same instant, and returns them with that
@@ -114,31 +122,36 @@ pub(super) fn longest_ttl_told(voters: &Voters) -> Duration {
 ///
 /// The proof is that the periods in which polls showed each voter without a floor overlap, and that no voter lost its
 /// data again during its period.
-pub(super) fn double_collect(voters: &Voters, joining: VoterSet) -> Option<(VoterSet, Moment)> {
+pub(super) fn find_simultaneous_majority_loss(
+    voters: &Voters,
+    joining: VoterSet,
+) -> Option<(VoterSet, Moment)> {
     let last_seen = |voter: VoterIndex| {
         let polls = &voters[voter].polls;
         if voters.planted().has(Bug::UnansweredPollCollected) { polls.last_sent() } else { polls.responded() }
     };
-    let collects = joining.iter().filter_map(|latest| seen_joining(voters, latest)).filter_map(|latest| {
-        let spans_it = |&voter: &VoterIndex| {
-            seen_joining(voters, voter).is_some_and(|first| first.since.is_at_or_before(latest.since))
-                && last_seen(voter).is_some_and(|sent| latest.since.is_before(sent))
-        };
-        let at_once: VoterSet = joining.iter().filter(spans_it).collect();
-        voters.list().blocks(at_once).then_some((at_once, latest.since))
-    });
+    let collects =
+        joining.iter().filter_map(|latest| instance_needing_floor(voters, latest)).filter_map(|latest| {
+            let was_empty_then = |&voter: &VoterIndex| {
+                instance_needing_floor(voters, voter)
+                    .is_some_and(|first| first.since.is_at_or_before(latest.since))
+                    && last_seen(voter).is_some_and(|sent| latest.since.is_before(sent))
+            };
+            let at_once: VoterSet = joining.iter().filter(was_empty_then).collect();
+            voters.list().can_block_quorum(at_once).then_some((at_once, latest.since))
+        });
     collects.max_by_key(|(at_once, _)| at_once.len())
 }
 
 /// Whether to stop waiting for the other voters' term floors, and begin a new epoch. That is so if a quorum responds,
 /// but for about one TTL fewer than a quorum of other voters have shown a floor. A lock waits only briefly: the age
 /// of `voter`'s data shows that no other candidate could read the floors either.
-pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
+pub(super) fn is_forced_reset_due(voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
     let planted = voters.planted();
     if planted.has(Bug::NoUnreadableReset) {
         return false;
     }
-    if !time_to_unreadable(voters, voter, now).is_zero() && !planted.has(Bug::UnreadableResetAtOnce) {
+    if !time_until_forced_reset(voters, voter, now).is_zero() && !planted.has(Bug::UnreadableResetAtOnce) {
         return false;
     }
     // Measure up to the last answered poll, because this process was certainly running then.
@@ -146,7 +159,7 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
     let grace_period = grace_period(voters);
     // Do not count a voter that has just come up: another candidate may be initialising the voters for the first time.
     let is_settled = |incarnation: Incarnation| end.observer_elapsed(incarnation.since) >= grace_period;
-    let answering =
+    let responding =
         voters.matching(|tracked| tracked.is_usable() && tracked.incarnation().is_some_and(is_settled));
     let is_early = voters.settings().policy.resets_early() && !planted.has(Bug::LockWaitsForUnreadable);
     let needed = if is_early { grace_period } else { quarantine(voters) };
@@ -154,13 +167,13 @@ pub(super) fn is_unreadable(voters: &Voters, voter: VoterIndex, now: Moment) -> 
         |since: Moment| end.observer_elapsed(since) >= needed || planted.has(Bug::UnreadableResetAtOnce);
     let mut readable = voters.matching(|other| !other.polls.silent_since().is_some_and(is_long_ago));
     readable.remove(voter);
-    voters.list().is_quorum(answering) && !voters.list().is_quorum(readable)
+    voters.list().is_quorum(responding) && !voters.list().is_quorum(readable)
 }
 
 /// The term floor for a new epoch: the largest of every term read anywhere, this host's Unix time in ms, and
 /// the median of the voters' times in ms. Terms of a new epoch are larger than earlier ones unless clocks are
 /// wrong.
-pub(super) fn outside_floor(voters: &Voters, wall_ms: Term) -> Term {
+pub(super) fn new_epoch_term_floor(voters: &Voters, wall_ms: Term) -> Term {
     let mut times: Vec<_> =
         voters.iter().filter_map(|tracked| Some(tracked.observation()?.time_us / 1000)).collect();
     times.sort_unstable();

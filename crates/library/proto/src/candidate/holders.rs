@@ -8,7 +8,7 @@ use crate::time::Moment;
 /// A voter's holder and term, unless the record is released or has stayed unchanged for longer than a lease
 /// lasts.
 pub(super) fn live_holder(tracked: &VoterTracker, now: Moment) -> Option<(Ballot, Term)> {
-    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.has_stayed_unchanged(now))?;
+    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.has_lease_expired(now))?;
     Some((watch.observation.seen.holder?, watch.observation.term))
 }
 

@@ -37,13 +37,13 @@ fn check_bookkeeping(cx: &Context<'_>) {
     let voters = &*cx.voters;
     assert!(cx.outbox.is_compact(), "too many requests are kept");
     assert!(voters.iter().all(|tracked| tracked.polls.is_within_limit()), "too many polls are under way");
-    assert!(voters.largest_term_of_name() <= voters.largest_term(), "a term exceeds the largest one");
+    assert!(voters.largest_election_term() <= voters.largest_term(), "a term exceeds the largest one");
     let observed = voters.matching(|tracked| tracked.record().is_some());
-    assert!(observed.without(voters.list().asked()).is_empty(), "a retired voter still counts");
+    assert!(observed.without(voters.list().active_voters()).is_empty(), "a retired voter still counts");
 }
 
 fn check_attempt(engine: &Engine, attempt: &Attempt, cx: &Context<'_>) {
-    assert!(!engine.releaser().is_dead(attempt.ballot()), "a released ballot is used again");
+    assert!(!engine.releaser().has_released(attempt.ballot()), "a released ballot is used again");
     assert!(!engine.campaign().is_withdrawn(), "a candidate attempts after it has withdrawn");
     assert!(!cx.is_inert(), "an inert candidate attempts");
     assert!(attempt.is_consistent(cx.voters), "an attempt counts voters that have not granted: {attempt:?}");
@@ -55,7 +55,7 @@ fn check_leader(engine: &Engine, leader: &Leader, cx: &Context<'_>) {
     assert!(until.is_at_or_before(cx.now().plus(cx.validity())), "a lease is valid for longer than D");
     assert!(engine.releaser().promised_until().is_at_or_before(until), "a promise outlasts the validity");
     assert!(
-        leader.lease().term() <= cx.voters.largest_term_of_name(),
+        leader.lease().term() <= cx.voters.largest_election_term(),
         "no voter has granted the leader's term"
     );
     assert!(!engine.campaign().is_withdrawn() || leader.is_stopping(), "a withdrawn leader goes on working");

@@ -20,7 +20,7 @@ use self::verifications::Verifications;
 use super::attempt::Attempt;
 use super::clock_check;
 use super::context::Context;
-use super::eligibility::GrantBasis;
+use super::eligibility::GrantPrecondition;
 use super::optimistic_grant::KnownVoter;
 use super::polling::poll;
 use super::requests::PendingRequest;
@@ -55,13 +55,13 @@ impl Leader {
     pub(super) fn elected(cx: &mut Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
         let mut lease = OwnLease::new(cx, attempt, term, verified);
         cx.voters.iter_mut().for_each(|tracked| tracked.clock.begin_term());
-        let took = cx.now().leader_elapsed(attempt.begun());
+        let took = cx.now().leader_elapsed(attempt.started_at());
         cx.report(Action::Elected { term, until: lease.until(), took });
-        let rest = late_grants::rest(cx, attempt, verified);
+        let remaining_voters = late_grants::remaining_voters(cx, attempt, verified);
         let postponed = if attempt.plan().expects_free {
-            Some(Box::new(PostponedGrants::new(cx, rest)))
+            Some(Box::new(PostponedGrants::new(cx, remaining_voters)))
         } else {
-            late_grants::send(cx, &mut lease, rest);
+            late_grants::send(cx, &mut lease, remaining_voters);
             None
         };
         Self {
@@ -90,20 +90,20 @@ impl Leader {
     }
 
     /// Whether the voter counts for the lease, and its last renewal has not failed.
-    pub(super) fn holds_firmly(&self, voter: VoterIndex) -> bool {
-        self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
+    pub(super) fn holds_without_failed_renewal(&self, voter: VoterIndex) -> bool {
+        self.lease.counts_for_lease(voter) && !self.renewals.is_unconfirmed(voter)
     }
 
     /// Whether a successful renewal would only extend the lease, so that the engine can skip its other rules. That is
     /// so if no rule waits for the renewal, and the next wake-up does not depend on the end of validity.
-    pub(super) fn only_renews(&self, voters: &Voters) -> bool {
+    pub(super) fn is_steady_state(&self, voters: &Voters) -> bool {
         self.verifications.is_empty()
             && self.renewals.next().is_before(self.lease.until())
             && voters
                 .list()
-                .asked()
+                .active_voters()
                 .iter()
-                .all(|voter| self.holds_firmly(voter) && voters[voter].polls.due().is_none())
+                .all(|voter| self.holds_without_failed_renewal(voter) && voters[voter].polls.due().is_none())
     }
 
     /// Checked before each event: the validity must not be over, and the clocks must not have diverged.
@@ -124,11 +124,11 @@ impl Leader {
         }
         self.clocks.get_or_insert(cx.clocks);
         let is_recovering = self.recovery.deadline().is_some();
-        let is_denied = cx.voters.list().for_leases().blocks(self.lease.losses());
+        let is_denied = cx.voters.list().for_leases().can_block_quorum(self.lease.lost_voters());
         if is_denied && !is_recovering || self.recovery.has_failed(cx.now(), cx.planted()) {
             return Err(EndReason::Lost);
         }
-        self.verifications.answer(cx, &self.lease);
+        self.verifications.report_finished(cx, &self.lease);
         if is_recovering {
             return Ok(());
         }
@@ -158,9 +158,9 @@ impl Leader {
     }
 
     /// Switches to a later version of the list of voters, and renews at once.
-    pub(super) fn follow(&mut self, cx: &Context<'_>) {
-        self.lease.follow(cx.voters.list());
-        self.renewals.hurry_to(cx.now());
+    pub(super) fn switch_voter_list(&mut self, cx: &Context<'_>) {
+        self.lease.switch_voter_list(cx.voters.list());
+        self.renewals.expedite_to(cx.now());
     }
 
     /// Repeats a renewal that the voter rejected because it has a later version of the list of voters.
@@ -178,7 +178,7 @@ impl Leader {
         response: &VoterResponse,
     ) {
         if self.lease.ballot() == ballot && matches!(response, VoterResponse::Granted { .. }) {
-            self.lease.taken(request.voter, request.sent, received);
+            self.lease.record_granted(request.voter, request.sent, received);
         }
     }
 
@@ -197,7 +197,7 @@ impl Leader {
             VoterResponse::Confirmed { .. } => {
                 let counted = if cx.planted().has(Bug::ValidityFromReply) { received } else { request.sent };
                 self.renewals.record_confirmed(request.voter);
-                self.lease.confirmed(request.voter, counted, received);
+                self.lease.record_confirmed(request.voter, counted, received);
                 self.extend(cx);
                 if self.recovery == Recovery::Renewing && !self.may_precede_grant(request) {
                     self.recovery = Recovery::NotNeeded;
@@ -212,7 +212,7 @@ impl Leader {
                     let deadline = self.recovery.deadline().unwrap_or_else(|| Recovery::new_deadline(cx));
                     self.recovery = Recovery::Polling { deadline };
                 }
-                self.lease.lost(request.voter, request.sent);
+                self.lease.record_lost(request.voter, request.sent);
                 poll(cx, Role::Leading, request.voter);
             }
             _ => self.renewals.record_failure(request.voter),
@@ -230,7 +230,7 @@ impl Leader {
         match response {
             _ if self.lease.ballot() != ballot || self.recovery.has_failed(received, cx.planted()) => {}
             VoterResponse::Granted { .. } => {
-                self.lease.taken(request.voter, request.sent, received);
+                self.lease.record_granted(request.voter, request.sent, received);
                 self.extend(cx);
                 if self.recovery.is_adopting() {
                     self.recovery = Recovery::Renewing;
@@ -245,15 +245,15 @@ impl Leader {
 
     /// Asks the only voter to store the lease again if that is safe, or else gives the lease up. Called for a poll that
     /// shows another instance of a voter's data, before its observation is stored.
-    pub(super) fn on_new_memory(
+    pub(super) fn on_voter_data_loss(
         &mut self,
         cx: &mut Context<'_>,
         poll: &PendingRequest,
         received: Moment,
-        shown: &Observation,
+        observed: &Observation,
     ) {
         let voter = poll.voter;
-        if !Recovery::applies(cx.voters) || cx.voters[voter].polls.is_answered_after(poll.sent) {
+        if !Recovery::applies(cx.voters) || cx.voters[voter].polls.has_response_after(poll.sent) {
             return;
         }
         let shared = self.shared_outage.take();
@@ -261,13 +261,15 @@ impl Leader {
             self.recovery = Recovery::Failed;
             return;
         }
-        let reading = ClockReading { time_us: shown.time_us, sent: poll.sent, received };
-        if let Some(cause) = recovery::obstacle(cx, &self.lease, voter, shown, &reading, shared.as_deref()) {
+        let reading = ClockReading { time_us: observed.time_us, sent: poll.sent, received };
+        if let Some(cause) =
+            recovery::refusal_reason(cx, &self.lease, voter, observed, &reading, shared.as_deref())
+        {
             cx.report(Action::RecoveryRefused { cause });
             self.recovery = Recovery::Failed;
         } else {
             self.recovery = Recovery::Adopting { deadline: Recovery::new_deadline(cx) };
-            self.lease.adopt(cx, voter, GrantBasis::of(shown.seen), self.lease.term());
+            self.lease.adopt(cx, voter, GrantPrecondition::of(observed.seen), self.lease.term());
         }
     }
 
@@ -277,8 +279,8 @@ impl Leader {
     }
 
     /// See [`super::Candidate::needs_own_poll`].
-    pub(super) fn needs_own_poll(&self, voters: &Voters, has_seen_memory: bool) -> bool {
-        Recovery::applies(voters) && (!has_seen_memory || matches!(self.recovery, Recovery::Polling { .. }))
+    pub(super) fn needs_own_poll(&self, voters: &Voters, has_seen_instance: bool) -> bool {
+        Recovery::applies(voters) && (!has_seen_instance || matches!(self.recovery, Recovery::Polling { .. }))
     }
 
     /// Updates the lease from a poll, after its observation has been stored. Returns `false` if the poll only
@@ -292,10 +294,10 @@ impl Leader {
             self.on_voter_lost(poll);
             return true;
         }
-        self.lease.seen_held(voter, poll.sent);
+        self.lease.record_seen_held(voter, poll.sent);
         if self.renewals.is_unconfirmed(voter) {
             self.renewals.retry(cx, &self.lease, voter);
-        } else if self.lease.counts(voter) {
+        } else if self.lease.counts_for_lease(voter) {
             return !cx.voters[voter].clock.agrees();
         } else {
             self.renewals.renew_soon(cx);
@@ -305,24 +307,24 @@ impl Leader {
 
     /// Records that the ballot does not hold the voter, as the response to `poll` has shown.
     pub(super) fn on_voter_lost(&mut self, poll: &PendingRequest) {
-        self.lease.lost(poll.voter, poll.sent);
+        self.lease.record_lost(poll.voter, poll.sent);
         if self.recovery.deadline().is_some() {
             self.recovery = Recovery::Failed;
         }
     }
 
-    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+    pub(super) fn schedule_wakeups(&self, voters: &Voters, wake: &mut Wake) {
         wake.at(self.lease.until());
         wake.at(self.renewals.next());
         self.recovery.deadline().into_iter().for_each(|deadline| wake.at(deadline));
         self.postponed.iter().for_each(|grants| wake.at(grants.due()));
-        self.verifications.wakes(voters.timing(), wake);
-        readmit::wakes(voters, wake);
+        self.verifications.schedule_wakeups(voters.timing(), wake);
+        readmit::schedule_wakeups(voters, wake);
     }
 
     /// Whether the voter may have handled the request before it granted the lease, so that a denial means nothing.
     fn may_precede_grant(&self, request: &PendingRequest) -> bool {
-        self.recovery.is_adopting() || self.lease.is_taken_after(request.voter, request.sent)
+        self.recovery.is_adopting() || self.lease.is_granted_after(request.voter, request.sent)
     }
 
     fn extend(&mut self, cx: &mut Context<'_>) {

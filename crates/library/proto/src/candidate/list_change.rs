@@ -16,13 +16,13 @@ use crate::voter_set::VoterSet;
 /// have begun, a majority of `voters` must respond first: only they can show that the empty former voters were
 /// already replaced.
 pub(super) fn may_begin_epoch(voters: &Voters, since: Moment) -> bool {
-    has_asked_present_list(voters, since) || voters.planted().has(Bug::ResetWithoutPresentVoters)
+    has_polled_new_voter_list(voters, since) || voters.planted().has(Bug::ResetWithoutPresentVoters)
 }
 
 /// Whether a voter whose loss of data was first seen at `since` may get its term floor from the other voters. The
 /// former voters alone are not enough: if they were already replaced, they lack the latest terms.
-pub(super) fn may_reseed(voters: &Voters, since: Moment) -> bool {
-    has_asked_present_list(voters, since) || voters.planted().has(Bug::ReseedWithoutPresentVoters)
+pub(super) fn may_take_floor_from_others(voters: &Voters, since: Moment) -> bool {
+    has_polled_new_voter_list(voters, since) || voters.planted().has(Bug::ReseedWithoutPresentVoters)
 }
 
 /// The age to assign to the data of a voter that gets its term floor from the voters in `read`. Returns `None` if
@@ -42,21 +42,21 @@ pub(super) fn inherited_age(
     if !is_new || voters.planted().has(Bug::NoAgeForNewVoters) {
         return Some(Duration::ZERO);
     }
-    let missing = list.present().without(answered_after(voters, since));
+    let missing = list.present().without(responded_after(voters, since));
     if !missing.is_empty() && !voters.planted().has(Bug::AgeWithoutAllPresentVoters) {
-        let may_answer =
-            voters.matching(|tracked| tracked.polls.is_reachable() || tracked.polls.is_unheard());
+        let may_respond =
+            voters.matching(|tracked| tracked.polls.is_reachable() || tracked.polls.awaits_first_poll());
         let waits =
-            missing.without(may_answer).is_empty() && now.is_before(since.plus(floor::grace_period(voters)));
+            missing.without(may_respond).is_empty() && now.is_before(since.plus(floor::grace_period(voters)));
         return (!waits).then_some(Duration::ZERO);
     }
     let age = |other: VoterIndex| Some((other, voters[other].observation()?.memory.age));
     Some(list.at_quorum_by_key(read.iter().filter_map(age), |&age| Reverse(age)).unwrap_or_default())
 }
 
-fn has_asked_present_list(voters: &Voters, since: Moment) -> bool {
+fn has_polled_new_voter_list(voters: &Voters, since: Moment) -> bool {
     let list = voters.list();
-    let responded = answered_after(voters, since);
+    let responded = responded_after(voters, since);
     let lacks_one = voters.planted().has(Bug::FloorNeedsAllPresentVoters)
         && !list.present().without(responded).is_empty();
     list.version().stage != ListStage::Former || list.is_present_majority(responded) && !lacks_one
@@ -64,9 +64,9 @@ fn has_asked_present_list(voters: &Voters, since: Moment) -> bool {
 
 /// The voters that answered a poll sent after `since` without reporting a conflicting or later list of voters. Voters
 /// that share a server are left out.
-fn answered_after(voters: &Voters, since: Moment) -> VoterSet {
+fn responded_after(voters: &Voters, since: Moment) -> VoterSet {
     voters.matching(|tracked| {
-        tracked.polls.is_answered_after(since)
+        tracked.polls.has_response_after(since)
             && tracked.record().is_some()
             && tracked.same_server().is_none()
     })

@@ -15,7 +15,7 @@ use crate::trust::TrustServers;
 
 /// The progress of the final poll, in which a lock that gives up stores its waiting time at a voter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum LastMark {
+pub(super) enum FinalWaitReport {
     #[default]
     None,
     Due,
@@ -24,14 +24,14 @@ pub(super) enum LastMark {
 
 /// The options of a poll that is sent now.
 pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, now: Moment) -> PollOptions {
-    let is_last = voters[voter].last_mark == LastMark::Due;
+    let is_last = voters[voter].final_wait_report == FinalWaitReport::Due;
     if is_last {
-        voters[voter].last_mark = LastMark::Sent(now);
+        voters[voter].final_wait_report = FinalWaitReport::Sent(now);
     }
     let tracked = &voters[voter];
     // With `trustServers: data`, the time for which a record was watched before a failed poll does not count.
     let counts = tracked.polls.is_reachable() || voters.settings().trust_servers != TrustServers::Data;
-    let record = if counts { unmarked_record(tracked) } else { None };
+    let record = if counts { record_without_stored_wait(tracked) } else { None };
     let unchanged = record.and_then(|watch| {
         let unchanged = now.observer_elapsed(watch.unchanged_since);
         // Store the waiting time in the final poll, or after half a TTL, within which a live leader would have renewed.
@@ -39,13 +39,13 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
     });
     // Read this host's stored waiting times only if they can shorten the wait. They add nothing for a lease that the
     // candidate has watched itself, but a lock that skipped its first poll has watched no lease.
-    let reads_marks = voters.settings().policy.hands_on_waiting() && role.is_contending();
+    let reads_stored_wait = voters.settings().policy.persists_wait_time() && role.is_contending();
     let may_learn = |watch: &WatchedRecord| {
-        !memory_age::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
+        !memory_age::is_free(voters, &watch.observation.memory) || reads_stored_wait && !watch.is_held()
     };
     PollOptions {
-        asks_marks: tracked.record().is_none_or(may_learn),
-        asks_if_unused: memory_age::wonders_if_unused(voters, voter),
+        reads_wait_time: tracked.record().is_none_or(may_learn),
+        checks_server_unused: memory_age::needs_unused_server_check(voters, voter),
         unchanged,
         claim: renaming::name_claim(voters, voter),
     }
@@ -53,33 +53,35 @@ pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, n
 
 /// Called when a standby gives up. A lock sends a final poll to store its waiting time at each voter where
 /// the next process would otherwise start the wait again.
-pub(super) fn leave_marks(cx: &mut Context<'_>) {
-    if !cx.voters.settings().policy.hands_on_waiting() || cx.is_inert() && inert::has_odd_voter(cx.voters) {
+pub(super) fn persist_wait_time(cx: &mut Context<'_>) {
+    if !cx.voters.settings().policy.persists_wait_time()
+        || cx.is_inert() && inert::has_mismatched_voter(cx.voters)
+    {
         return;
     }
     for voter in cx.voters.indices() {
         let tracked = &cx.voters[voter];
         let is_young =
-            tracked.observation().is_some_and(|shown| !memory_age::is_free(cx.voters, &shown.memory));
-        if tracked.polls.is_reachable() && (is_young || unmarked_record(tracked).is_some()) {
-            cx.voters[voter].last_mark = LastMark::Due;
+            tracked.observation().is_some_and(|observed| !memory_age::is_free(cx.voters, &observed.memory));
+        if tracked.polls.is_reachable() && (is_young || record_without_stored_wait(tracked).is_some()) {
+            cx.voters[voter].final_wait_report = FinalWaitReport::Due;
             polling::poll(cx, Role::Standby, voter);
         }
     }
 }
 
 /// Whether the final poll that stores this host's waiting time at the voter is still due or in flight.
-pub(super) fn awaits_last_mark(tracked: &VoterTracker) -> bool {
-    match tracked.last_mark {
-        LastMark::None => false,
-        LastMark::Due => true,
-        LastMark::Sent(sent) => tracked.polls.is_in_flight(sent),
+pub(super) fn is_final_wait_report_pending(tracked: &VoterTracker) -> bool {
+    match tracked.final_wait_report {
+        FinalWaitReport::None => false,
+        FinalWaitReport::Due => true,
+        FinalWaitReport::Sent(sent) => tracked.polls.is_in_flight(sent),
     }
 }
 
 /// The voter's record, if this host's waiting time should be stored for it: the lease is held, no waiting time is
 /// stored yet, and the record has the highest version seen at this voter.
-fn unmarked_record(tracked: &VoterTracker) -> Option<&WatchedRecord> {
-    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.is_marked)?;
+fn record_without_stored_wait(tracked: &VoterTracker) -> Option<&WatchedRecord> {
+    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.has_stored_wait)?;
     tracked.high_water().is_some_and(|seen| seen.version == watch.observation.seen.version).then_some(watch)
 }

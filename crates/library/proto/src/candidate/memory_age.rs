@@ -15,16 +15,16 @@ use crate::trust::TrustServers;
 
 /// How often per TTL a candidate reports its waiting time to a voter whose data is too new for it to vote. The
 /// reports shorten the wait of hosts that have stored no waiting time of their own there.
-const COUNTS_PER_TTL: u32 = 10;
+const AGE_UPDATES_PER_TTL: u32 = 10;
 /// An exiting process adds its waiting time to the age of a voter's data only if that time is at least the TTL
 /// divided by this number.
-const LAST_COUNTS_PER_TTL: u32 = 1000;
+const FINAL_AGE_UPDATE_TTL_DIVISOR: u32 = 1000;
 /// The longest time between two updates of the age of a voter's data. Each update also removes stale records from one
 /// page of that data.
-const MAX_COUNT_INTERVAL: Duration = Duration::from_mins(1);
+const MAX_AGE_UPDATE_INTERVAL: Duration = Duration::from_mins(1);
 /// The largest amount by which a host's waiting time, as stored at a voter, understates the elapsed time, because its
 /// clock readings are whole milliseconds.
-const MARK_ROUNDING: Duration = Duration::from_millis(2);
+const STORED_WAIT_ROUNDING: Duration = Duration::from_millis(2);
 
 /// Whether an election that has no record in the voter's data counts as free, because no leader can still rely on
 /// data that the voter lost.
@@ -52,22 +52,22 @@ pub(super) fn poll_when_old_enough(
     voters: &mut Voters,
     voter: VoterIndex,
     received: Moment,
-    shown: &Observation,
+    observed: &Observation,
 ) {
-    if shown.standing == Standing::Member {
+    if observed.standing == Standing::Member {
         return;
     }
-    let missing = missing_age(voters, &shown.memory);
+    let missing = missing_age(voters, &observed.memory);
     // Wait at least a tenth of the polling interval, to avoid a busy loop if the server's clock has stopped.
     let interval = voters.timing().observe_interval;
     if !missing.is_zero() && missing < interval {
-        voters[voter].polls.schedule(received.plus((missing + MARK_ROUNDING).max(interval / 10)));
+        voters[voter].polls.schedule(received.plus((missing + STORED_WAIT_ROUNDING).max(interval / 10)));
     }
 }
 
 /// Whether the candidate is a lock that still has to check if the voter's server has granted nothing since
 /// its start. The check needs `INFO`.
-pub(super) fn wonders_if_unused(voters: &Voters, voter: VoterIndex) -> bool {
+pub(super) fn needs_unused_server_check(voters: &Voters, voter: VoterIndex) -> bool {
     let tracked = &voters[voter];
     voters.settings().policy.counts_unused_uptime()
         && voters.settings().trust_servers == TrustServers::None
@@ -78,7 +78,7 @@ pub(super) fn wonders_if_unused(voters: &Voters, voter: VoterIndex) -> bool {
 /// How long all voters' servers had been running without any grant when Quorate initialised them. The shortest uptime
 /// counts: a voter that has just restarted may have had a holder, whose other voters were replaced.
 pub(super) fn unused_for(voters: &Voters) -> Duration {
-    let uses = voters.list().asked().iter().map(|voter| voters[voter].incarnation()?.server_use);
+    let uses = voters.list().active_voters().iter().map(|voter| voters[voter].incarnation()?.server_use);
     let counted = if voters.planted().has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
     match counted.flatten() {
         Some(ServerUse::Unused(uptime)) => uptime,
@@ -87,18 +87,19 @@ pub(super) fn unused_for(voters: &Voters) -> Duration {
 }
 
 /// Adds this candidate's waiting time to the age of each voter's data, if an update is due.
-pub(super) fn count_waiting(cx: &mut Context<'_>) {
-    cx.voters.indices().for_each(|voter| count(cx, voter, COUNTS_PER_TTL));
+pub(super) fn send_due_age_updates(cx: &mut Context<'_>) {
+    cx.voters.indices().for_each(|voter| send_age_update(cx, voter, AGE_UPDATES_PER_TTL));
 }
 
 /// Adds the time since the last update or the first poll to the age of each voter's data before the process exits, so
 /// that the waits of short-lived processes add up.
-pub(super) fn count_before_the_end(cx: &mut Context<'_>) {
-    cx.voters.indices().for_each(|voter| count(cx, voter, LAST_COUNTS_PER_TTL));
+pub(super) fn send_final_age_updates(cx: &mut Context<'_>) {
+    cx.voters.indices().for_each(|voter| send_age_update(cx, voter, FINAL_AGE_UPDATE_TTL_DIVISOR));
 }
 
-pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
-    for (incarnation, step) in voters.iter().filter_map(|tracked| next_count(voters, tracked, COUNTS_PER_TTL))
+pub(super) fn schedule_wakeups(voters: &Voters, wake: &mut Wake) {
+    for (incarnation, step) in
+        voters.iter().filter_map(|tracked| next_age_update(voters, tracked, AGE_UPDATES_PER_TTL))
     {
         wake.at(incarnation.waited_since.plus(step));
     }
@@ -106,32 +107,33 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
 
 /// Returns the current instance of the voter's data, and how long this candidate must wait before it next adds to
 /// that data's age.
-fn next_count(
+fn next_age_update(
     voters: &Voters,
     tracked: &VoterTracker,
-    counts_per_ttl: u32,
+    updates_per_ttl: u32,
 ) -> Option<(Incarnation, Duration)> {
     let memory = &tracked.observation()?.memory;
     let incarnation = tracked.incarnation()?;
-    let shows_last_count = tracked.counted().is_none_or(|count| tracked.polls.is_answered_after(count));
-    let often = voters.timing().ttl / counts_per_ttl;
+    let reflects_last_update =
+        tracked.age_update_sent().is_none_or(|count| tracked.polls.has_response_after(count));
+    let base_interval = voters.timing().ttl / updates_per_ttl;
     let step = match required_age(voters, memory).saturating_sub(incarnation.waited) {
         // The voter's data is old enough for this candidate. Keep updating its age, less and less often: other
         // candidates may have a longer TTL, and each update removes stale records.
-        Duration::ZERO => often.max(incarnation.waited / 4).min(MAX_COUNT_INTERVAL),
-        missing => missing.min(often),
+        Duration::ZERO => base_interval.max(incarnation.waited / 4).min(MAX_AGE_UPDATE_INTERVAL),
+        missing => missing.min(base_interval),
     };
     // Round up, because the voter stores whole milliseconds.
     let step = Duration::from_millis(whole_ms(step)) + Duration::from_millis(1);
-    (tracked.is_usable() && shows_last_count).then_some((incarnation, step))
+    (tracked.is_usable() && reflects_last_update).then_some((incarnation, step))
 }
 
 /// Adds this candidate's waiting time to the age of the voter's data. If several candidates add the same time, the
 /// voter accepts only one.
-fn count(cx: &mut Context<'_>, voter: VoterIndex, counts_per_ttl: u32) {
+fn send_age_update(cx: &mut Context<'_>, voter: VoterIndex, updates_per_ttl: u32) {
     let now = cx.now();
     let tracked = &cx.voters[voter];
-    let Some((incarnation, step)) = next_count(cx.voters, tracked, counts_per_ttl) else { return };
+    let Some((incarnation, step)) = next_age_update(cx.voters, tracked, updates_per_ttl) else { return };
     // Skip an empty voter that a change of voters adds. An update would store the former list of voters there,
     // although the change may have completed before all new voters lost their data.
     if !cx.voters.list().deciding().contains(voter) && tracked.lacks_floor() {
@@ -139,15 +141,19 @@ fn count(cx: &mut Context<'_>, voter: VoterIndex, counts_per_ttl: u32) {
     }
     let Incarnation { instance, waited, waited_since, .. } = incarnation;
     let add = now.observer_elapsed(waited_since);
-    let has_just_failed = tracked.counted().is_some_and(|counted| {
-        waited_since.is_at_or_before(counted) && now.observer_elapsed(counted) < cx.timing().observe_interval
+    let has_just_failed = tracked.age_update_sent().is_some_and(|age_update_sent| {
+        waited_since.is_at_or_before(age_update_sent)
+            && now.observer_elapsed(age_update_sent) < cx.timing().observe_interval
     });
-    if add >= step && !has_just_failed && !cx.is_asking(voter, |asked| asked == RequestKind::CountWaiting) {
-        cx.voters[voter].record_count_sent(now);
+    if add >= step
+        && !has_just_failed
+        && !cx.has_request_in_flight(voter, |request_kind| request_kind == RequestKind::UpdateDataAge)
+    {
+        cx.voters[voter].record_age_update_sent(now);
         let add = Duration::from_millis(whole_ms(add));
         let ttl = cx.timing().ttl;
         let operation =
             Operation::Join { instance, floor: None, add, waited, ttl, unused_for: Duration::ZERO };
-        cx.send_request(voter, RequestKind::CountWaiting, operation);
+        cx.send_request(voter, RequestKind::UpdateDataAge, operation);
     }
 }

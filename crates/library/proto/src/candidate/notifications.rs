@@ -47,16 +47,17 @@ impl OngoingRelease {
             .reduce(|one, other| if one.received.is_before(other.received) { other } else { one })?;
         let follows = |&voter: &VoterIndex| {
             let tracked = &voters[voter];
-            let shown = tracked.observation().map(|shown| shown.seen);
+            let observed = tracked.observation().map(|observed| observed.seen);
             // Also count a voter that was last seen free: it has been taken by the same holder since, or is still free.
-            let is_to_come = |shown: RecordVersion| shown.holder == seen.holder || shown.released;
+            let is_release_expected =
+                |observed: RecordVersion| observed.holder == seen.holder || observed.released;
             tracked.may_grant_after_release()
                 && (tracked.notified_release().is_some()
-                    || tracked.polls.is_up_to_date() && shown.is_some_and(is_to_come))
+                    || tracked.polls.is_up_to_date() && observed.is_some_and(is_release_expected))
         };
         let following: VoterSet = voters.list().for_leases().deciding().iter().filter(follows).collect();
         let release = Self { holder: seen.holder?, notified_at: received, voters: following.without(silent) };
-        let first = voters.quick_ones_first(release.voters).next()?;
+        let first = voters.slow_voters_last(release.voters).next()?;
         (voters.is_lease_quorum(release.voters) && release.has_reached(voters, first, now)).then_some(release)
     }
 
@@ -69,10 +70,10 @@ impl OngoingRelease {
     /// releasing holder has usually taken the voter since, so a grant would be refused.
     pub(super) fn has_reached(&self, voters: &Voters, voter: VoterIndex, now: Moment) -> bool {
         let tracked = &voters[voter];
-        grantable(voters, voter, now).is_some_and(|basis| {
-            tracked.polls.is_answered_since(self.notified_at)
+        grantable(voters, voter, now).is_some_and(|precondition| {
+            tracked.polls.has_response_since(self.notified_at)
                 || tracked.notified_release().is_some()
-                || basis.seen.holder == Some(self.holder)
+                || precondition.seen.holder == Some(self.holder)
         })
     }
 }

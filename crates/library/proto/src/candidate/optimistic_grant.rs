@@ -12,7 +12,7 @@ use super::memory_age;
 use super::voters::{Incarnation, Voters};
 use crate::event::VoterIndex;
 use crate::record::{
-    ClockReading, Instance, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
+    ClockReading, Instance, Memory, Observation, Operation, RecordVersion, ServerRunId, Standing,
     VoterResponse,
 };
 use crate::time::Moment;
@@ -25,7 +25,7 @@ pub struct KnownVoter {
     /// When `memory.waited` was first received with this value.
     pub waited_since: Moment,
     /// The identity of the voter's server process and replication history.
-    pub run: ServerLife,
+    pub run: ServerRunId,
     /// The round-trip time of the last poll.
     pub round_trip: Duration,
     /// The last reading of the voter's clock.
@@ -44,9 +44,9 @@ impl KnownVoter {
         round_trip: Duration,
     ) -> Self {
         let Observation { memory, run, .. } = *observation;
-        let as_old =
+        let has_same_age =
             |known: &Self| (known.memory.instance, known.memory.waited) == (memory.instance, memory.waited);
-        let waited_since = before.filter(as_old).map_or(received, |known| known.waited_since);
+        let waited_since = before.filter(has_same_age).map_or(received, |known| known.waited_since);
         let reading =
             ClockReading { time_us: observation.time_us, sent: received.minus(round_trip), received };
         let outage = before.and_then(|known| {
@@ -91,9 +91,13 @@ impl KnownVoter {
 
 /// Takes over the time that earlier candidates of the process have waited for each voter's data to become old enough.
 /// Returns `true` if any voter is known.
-pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
+pub(super) fn inherit_voter_data_ages(
+    voters: &mut Voters,
+    now: Moment,
+    known: &[Option<KnownVoter>],
+) -> bool {
     let mut knows_any = false;
-    for (voter, known) in asked(voters, known) {
+    for (voter, known) in active_known_voters(voters, known) {
         let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
         voters[voter].inherit(Incarnation { instance, since: now, waited, waited_since, server_use: None });
         knows_any = true;
@@ -104,8 +108,9 @@ pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option
 /// Assumes that the election is free at each known voter whose data is old enough for it to vote. Returns `false`,
 /// and changes nothing, unless those voters form a quorum.
 pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
-    let free: Vec<_> =
-        asked(voters, known).filter(|(_, known)| memory_age::is_free(voters, &known.memory)).collect();
+    let free: Vec<_> = active_known_voters(voters, known)
+        .filter(|(_, known)| memory_age::is_free(voters, &known.memory))
+        .collect();
     if !voters.is_lease_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
         return false;
     }
@@ -121,9 +126,9 @@ pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<Know
 }
 
 /// The voters in `known`, except those that a completed change of voters has removed.
-fn asked<'a>(
+fn active_known_voters<'a>(
     voters: &Voters,
     known: &'a [Option<KnownVoter>],
 ) -> impl Iterator<Item = (VoterIndex, &'a KnownVoter)> + use<'a> {
-    voters.list().asked().iter().filter_map(|voter| Some((voter, known.get(voter)?.as_ref()?)))
+    voters.list().active_voters().iter().filter_map(|voter| Some((voter, known.get(voter)?.as_ref()?)))
 }

@@ -12,13 +12,13 @@ use crate::time::Moment;
 
 /// The longest random delay of a standby's poll after a lease was released or has expired, in round trips. The delay
 /// keeps standbys from asking at the same time and splitting the vote.
-const SPREAD_ROUND_TRIPS: u32 = 1;
+const POLL_JITTER_ROUND_TRIPS: u32 = 1;
 /// A release notification delays the poll by this many round trips, because a grant usually makes the poll
 /// unnecessary.
-const NOTIFIED_ROUND_TRIPS: u32 = 4;
+const NOTIFIED_POLL_DELAY_ROUND_TRIPS: u32 = 4;
 /// The polling interval divided by this number is the slack for a late renewal, when a standby times its poll to
 /// follow the leader's next renewal.
-const LATE_RENEWAL_OF_INTERVAL: u32 = 10;
+const RENEWAL_SLACK_INTERVAL_DIVISOR: u32 = 10;
 
 /// The instants at which several voters are polled together.
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ pub(super) struct Poller {
     next_round: Moment,
     /// The random instant at which to poll all voters that may have become free together, because of release
     /// notifications or because the holder's lease has expired.
-    spread_to: Moment,
+    jittered_poll_at: Moment,
 }
 
 impl Poller {
@@ -37,7 +37,7 @@ impl Poller {
             return;
         }
         let timing = *cx.timing();
-        cx.outbox.forget_before(now.minus(2 * timing.ttl));
+        cx.outbox.drop_sent_before(now.minus(2 * timing.ttl));
         let timeout = cx.voters.timeout();
         for voter in cx.voters.indices() {
             // A silent voter is polled at the usual rate, so that its return is noticed without extra delay.
@@ -48,7 +48,7 @@ impl Poller {
                 poll(cx, role, voter);
             }
         }
-        cx.voters.forget_silent_duplicates(now);
+        cx.voters.clear_unreachable_duplicates(now);
         let interval = if role == Role::Leading { timing.observe_interval } else { timing.standby_interval };
         self.next_round = timing.tick(now, interval);
     }
@@ -79,7 +79,7 @@ impl Poller {
         released: Option<ReleasedRecord>,
     ) {
         let now = cx.now();
-        if !cx.voters[voter].polls.admit_notified() {
+        if !cx.voters[voter].polls.try_count_notified_poll() {
             return;
         }
         if let Some(released) = released {
@@ -90,7 +90,7 @@ impl Poller {
 
     /// Polls a voter again if its record stayed unchanged for longer than a lease lasts, but the last poll
     /// still showed its lease key.
-    pub(super) fn poll_after_the_wait(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn poll_after_lease_expiry(&mut self, cx: &mut Context<'_>) {
         for voter in cx.voters.indices() {
             let tracked = &cx.voters[voter];
             let Some(watch) = tracked.record().filter(|watch| watch.is_held()) else { continue };
@@ -98,14 +98,14 @@ impl Poller {
                 tracked.polls.last_sent().is_some_and(|sent| !sent.is_before(watch.waited[0]));
             let had_key = !matches!(watch.observation.key, LeaseKey::Free);
             let is_scheduled = tracked.polls.due().is_some();
-            if watch.has_stayed_unchanged(cx.now()) && had_key && !was_polled_since && !is_scheduled {
+            if watch.has_lease_expired(cx.now()) && had_key && !was_polled_since && !is_scheduled {
                 self.poll_soon(cx, voter);
             }
         }
     }
 
     pub(super) fn next_round(&self, voters: &Voters, role: Role) -> Moment {
-        quiet_until(voters, role).map_or(self.next_round, |until| until.latest(self.next_round))
+        skip_polls_until(voters, role).map_or(self.next_round, |until| until.latest(self.next_round))
     }
 
     /// Polls one voter after a random part of a round trip. Voters that become free together are polled
@@ -113,14 +113,14 @@ impl Poller {
     fn poll_soon(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
         let now = cx.now();
         let round_trip = cx.voters.round_trip();
-        let spread = round_trip * SPREAD_ROUND_TRIPS;
-        if self.spread_to.plus(spread).is_at_or_before(now) {
-            self.spread_to = now.plus(cx.random_below(spread));
+        let spread = round_trip * POLL_JITTER_ROUND_TRIPS;
+        if self.jittered_poll_at.plus(spread).is_at_or_before(now) {
+            self.jittered_poll_at = now.plus(cx.random_below(spread));
         }
-        let mut due = self.spread_to.latest(now);
+        let mut due = self.jittered_poll_at.latest(now);
         if cx.voters[voter].notified_release().is_some() {
             // Leave time for a grant, which makes the poll unnecessary.
-            due = due.plus(round_trip * NOTIFIED_ROUND_TRIPS);
+            due = due.plus(round_trip * NOTIFIED_POLL_DELAY_ROUND_TRIPS);
         }
         cx.voters[voter].polls.schedule(due);
     }
@@ -129,24 +129,24 @@ impl Poller {
 /// The first polling instant after the leader's next renewal, before which a poll would show the same record.
 /// Applies only to a standby of thousands of elections whose leader holds all voters. Other standbys keep
 /// polling, so that they notice an early renewal promptly.
-pub(super) fn quiet_until(voters: &Voters, role: Role) -> Option<Moment> {
+pub(super) fn skip_polls_until(voters: &Voters, role: Role) -> Option<Moment> {
     let timing = voters.timing();
     if role != Role::Standby || timing.standby_interval <= timing.observe_interval {
         return None;
     }
     let longest = Some(timing.max_standby_interval()).filter(|&longest| longest > timing.standby_interval)?;
-    let asked = voters.list().asked();
+    let asked = voters.list().active_voters();
     let holder = voters[asked.iter().next()?].observation()?.seen.holder?;
     let after_renewal = |tracked: &VoterTracker| {
-        let shown = &tracked.record().filter(|watch| watch.is_held_by(holder))?.observation;
-        let LeaseKey::Holders { left } = shown.key else { return None };
+        let observed = &tracked.record().filter(|watch| watch.is_held_by(holder))?.observation;
+        let LeaseKey::Holders { left } = observed.key else { return None };
         if !tracked.is_usable() || tracked.lacks_floor() {
             return None;
         }
         let polled = tracked.polls.responded()?;
-        let to_renewal = timing.renew_interval.checked_sub(shown.ttl?.saturating_sub(left))?;
+        let to_renewal = timing.renew_interval.checked_sub(observed.ttl?.saturating_sub(left))?;
         // Add half a polling interval, because `tick` may round down by that much, to an instant before the renewal.
-        let margin = timing.observe_interval / 2 + timing.observe_interval / LATE_RENEWAL_OF_INTERVAL;
+        let margin = timing.observe_interval / 2 + timing.observe_interval / RENEWAL_SLACK_INTERVAL_DIVISOR;
         Some(timing.tick(polled, (to_renewal + margin).min(longest)))
     };
     asked
@@ -171,13 +171,13 @@ pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
     // sum, to allow for a busy machine.
     let max_gap = 2 * (cx.timing().standby_interval + cx.timing().voter_timeout);
     cx.voters[voter].polls.unschedule();
-    if !cx.voters.list().asked().contains(voter) || !cx.voters[voter].polls.begin(now, max_gap) {
+    if !cx.voters.list().active_voters().contains(voter) || !cx.voters[voter].polls.begin(now, max_gap) {
         return;
     }
     let proposal = cx.randomness.proposal();
     let options = marks::poll_options(cx.voters, role, voter, now);
     // An inert candidate only reads, except to store how long it has waited for a holder with an incompatible TTL.
-    let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
+    let watches_holder = options.unchanged.is_some() && !inert::has_mismatched_voter(cx.voters);
     let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
     cx.send_request(voter, RequestKind::Observe, Operation::Observe { proposal, options });
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::context::Context;
-use super::floor::{self, Seed, seen_joining};
+use super::floor::{self, JoinParameters, instance_needing_floor};
 use super::requests::RequestKind;
 use super::voters::{Incarnation, VoterTracker, Voters};
 use super::wake::Wake;
@@ -40,17 +40,17 @@ impl Rejoin {
 
     /// Sends join requests to the voters that lost their data, as soon as that is safe.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
-        memory_age::count_waiting(cx);
+        memory_age::send_due_age_updates(cx);
         if !cx.voters.any_lacks_floor() {
             self.is_halt_reported = false;
             // Another election's candidates may have reset the voters. This candidate stays halted until its own
             // election has had a leader.
-            self.is_halted &= !cx.voters.iter().any(VoterTracker::shows_a_record);
+            self.is_halted &= !cx.voters.iter().any(VoterTracker::has_election_record);
         }
         let joining: VoterSet =
-            cx.voters.indices().filter(|&voter| seen_joining(cx.voters, voter).is_some()).collect();
+            cx.voters.indices().filter(|&voter| instance_needing_floor(cx.voters, voter).is_some()).collect();
         for voter in joining.iter() {
-            if let Some(seed) = floor::reseed(cx.voters, voter, cx.now()) {
+            if let Some(seed) = floor::floor_from_other_voters(cx.voters, voter, cx.now()) {
                 join(cx, voter, seed);
             }
         }
@@ -60,7 +60,7 @@ impl Rejoin {
     }
 
     fn reset(&mut self, cx: &mut Context<'_>, lost: VoterSet, kind: ResetKind) {
-        let mut memories = lost.iter().filter_map(|voter| seen_joining(cx.voters, voter));
+        let mut memories = lost.iter().filter_map(|voter| instance_needing_floor(cx.voters, voter));
         if !memories.all(|memory| list_change::may_begin_epoch(cx.voters, memory.since)) {
             return;
         }
@@ -78,13 +78,13 @@ impl Rejoin {
             }
             return;
         }
-        let floor = floor::outside_floor(cx.voters, cx.wall_ms());
+        let floor = floor::new_epoch_term_floor(cx.voters, cx.wall_ms());
         let ttl = match kind {
             // Assume the maximum TTL, because the leader's real TTL may be known only to the unreachable voters.
             ResetKind::Unreadable if !cx.planted().has(Bug::UnreadableTtlIgnored) => MAX_TTL,
-            _ => floor::longest_ttl_told(cx.voters),
+            _ => floor::longest_known_ttl(cx.voters),
         };
-        let seed = Seed { floor, ttl, age: Duration::ZERO };
+        let seed = JoinParameters { floor, ttl, age: Duration::ZERO };
         let joined: VoterSet = lost.iter().filter(|&voter| join(cx, voter, seed)).collect();
         if !joined.is_empty() && !has_begun {
             self.reset_reported = Some(cx.now());
@@ -93,9 +93,9 @@ impl Rejoin {
     }
 }
 
-pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
-    memory_age::wakes(voters, wake);
-    for incarnation in voters.indices().filter_map(|voter| seen_joining(voters, voter)) {
+pub(super) fn schedule_wakeups(voters: &Voters, wake: &mut Wake) {
+    memory_age::schedule_wakeups(voters, wake);
+    for incarnation in voters.indices().filter_map(|voter| instance_needing_floor(voters, voter)) {
         wake.at(incarnation.since.plus(floor::grace_period(voters)));
         wake.at(incarnation.since.plus(2 * floor::quarantine(voters)));
     }
@@ -104,12 +104,17 @@ pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
 /// Schedules the polls that are needed to compute a term floor for `voter`. Every kind of floor relies on polls that
 /// are sent after the loss of data was seen. A lock also polls ahead of the regular rounds, to find out sooner that
 /// other voters are unreachable.
-pub(super) fn poll_for_floor(voters: &mut Voters, voter: VoterIndex, is_new_memory: bool, now: Moment) {
-    if is_new_memory {
+pub(super) fn poll_for_floor(
+    voters: &mut Voters,
+    voter: VoterIndex,
+    is_new_data_instance: bool,
+    now: Moment,
+) {
+    if is_new_data_instance {
         let after = now.plus(Duration::from_nanos(1));
         voters.iter_mut().for_each(|tracked| tracked.polls.schedule(after));
     } else if voters.settings().policy.resets_early()
-        && floor::time_to_unreadable(voters, voter, now).is_zero()
+        && floor::time_until_forced_reset(voters, voter, now).is_zero()
     {
         let due = now.plus(floor::grace_period(voters));
         voters[voter].polls.schedule(due);
@@ -118,36 +123,39 @@ pub(super) fn poll_for_floor(voters: &mut Voters, voter: VoterIndex, is_new_memo
 
 /// The `joining` voters that need an epoch reset now, and the kind of that reset.
 fn due_reset(voters: &Voters, joining: VoterSet, now: Moment) -> Option<(VoterSet, ResetKind)> {
-    if inert::has_odd_voter(voters) {
+    if inert::has_mismatched_voter(voters) {
         return None;
     }
-    if let Some((lost, since)) = floor::double_collect(voters, joining) {
-        let waits = awaits_a_voter(voters) && !since.plus(floor::grace_period(voters)).is_at_or_before(now);
-        let kind = if voters.knows_a_term() { ResetKind::Forgotten } else { ResetKind::First };
+    if let Some((lost, since)) = floor::find_simultaneous_majority_loss(voters, joining) {
+        let waits =
+            is_poll_response_pending(voters) && !since.plus(floor::grace_period(voters)).is_at_or_before(now);
+        let kind = if voters.has_seen_earlier_term() { ResetKind::Forgotten } else { ResetKind::First };
         return (!waits).then_some((lost, kind));
     }
-    if !voters.knows_a_term() && voters.list().blocks(joining) {
+    if !voters.has_seen_earlier_term() && voters.list().can_block_quorum(joining) {
         // The voters seem to start for the first time, one after the other. Wait: the next polls will let
-        // `double_collect` prove that a majority is empty.
+        // `find_simultaneous_majority_loss` prove that a majority is empty.
         return None;
     }
-    let lost: VoterSet = joining.iter().filter(|&voter| floor::is_unreadable(voters, voter, now)).collect();
+    let lost: VoterSet =
+        joining.iter().filter(|&voter| floor::is_forced_reset_due(voters, voter, now)).collect();
     (!lost.is_empty()).then_some((lost, ResetKind::Unreadable))
 }
 
 /// Whether a response is outstanding that may show another list of voters or an unused server.
-fn awaits_a_voter(voters: &Voters) -> bool {
+fn is_poll_response_pending(voters: &Voters) -> bool {
     voters.indices().any(|voter| {
         let polls = &voters[voter].polls;
-        polls.is_unheard() || polls.is_reachable() && memory_age::wonders_if_unused(voters, voter)
+        polls.awaits_first_poll()
+            || polls.is_reachable() && memory_age::needs_unused_server_check(voters, voter)
     })
 }
 
 /// Sends a join request that gives the voter a term floor (a bound on all earlier terms), unless a join is in flight.
 /// Returns `true` if a request was sent.
-fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
-    let Some(Incarnation { instance, .. }) = seen_joining(cx.voters, voter) else { return false };
-    if cx.is_asking(voter, |asked| asked == RequestKind::Join) {
+fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: JoinParameters) -> bool {
+    let Some(Incarnation { instance, .. }) = instance_needing_floor(cx.voters, voter) else { return false };
+    if cx.has_request_in_flight(voter, |request_kind| request_kind == RequestKind::Join) {
         return false;
     }
     let operation = Operation::Join {

@@ -21,7 +21,7 @@ use crate::voter_set::VoterSet;
 
 /// How many of its released ballots a candidate remembers, to release them again if a voter still shows them.
 /// An older ballot is treated like the ballot of any crashed candidate: its lease has to expire.
-const MAX_DEAD_BALLOTS: usize = 256;
+const MAX_RELEASED_BALLOTS: usize = 256;
 
 /// Tracks the time promised to clients, which delays the next release, and the ballots that were already released.
 #[derive(Debug, Default)]
@@ -30,10 +30,10 @@ pub(super) struct Releaser {
     promised: Deadlines,
     /// The work has stopped, and only the time promised to a client keeps the ballot from being released.
     is_waiting: bool,
-    dead_ballots: VecDeque<Ballot>,
+    released_ballots: VecDeque<Ballot>,
     /// Whether the candidate shares its waiting time for new or restarted voters with earlier and later candidates of
     /// its process.
-    shares_waiting: bool,
+    shares_wait_time: bool,
 }
 
 impl Releaser {
@@ -45,12 +45,12 @@ impl Releaser {
         self.promised.until
     }
 
-    pub(super) fn is_dead(&self, ballot: Ballot) -> bool {
-        self.dead_ballots.contains(&ballot)
+    pub(super) fn has_released(&self, ballot: Ballot) -> bool {
+        self.released_ballots.contains(&ballot)
     }
 
-    pub(super) fn last_dead(&self) -> Option<Ballot> {
-        self.dead_ballots.back().copied()
+    pub(super) fn last_released(&self) -> Option<Ballot> {
+        self.released_ballots.back().copied()
     }
 
     /// See [`super::Candidate::promise`].
@@ -73,7 +73,12 @@ impl Releaser {
     }
 
     /// How much longer promises to clients delay the release, if at all.
-    pub(super) fn promise_left(&self, role: Role, planted: Mutation, now: Moment) -> Option<Duration> {
+    pub(super) fn promised_time_remaining(
+        &self,
+        role: Role,
+        planted: Mutation,
+        now: Moment,
+    ) -> Option<Duration> {
         let bug = match role {
             Role::Stopping => Bug::PromiseEndsWithLeadership,
             Role::Standby | Role::Electing | Role::Leading => Bug::ReleaseWithinPromise,
@@ -88,11 +93,11 @@ impl Releaser {
     }
 
     pub(super) fn is_due(&self, cx: &Context<'_>, role: Role) -> bool {
-        self.is_waiting && self.promise_left(role, cx.planted(), cx.now()).is_none()
+        self.is_waiting && self.promised_time_remaining(role, cx.planted(), cx.now()).is_none()
     }
 
-    pub(super) fn share_waiting(&mut self) {
-        self.shares_waiting = true;
+    pub(super) fn enable_shared_wait_time(&mut self) {
+        self.shares_wait_time = true;
     }
 
     /// Releases the ballot at the voters in `may_hold` only: more requests would load the voters while another
@@ -105,27 +110,27 @@ impl Releaser {
         is_last: bool,
     ) {
         self.is_waiting = false;
-        if self.dead_ballots.len() == MAX_DEAD_BALLOTS {
-            self.dead_ballots.pop_front();
+        if self.released_ballots.len() == MAX_RELEASED_BALLOTS {
+            self.released_ballots.pop_front();
         }
-        self.dead_ballots.push_back(ballot);
+        self.released_ballots.push_back(ballot);
         // Update the age of each voter's data before releasing, because only a voter whose data is old enough removes
         // the released record. A process with many locks skips the update: each short update would invalidate the
         // longer wait that another process is counting.
-        if is_last && !self.shares_waiting && !cx.is_inert() {
-            memory_age::count_before_the_end(cx);
+        if is_last && !self.shares_wait_time && !cx.is_inert() {
+            memory_age::send_final_age_updates(cx);
         }
         may_hold.iter().for_each(|voter| cx.release(voter, ballot));
     }
 
     /// Repeats the release if a voter still shows an already released ballot as its holder.
     pub(super) fn on_observed(&self, cx: &mut Context<'_>, voter: VoterIndex, seen: &RecordVersion) {
-        if let Some(holder) = seen.holder.filter(|&holder| !seen.released && self.is_dead(holder)) {
+        if let Some(holder) = seen.holder.filter(|&holder| !seen.released && self.has_released(holder)) {
             cx.release(voter, holder);
         }
     }
 
-    pub(super) fn wakes(&self, wake: &mut Wake) {
+    pub(super) fn schedule_wakeups(&self, wake: &mut Wake) {
         if self.is_waiting {
             wake.at(self.promised.until);
         }

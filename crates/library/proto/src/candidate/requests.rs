@@ -13,7 +13,7 @@ use crate::time::Moment;
 const MAX_PENDING: usize = 1024;
 /// The initial capacity of the action queue: one request to each of three voters. Four actions would need
 /// more than 1 kB, which is much slower to allocate.
-const USUAL_ACTIONS: usize = 3;
+const INITIAL_ACTION_CAPACITY: usize = 3;
 
 /// The kind of a request, with the data that is needed to handle its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(super) enum RequestKind {
     Adopt(Ballot),
     Release(Ballot),
     Join,
-    CountWaiting,
+    UpdateDataAge,
 }
 
 /// A request that waits for its response.
@@ -50,7 +50,7 @@ pub(super) struct Outbox {
 impl Outbox {
     pub(super) fn push(&mut self, action: Action) {
         if self.actions.is_empty() {
-            self.actions.reserve_exact(USUAL_ACTIONS);
+            self.actions.reserve_exact(INITIAL_ACTION_CAPACITY);
         }
         self.actions.push_back(action);
     }
@@ -67,19 +67,19 @@ impl Outbox {
     pub(super) fn send(&mut self, pending: PendingRequest, request: VoterRequest) {
         self.last_id += 1;
         if self.pending.len() >= MAX_PENDING {
-            self.forget_oldest();
+            self.drop_oldest();
         }
         self.pending.push_back(Some(pending));
-        self.push(Action::Ask { id: RequestId(self.last_id), voter: pending.voter, request });
+        self.push(Action::SendRequest { id: RequestId(self.last_id), voter: pending.voter, request });
     }
 
     /// Removes the request with this id; `None` if it was never sent, or is answered or dropped.
     pub(super) fn take_pending(&mut self, id: RequestId) -> Option<PendingRequest> {
         let newer = usize::try_from(self.last_id.checked_sub(id.0)?).ok()?;
-        let place = self.pending.len().checked_sub(newer + 1)?;
-        let taken = self.pending[place].take();
-        if place == 0 {
-            self.forget_oldest();
+        let index = self.pending.len().checked_sub(newer + 1)?;
+        let taken = self.pending[index].take();
+        if index == 0 {
+            self.drop_oldest();
         }
         taken
     }
@@ -92,13 +92,13 @@ impl Outbox {
     }
 
     /// Drops requests that were sent before `instant`.
-    pub(super) fn forget_before(&mut self, instant: Moment) {
+    pub(super) fn drop_sent_before(&mut self, instant: Moment) {
         while self
             .pending
             .front()
-            .is_some_and(|oldest| oldest.is_none_or(|asked| asked.sent.is_before(instant)))
+            .is_some_and(|oldest| oldest.is_none_or(|request| request.sent.is_before(instant)))
         {
-            self.forget_oldest();
+            self.drop_oldest();
         }
     }
 
@@ -108,7 +108,7 @@ impl Outbox {
         self.pending.len() <= MAX_PENDING && self.pending.front().is_none_or(Option::is_some)
     }
 
-    fn forget_oldest(&mut self) {
+    fn drop_oldest(&mut self) {
         self.pending.pop_front();
         while self.pending.front().is_some_and(Option::is_none) {
             self.pending.pop_front();

@@ -45,14 +45,14 @@ impl SharedPolls {
 
 /// The instance of the voter's data that another election's poll must show to replace this leader's poll. Returns
 /// `None` if a rule needs this election to poll the voter itself.
-pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
+pub(super) fn stable_data_instance(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
     let tracked = &voters[voter];
     let required_age = memory_age::required_age(voters, &tracked.observation()?.memory);
     let incarnation = tracked.incarnation().filter(|incarnation| incarnation.waited >= required_age)?;
     // While a change of voters is pending, a voter that lost its data may rejoin only after this election's own polls
     // (protocol.md §11, rule C4).
     let is_joining = |tracked: &VoterTracker| {
-        tracked.observation().is_some_and(|shown| shown.standing == Standing::Joining)
+        tracked.observation().is_some_and(|observed| observed.standing == Standing::Joining)
     };
     let may_reset = voters.list().version().stage == ListStage::Former && voters.iter().any(is_joining);
     (tracked.is_usable() && !voters.any_lacks_floor() && !may_reset).then_some(incarnation.instance)
@@ -68,7 +68,7 @@ pub(super) fn record_reading(
 ) -> bool {
     let tracked = &mut voters[poll.voter];
     tracked.polls.end(now, poll.sent);
-    tracked.polls.end_silence();
+    tracked.polls.record_available();
     tracked.clock.record(reading);
     tracked.clock.ran_ahead()
 }

@@ -1,6 +1,6 @@
 //! The four states of a candidate. Only the engine changes the state.
 
-use super::attempt::{Attempt, Progress};
+use super::attempt::{Attempt, AttemptProgress};
 use super::context::Context;
 use super::leading::Leader;
 use super::requests::{PendingRequest, RequestKind};
@@ -77,7 +77,7 @@ impl State {
         request: &PendingRequest,
         received: Moment,
         response: &VoterResponse,
-    ) -> Progress {
+    ) -> AttemptProgress {
         match (self, request.kind) {
             (Self::Electing(attempt), RequestKind::Grant(ballot)) => {
                 return attempt.on_grant_response(cx, request, ballot, received, response);
@@ -96,7 +96,7 @@ impl State {
             }
             (Self::Standby | Self::Electing(_) | Self::Leading(_) | Self::Stopping { .. }, _) => {}
         }
-        Progress::Pending
+        AttemptProgress::Pending
     }
 }
 

@@ -28,7 +28,7 @@ const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
 /// A key can outlive its reported expiry by this much, because the server counts whole milliseconds.
 const KEY_ROUNDING: Duration = Duration::from_millis(2);
 /// A voter is asked last if its round trip exceeds the round trip of the quickest quorum by this factor.
-const SLOW_TIMES: u32 = 4;
+const SLOW_VOTER_FACTOR: u32 = 4;
 
 /// A candidate's view of all its voters, indexed by their position in the configuration.
 pub(super) struct Voters {
@@ -38,10 +38,9 @@ pub(super) struct Voters {
     trackers: Box<[VoterTracker]>,
     /// The largest term read anywhere since this process started.
     largest_term: Term,
-    /// The largest term read for this election.
-    largest_term_of_name: Term,
+    largest_election_term: Term,
     /// Whether a voter has shown a term that may have had a leader, which rules out a first start.
-    knows_a_term: bool,
+    has_seen_earlier_term: bool,
     /// The longest TTL seen since this process started, this candidate's own included.
     longest_ttl: Duration,
 }
@@ -53,11 +52,11 @@ impl Voters {
             list: settings.voters.planted(settings.planted),
             trackers: (0..settings.voters.all().len()).map(|_| VoterTracker::default()).collect(),
             largest_term: 0,
-            largest_term_of_name: 0,
-            knows_a_term: false,
+            largest_election_term: 0,
+            has_seen_earlier_term: false,
             longest_ttl: settings.timing.ttl,
         };
-        voters.forget_retired();
+        voters.reset_retired_voters();
         voters
     }
 
@@ -94,8 +93,8 @@ impl Voters {
         self.trackers.iter_mut()
     }
 
-    pub(super) fn matching(&self, is_wanted: impl Fn(&VoterTracker) -> bool) -> VoterSet {
-        self.indices().filter(|&voter| is_wanted(&self[voter])).collect()
+    pub(super) fn matching(&self, predicate: impl Fn(&VoterTracker) -> bool) -> VoterSet {
+        self.indices().filter(|&voter| predicate(&self[voter])).collect()
     }
 
     pub(super) fn any_lacks_floor(&self) -> bool {
@@ -106,12 +105,12 @@ impl Voters {
         self.largest_term
     }
 
-    pub(super) fn largest_term_of_name(&self) -> Term {
-        self.largest_term_of_name
+    pub(super) fn largest_election_term(&self) -> Term {
+        self.largest_election_term
     }
 
-    pub(super) fn knows_a_term(&self) -> bool {
-        self.knows_a_term
+    pub(super) fn has_seen_earlier_term(&self) -> bool {
+        self.has_seen_earlier_term
     }
 
     /// The longest of this candidate's TTL and all TTLs read since this process started. The longest TTL that each
@@ -133,14 +132,14 @@ impl Voters {
     /// See [`super::Candidate::voter_timeout`].
     pub(super) fn timeout(&self) -> Duration {
         let usual = self.timing().voter_timeout;
-        let punctual = self.matching(|tracked| !tracked.polls.has_missed(usual));
+        let punctual = self.matching(|tracked| !tracked.polls.has_failed_or_exceeded(usual));
         if self.is_lease_quorum(punctual) { usual } else { self.timing().slow_voter_timeout() }
     }
 
     /// The voters in the order of the configuration, slow ones last. If candidates use the same order, the
     /// candidate that wins the first voter usually wins the next voters, too, so votes are seldom split.
-    pub(super) fn quick_ones_first(&self, voters: VoterSet) -> impl Iterator<Item = VoterIndex> + use<> {
-        let limit = self.round_trip() * SLOW_TIMES;
+    pub(super) fn slow_voters_last(&self, voters: VoterSet) -> impl Iterator<Item = VoterIndex> + use<> {
+        let limit = self.round_trip() * SLOW_VOTER_FACTOR;
         let slow =
             |&voter: &VoterIndex| self[voter].polls.usual_round_trip().is_some_and(|took| took > limit);
         let slow: VoterSet = voters.iter().filter(slow).collect();
@@ -148,10 +147,11 @@ impl Voters {
     }
 
     /// The observation, with a `standing` that says whether the voter may vote for this candidate.
-    pub(super) fn with_standing(&self, shown: &Observation) -> Observation {
-        let may_vote = shown.location != RecordLocation::Nowhere || memory_age::is_free(self, &shown.memory);
+    pub(super) fn with_standing(&self, observed: &Observation) -> Observation {
+        let may_vote =
+            observed.location != RecordLocation::Nowhere || memory_age::is_free(self, &observed.memory);
         let standing = if may_vote { Standing::Member } else { Standing::Joining };
-        Observation { standing, ..*shown }
+        Observation { standing, ..*observed }
     }
 
     /// Completes a poll and stores its observation. Returns `false` if the observation is ignored, because a
@@ -161,16 +161,16 @@ impl Voters {
         now: Moment,
         poll: &PendingRequest,
         received: Moment,
-        shown: &Observation,
+        observed: &Observation,
     ) -> bool {
         let tracked = &mut self.trackers[poll.voter];
         tracked.polls.end(now, poll.sent);
-        if tracked.polls.is_answered_after(poll.sent) && !self.settings.planted.has(Bug::OldPollAccepted) {
+        if tracked.polls.has_response_after(poll.sent) && !self.settings.planted.has(Bug::OldPollAccepted) {
             return false;
         }
-        tracked.record_observation(now, poll.sent, received, shown, &self.settings);
-        self.record_terms_and_ttl(shown);
-        self.watch(poll.voter, received, shown);
+        tracked.record_observation(now, poll.sent, received, observed, &self.settings);
+        self.record_terms_and_ttl(observed);
+        self.watch(poll.voter, received, observed);
         true
     }
 
@@ -180,12 +180,12 @@ impl Voters {
         &mut self,
         now: Moment,
         voter: VoterIndex,
-        shown: &Observation,
+        observed: &Observation,
         round_trip: Duration,
     ) {
         self[voter].polls.record_reachable(round_trip);
-        self.record_terms_and_ttl(shown);
-        self.watch(voter, now, shown);
+        self.record_terms_and_ttl(observed);
+        self.watch(voter, now, observed);
     }
 
     /// Completes a poll that returned no observation. Returns `true` if the response proves that the voter
@@ -198,14 +198,14 @@ impl Voters {
     ) -> bool {
         let tracked = &mut self[poll.voter];
         tracked.polls.end(now, poll.sent);
-        if tracked.polls.is_answered_after(poll.sent) {
+        if tracked.polls.has_response_after(poll.sent) {
             return false;
         }
         tracked.record_failure();
         let has_no_record = matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. });
         if has_no_record {
             tracked.record_unusable_data(now, poll.sent, response);
-            self.find_same_servers();
+            self.detect_duplicate_servers();
         }
         has_no_record
     }
@@ -214,26 +214,26 @@ impl Voters {
     pub(super) fn record_acknowledgement(&mut self, voter: VoterIndex, term: Term, round_trip: Duration) {
         self.record_term(term);
         if !self.any_lacks_floor() {
-            self[voter].polls.skip_measuring(round_trip);
+            self[voter].polls.cancel_round_trip_probe(round_trip);
         }
     }
 
-    /// Switches to a later version of the list of voters. Call [`Voters::poll_anew`] next.
-    pub(super) fn follow(&mut self, version: ListVersion) {
+    /// Switches to a later version of the list of voters. Call [`Voters::restart_polling`] next.
+    pub(super) fn switch_voter_list(&mut self, version: ListVersion) {
         self.list = self.list.at(version);
     }
 
     /// Invalidates earlier polls and schedules new polls. Attempts, term floors and re-admissions must rely on polls
     /// under a single version of the list of voters.
-    pub(super) fn poll_anew(&mut self, now: Moment) {
-        self.forget_retired();
-        self.list.asked().iter().for_each(|voter| self[voter].polls.start_over(now));
+    pub(super) fn restart_polling(&mut self, now: Moment) {
+        self.reset_retired_voters();
+        self.list.active_voters().iter().for_each(|voter| self[voter].polls.start_over(now));
     }
 
     /// Forgets the record of a voter that showed the same server as another voter, once the voter has been
     /// silent for longer than a lease lasts. Its address may have led to that server by mistake, and a dead
     /// duplicate must not keep the other voter from counting.
-    pub(super) fn forget_silent_duplicates(&mut self, now: Moment) {
+    pub(super) fn clear_unreachable_duplicates(&mut self, now: Moment) {
         let wait = self.settings.wait_for(self.timing().ttl);
         let gone = self.matching(|tracked| {
             // Without an answered poll, the record was inherited from other elections of the process.
@@ -242,23 +242,23 @@ impl Voters {
             tracked.same_server().is_some() && !tracked.polls.is_reachable() && is_long_ago
         });
         if !gone.is_empty() && !self.planted().has(Bug::SilentDuplicateKept) {
-            gone.iter().for_each(|voter| self[voter].forget_record());
-            self.find_same_servers();
+            gone.iter().for_each(|voter| self[voter].clear_record());
+            self.detect_duplicate_servers();
         }
     }
 
     /// Resets the state of the voters that a completed change of voters has removed. They count as silent from now on.
-    fn forget_retired(&mut self) {
-        for voter in self.list.all().without(self.list.asked()).iter() {
+    fn reset_retired_voters(&mut self) {
+        for voter in self.list.all().without(self.list.active_voters()).iter() {
             self[voter] = VoterTracker::default();
             self[voter].record_failure();
         }
-        self.find_same_servers();
+        self.detect_duplicate_servers();
     }
 
     /// Finds voters that show the same server process. None of these duplicates counts for a quorum.
-    fn find_same_servers(&mut self) {
-        let process = |tracked: &VoterTracker| tracked.observation().map(|shown| shown.run.process);
+    fn detect_duplicate_servers(&mut self) {
+        let process = |tracked: &VoterTracker| tracked.observation().map(|observed| observed.run.process);
         for voter in self.indices() {
             let own = process(&self[voter]);
             let is_duplicate = |&other: &VoterIndex| other != voter && process(&self[other]) == own;
@@ -269,20 +269,20 @@ impl Voters {
 
     /// Records a term that a voter has for this election.
     fn record_term(&mut self, term: Term) {
-        self.largest_term_of_name = self.largest_term_of_name.max(term);
+        self.largest_election_term = self.largest_election_term.max(term);
         self.largest_term = self.largest_term.max(term);
     }
 
-    fn record_terms_and_ttl(&mut self, shown: &Observation) {
-        let Memory { has_floor, highest, age, unused_for, .. } = shown.memory;
-        self.record_term(shown.term);
+    fn record_terms_and_ttl(&mut self, observed: &Observation) {
+        let Memory { has_floor, highest, age, unused_for, .. } = observed.memory;
+        self.record_term(observed.term);
         self.largest_term = self.largest_term.max(highest);
         // A term in recently initialised data does not prove an earlier leader: another candidate may just have set
         // it as the floor at the voters' first start.
         let is_new = has_floor && age + unused_for < self.settings.wait_for(self.timing().ttl);
-        self.knows_a_term |= highest > 0 && !is_new;
-        let is_hint = shown.location == RecordLocation::Nowhere;
-        if let Some(ttl) = shown.ttl
+        self.has_seen_earlier_term |= highest > 0 && !is_new;
+        let is_hint = observed.location == RecordLocation::Nowhere;
+        if let Some(ttl) = observed.ttl
             && !(is_hint && self.planted().has(Bug::LongestTtlWithoutHints))
         {
             // Cap the TTL at twice the candidate's own, because a live holder with a longer TTL makes the
@@ -292,43 +292,51 @@ impl Voters {
     }
 
     /// Stores the observation, and since when the version of the election's record has stayed unchanged.
-    fn watch(&mut self, voter: VoterIndex, received: Moment, shown: &Observation) {
+    fn watch(&mut self, voter: VoterIndex, received: Moment, observed: &Observation) {
         let same_version = |watch: &&WatchedRecord| {
-            watch.observation.seen == shown.seen && watch.observation.standing == shown.standing
+            watch.observation.seen == observed.seen && watch.observation.standing == observed.standing
         };
         let before = self[voter].record();
         let unchanged = before.filter(same_version);
         let since = unchanged.map_or(received, |watch| watch.since);
-        let by_mark = received.minus(shown.unchanged.unwrap_or_default());
-        let unchanged_since = unchanged.map_or(by_mark, |watch| watch.unchanged_since.earliest(by_mark));
-        let is_marked = shown.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
-        let wait = self.settings.wait_for(self.ttl_of(shown));
-        let expires = self.trusted_expiry(received, shown);
+        let stored_wait_start = received.minus(observed.unchanged.unwrap_or_default());
+        let unchanged_since =
+            unchanged.map_or(stored_wait_start, |watch| watch.unchanged_since.earliest(stored_wait_start));
+        let has_stored_wait =
+            observed.unchanged.is_some() || unchanged.is_some_and(|watch| watch.has_stored_wait);
+        let wait = self.settings.wait_for(self.ttl_of(observed));
+        let expires = self.trusted_expiry(received, observed);
         let waited = [expires.unwrap_or(unchanged_since.plus(wait)), unchanged_since.plus(2 * wait)];
-        let renewed_us = shown.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
-        let is_same_server = before.is_some_and(|watch| watch.observation.run == shown.run);
-        let observation = Observation { renewed_us, ..*shown };
-        self[voter].set_record(&WatchedRecord { observation, since, unchanged_since, is_marked, waited });
+        let renewed_us = observed.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
+        let is_same_server = before.is_some_and(|watch| watch.observation.run == observed.run);
+        let observation = Observation { renewed_us, ..*observed };
+        self[voter].set_record(&WatchedRecord {
+            observation,
+            since,
+            unchanged_since,
+            has_stored_wait,
+            waited,
+        });
         if !is_same_server {
-            self.find_same_servers();
+            self.detect_duplicate_servers();
         }
     }
 
     /// When the holder's lease key expires. `None` except with `trustServers: all`, where the expiry frees the lease
     /// (protocol.md §10).
-    fn trusted_expiry(&self, received: Moment, shown: &Observation) -> Option<Moment> {
-        let LeaseKey::Holders { left } = shown.key else { return None };
+    fn trusted_expiry(&self, received: Moment, observed: &Observation) -> Option<Moment> {
+        let LeaseKey::Holders { left } = observed.key else { return None };
         // Wait at least a tenth of the polling interval, to avoid a busy loop if the server's clock has stopped.
         let soonest = self.timing().observe_interval / 10;
-        let left = left.min(self.ttl_of(shown)).max(soonest) + KEY_ROUNDING;
+        let left = left.min(self.ttl_of(observed)).max(soonest) + KEY_ROUNDING;
         (self.settings.trust_servers == TrustServers::All).then(|| received.plus(left))
     }
 
-    fn ttl_of(&self, shown: &Observation) -> Duration {
+    fn ttl_of(&self, observed: &Observation) -> Duration {
         if self.planted().has(Bug::OwnTtlObserved) {
             return self.timing().ttl;
         }
-        shown.ttl.unwrap_or(self.longest_ttl)
+        observed.ttl.unwrap_or(self.longest_ttl)
     }
 }
 

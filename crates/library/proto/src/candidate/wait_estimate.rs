@@ -30,7 +30,7 @@ pub struct WaitEstimate {
 }
 
 impl WaitEstimate {
-    const AT_ONCE: Self =
+    const NO_WAIT: Self =
         Self { wait: Duration::ZERO, is_held: false, held_at: None, is_overdue: false, renewed_ago: None };
 
     /// See [`super::Candidate::wait_estimate`].
@@ -39,8 +39,11 @@ impl WaitEstimate {
             return None;
         }
         let at_voter = |voter| {
-            let is_news_due = expects_news(voters, outbox, voter, now);
-            Some((voter, if is_news_due { Self::AT_ONCE } else { Self::at(voters, releaser, voter, now)? }))
+            let may_be_eligible_soon = may_become_eligible_soon(voters, outbox, voter, now);
+            Some((
+                voter,
+                if may_be_eligible_soon { Self::NO_WAIT } else { Self::at(voters, releaser, voter, now)? },
+            ))
         };
         let all = || voters.indices().filter_map(at_voter);
         let wait_estimate =
@@ -58,61 +61,63 @@ impl WaitEstimate {
             return None;
         }
         let watch = tracked.record()?;
-        let shown = &watch.observation;
+        let observed = &watch.observation;
         let since_poll = now.observer_elapsed(tracked.polls.responded().unwrap_or(now));
-        if let LeaseKey::Foreign { left } = shown.key {
-            return Some(Self { wait: left?.saturating_sub(since_poll), is_held: true, ..Self::AT_ONCE });
+        if let LeaseKey::Foreign { left } = observed.key {
+            return Some(Self { wait: left?.saturating_sub(since_poll), is_held: true, ..Self::NO_WAIT });
         }
-        if watch.is_held() && !shown.seen.holder.is_some_and(|holder| releaser.is_dead(holder)) {
+        if watch.is_held() && !observed.seen.holder.is_some_and(|holder| releaser.has_released(holder)) {
             let renewed_ago = renewed_ago(watch).map(|ago| ago + since_poll);
             // Decide as of the last poll, because the holder may have renewed the voter since.
-            let is_overdue = renewed_ago.zip(shown.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
+            let is_overdue =
+                renewed_ago.zip(observed.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
             let wait = watch.waited[0].leader_elapsed(now);
             return Some(Self { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
         }
-        let wait = match shown.standing {
+        let wait = match observed.standing {
             Standing::Member => Duration::ZERO,
-            Standing::Joining if shown.memory.has_floor => {
-                memory_age::missing_age(voters, &shown.memory).saturating_sub(since_poll)
+            Standing::Joining if observed.memory.has_floor => {
+                memory_age::missing_age(voters, &observed.memory).saturating_sub(since_poll)
             }
             Standing::Joining => time_to_floor(voters, voter, now)?,
         };
-        Some(Self { wait, ..Self::AT_ONCE })
+        Some(Self { wait, ..Self::NO_WAIT })
     }
 }
 
 /// Whether the voter's next response may show that it can grant.
-fn expects_news(voters: &Voters, outbox: &Outbox, voter: VoterIndex, now: Moment) -> bool {
+fn may_become_eligible_soon(voters: &Voters, outbox: &Outbox, voter: VoterIndex, now: Moment) -> bool {
     let tracked = &voters[voter];
     let is_known = tracked.polls.is_up_to_date()
-        && tracked.shows_last_join()
-        && !outbox
-            .is_waiting(voter, now.minus(voters.timing().voter_timeout), |asked| asked == RequestKind::Join);
-    tracked.polls.is_unheard() || tracked.polls.is_reachable() && !is_known
+        && tracked.reflects_last_join()
+        && !outbox.is_waiting(voter, now.minus(voters.timing().voter_timeout), |request_kind| {
+            request_kind == RequestKind::Join
+        });
+    tracked.polls.awaits_first_poll() || tracked.polls.is_reachable() && !is_known
 }
 
 /// Estimates the time until a voter that lost its data gets a term floor: zero if the other voters can supply it, or
 /// an epoch reset is under way. Returns `None` if an operator has to act.
 fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
     let may_show_floor = |tracked: &VoterTracker| {
-        tracked.polls.is_unheard() || tracked.polls.is_reachable() && !tracked.lacks_floor()
+        tracked.polls.awaits_first_poll() || tracked.polls.is_reachable() && !tracked.lacks_floor()
     };
     if voters.list().is_quorum(voters.matching(may_show_floor)) {
         return Some(Duration::ZERO);
     }
-    let may_be_first = voters.iter().any(|tracked| tracked.polls.is_unheard());
+    let may_be_first = voters.iter().any(|tracked| tracked.polls.awaits_first_poll());
     let is_imminent = may_be_first || floor::is_reset_due(voters);
-    let wait = if is_imminent { Duration::ZERO } else { floor::time_to_unreadable(voters, voter, now) };
-    (!inert::has_odd_voter(voters)).then_some(wait)
+    let wait = if is_imminent { Duration::ZERO } else { floor::time_until_forced_reset(voters, voter, now) };
+    (!inert::has_mismatched_voter(voters)).then_some(wait)
 }
 
 /// The time since the holder's last renewal, from the renewal time that the voter stores, or else from the remaining
 /// TTL of the lease key.
 fn renewed_ago(watch: &WatchedRecord) -> Option<Duration> {
-    let shown = &watch.observation;
-    match (shown.renewed_us, shown.key) {
-        (Some(renewed_us), _) => shown.time_us.checked_sub(renewed_us).map(Duration::from_micros),
-        (None, LeaseKey::Holders { left }) => shown.ttl?.checked_sub(left),
+    let observed = &watch.observation;
+    match (observed.renewed_us, observed.key) {
+        (Some(renewed_us), _) => observed.time_us.checked_sub(renewed_us).map(Duration::from_micros),
+        (None, LeaseKey::Holders { left }) => observed.ttl?.checked_sub(left),
         (None, _) => None,
     }
 }

@@ -10,18 +10,17 @@ use crate::time::Moment;
 pub(super) struct Wake {
     now: Moment,
     next: Option<Moment>,
-    /// The earliest due instant, ignoring the regular round of polls.
-    next_but_round: Option<Moment>,
+    next_except_poll_round: Option<Moment>,
     wait_ns: u64,
 }
 
 impl Wake {
     pub(super) fn at_once() -> Self {
-        Self { now: Moment::default(), next: None, next_but_round: None, wait_ns: 0 }
+        Self { now: Moment::default(), next: None, next_except_poll_round: None, wait_ns: 0 }
     }
 
     pub(super) fn after(now: Moment) -> Self {
-        Self { now, next: None, next_but_round: None, wait_ns: u64::MAX }
+        Self { now, next: None, next_except_poll_round: None, wait_ns: u64::MAX }
     }
 
     pub(super) fn at(&mut self, due: Moment) {
@@ -32,13 +31,13 @@ impl Wake {
     }
 
     /// Adds the regular round of polls, after all other instants.
-    pub(super) fn finish_with_round(&mut self, round: Moment) {
-        self.next_but_round = self.next;
+    pub(super) fn add_poll_round(&mut self, round: Moment) {
+        self.next_except_poll_round = self.next;
         self.at(round);
     }
 
-    pub(super) fn next_but_round(&self) -> Option<Moment> {
-        self.next_but_round
+    pub(super) fn next_except_poll_round(&self) -> Option<Moment> {
+        self.next_except_poll_round
     }
 
     /// Whether a collected instant may be due, even if the clocks have diverged since. Each instant was at

@@ -9,9 +9,9 @@ fn elected_at(ms: u64) -> Ledger {
 }
 
 fn elected_without(ms: u64, planted: Mutation) -> Ledger {
-    let planted = planted.or_named(std::env::var("QUORATE_PLANTED").ok().as_deref());
+    let planted = planted.or_bug_named(std::env::var("QUORATE_PLANTED").ok().as_deref());
     let mut ledger = Ledger::new(VoterList::of(5), planted);
-    (0..3).for_each(|voter| ledger.taken(voter, at(ms), at(ms)));
+    (0..3).for_each(|voter| ledger.record_granted(voter, at(ms), at(ms)));
     ledger
 }
 
@@ -19,19 +19,19 @@ fn elected_without(ms: u64, planted: Mutation) -> Ledger {
 fn validity_counts_from_the_qth_latest_acknowledged_sending() {
     let mut ledger = elected_at(100);
     assert_eq!(ledger.renewed_at(), Some(at(100)));
-    ledger.confirmed(0, at(200), at(201));
-    ledger.confirmed(1, at(300), at(301));
+    ledger.record_confirmed(0, at(200), at(201));
+    ledger.record_confirmed(1, at(300), at(301));
     assert_eq!(ledger.renewed_at(), Some(at(100)), "two of five are not a quorum");
-    ledger.confirmed(2, at(250), at(251));
+    ledger.record_confirmed(2, at(250), at(251));
     assert_eq!(ledger.renewed_at(), Some(at(200)));
 }
 
 #[test]
 fn a_slow_voter_merely_does_not_move_it() {
     let mut ledger = elected_at(100);
-    ledger.taken(3, at(90), at(101));
+    ledger.record_granted(3, at(90), at(101));
     for voter in [0, 1, 3] {
-        ledger.confirmed(voter, at(200), at(205));
+        ledger.record_confirmed(voter, at(200), at(205));
     }
     assert_eq!(ledger.renewed_at(), Some(at(200)));
 }
@@ -41,16 +41,16 @@ fn a_voter_taken_later_does_not_count_for_what_came_before() {
     let adopted_late = |planted| {
         let mut ledger = elected_without(100, planted);
         ledger.remove_entry(2, at(120));
-        ledger.taken(3, at(150), at(180));
-        ledger.confirmed(0, at(170), at(171));
-        ledger.confirmed(1, at(170), at(171));
+        ledger.record_granted(3, at(150), at(180));
+        ledger.record_confirmed(0, at(170), at(171));
+        ledger.record_confirmed(1, at(170), at(171));
         ledger
     };
     let mut ledger = adopted_late(Mutation::none());
     assert_eq!(ledger.renewed_at(), None, "voter 3 was not certainly ours at 150");
     assert_eq!(adopted_late(Mutation::bug(Bug::LedgerWithoutTaken)).renewed_at(), Some(at(150)));
     for voter in [0, 1, 3] {
-        ledger.confirmed(voter, at(200), at(201));
+        ledger.record_confirmed(voter, at(200), at(201));
     }
     assert_eq!(ledger.renewed_at(), Some(at(200)));
 }
@@ -59,7 +59,7 @@ fn a_voter_taken_later_does_not_count_for_what_came_before() {
 fn a_removed_voter_comes_back_from_the_receipt_of_its_next_confirm() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
-    ledger.confirmed(0, at(200), at(210));
+    ledger.record_confirmed(0, at(200), at(210));
     assert_eq!(ledger.entry(0), Some(Entry { sent: at(200), taken: at(210) }));
 }
 
@@ -67,9 +67,9 @@ fn a_removed_voter_comes_back_from_the_receipt_of_its_next_confirm() {
 fn what_was_sent_before_a_voter_was_removed_does_not_bring_it_back() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
-    ledger.confirmed(0, at(140), at(210));
-    ledger.taken(0, at(130), at(211));
+    ledger.record_confirmed(0, at(140), at(210));
+    ledger.record_granted(0, at(130), at(211));
     assert_eq!(ledger.entry(0), None);
-    ledger.taken(0, at(150), at(220));
+    ledger.record_granted(0, at(150), at(220));
     assert_eq!(ledger.entry(0), Some(Entry { sent: at(150), taken: at(220) }), "the adopt that removed it");
 }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Primary, WitnessReport, Witnesses, support};
+use super::{Primary, WitnessReport, Witnesses, count_agreeing};
 use crate::planted::{Bug, Mutation};
 use crate::time::Moment;
 use crate::voter_list::quorum_of;
@@ -16,7 +16,7 @@ use crate::voter_list::quorum_of;
 /// them its configuration every two seconds.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
 /// How long a Sentinel may be silent before it counts as dead. Restarts and most partitions are shorter.
-const GONE_AFTER: Duration = Duration::from_mins(1);
+const PEER_DEAD_AFTER: Duration = Duration::from_mins(1);
 
 /// Another Sentinel, as one Sentinel lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,20 +48,20 @@ pub struct Discovery<Id> {
     witnesses: Witnesses,
     /// The number of addresses in the URL.
     configured: usize,
-    known: BTreeMap<Id, Known>,
+    known: BTreeMap<Id, KnownSentinel>,
     /// The largest number of Sentinels that were recently up at once. The number is remembered because a
     /// Sentinel that has lost its configuration file lists no peers.
     max_up: usize,
-    fewer_since: Option<Moment>,
+    below_max_up_since: Option<Moment>,
     is_hidden: bool,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Known {
+struct KnownSentinel {
     contact: Contact,
     is_replaced: bool,
     /// When the Sentinel last responded, or was listed by a peer.
-    mentioned: Moment,
+    last_listed_at: Moment,
 }
 
 /// Whether requests to a Sentinel's own address have ever succeeded.
@@ -83,7 +83,7 @@ impl<Id> Peer<Id> {
     /// Whether the peer has been silent for so long that it counts as dead.
     #[must_use]
     pub fn is_gone(&self) -> bool {
-        self.silent_for >= GONE_AFTER
+        self.silent_for >= PEER_DEAD_AFTER
     }
 }
 
@@ -93,7 +93,7 @@ impl<Id: Eq> SentinelReport<Id> {
         std::iter::once(&self.witness_report.witness).chain(self.peers.iter().map(|peer| &peer.id))
     }
 
-    fn shows_up(&self, id: &Id) -> bool {
+    fn reports_as_up(&self, id: &Id) -> bool {
         self.witness_report.witness == *id || self.peers.iter().any(|peer| peer.id == *id && peer.is_up())
     }
 }
@@ -107,7 +107,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
             configured,
             known: BTreeMap::new(),
             max_up: 0,
-            fewer_since: None,
+            below_max_up_since: None,
             is_hidden: false,
         }
     }
@@ -148,36 +148,37 @@ impl<Id: Clone + Ord> Discovery<Id> {
             return None;
         }
         let ids: BTreeSet<&Id> = reports.iter().flat_map(SentinelReport::ids).collect();
-        self.learn(now, &ids, reports);
+        self.update_known_sentinels(now, &ids, reports);
         self.witnesses.count = self.count(&ids, reports);
-        let mut testimonies: Vec<_> = reports.iter().map(|report| report.witness_report.clone()).collect();
-        testimonies.extend(self.vouched(&ids, reports));
-        let primary = self.witnesses.verdict(now, &testimonies)?;
+        let mut witness_reports: Vec<_> =
+            reports.iter().map(|report| report.witness_report.clone()).collect();
+        witness_reports.extend(self.proxy_reports(&ids, reports));
+        let primary = self.witnesses.verdict(now, &witness_reports)?;
         let configured = reports.iter().filter(|report| report.is_configured);
         let configured: Vec<_> = configured.map(|report| report.witness_report.clone()).collect();
         let needed = quorum_of(self.configured);
-        (support(&configured, primary) >= needed || self.has(Bug::ConfiguredSentinelOutvoted))
+        (count_agreeing(&configured, primary) >= needed || self.has(Bug::ConfiguredSentinelOutvoted))
             .then(|| primary.clone())
     }
 
-    fn learn(&mut self, now: Moment, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) {
+    fn update_known_sentinels(&mut self, now: Moment, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) {
         let mut up = 0;
         for &id in ids {
-            let is_up = reports.iter().any(|report| report.shows_up(id));
+            let is_up = reports.iter().any(|report| report.reports_as_up(id));
             // A Sentinel learns only of running peers. So a Sentinel that started or was reset after a peer's death
             // does not list that peer. A peer that is down and missing from such a list counts as replaced.
             let is_unknown_to_one = reports.iter().any(|report| report.ids().all(|other| other != id));
             let known = self.known.entry(id.clone()).or_default();
             known.is_replaced = !is_up && (known.is_replaced || is_unknown_to_one);
-            known.mentioned = now;
+            known.last_listed_at = now;
             up += usize::from(is_up);
         }
-        self.known.retain(|_, known| now.observer_elapsed(known.mentioned) < GONE_AFTER);
+        self.known.retain(|_, known| now.observer_elapsed(known.last_listed_at) < PEER_DEAD_AFTER);
         if up >= self.max_up
-            || now.observer_elapsed(*self.fewer_since.get_or_insert(now)) >= GONE_AFTER
+            || now.observer_elapsed(*self.below_max_up_since.get_or_insert(now)) >= PEER_DEAD_AFTER
             || self.has(Bug::ForgetsSentinelCount)
         {
-            (self.max_up, self.fewer_since) = (up, None);
+            (self.max_up, self.below_max_up_since) = (up, None);
         }
     }
 
@@ -201,7 +202,11 @@ impl<Id: Clone + Ord> Discovery<Id> {
     /// Makes reports on behalf of peers that this process has never reached, if no majority can be queried
     /// directly. A configured Sentinel's report counts for each such peer from which it still hears. Peers
     /// across a partition therefore do not count.
-    fn vouched(&mut self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> Vec<WitnessReport<Id>> {
+    fn proxy_reports(
+        &mut self,
+        ids: &BTreeSet<&Id>,
+        reports: &[SentinelReport<Id>],
+    ) -> Vec<WitnessReport<Id>> {
         let needed = self.witnesses.needed();
         let has_responded = |id: &Id| reports.iter().any(|report| report.witness_report.witness == *id);
         if ids.iter().filter(|id| has_responded(id)).count() >= needed {
@@ -212,22 +217,23 @@ impl<Id: Clone + Ord> Discovery<Id> {
             !has_responded(id)
                 && self.known.get(id).is_some_and(|known| known.contact == Contact::NeverReached)
         };
-        let may_respond = |id: &Id| !is_out_of_reach(id) && reports.iter().any(|report| report.shows_up(id));
+        let may_respond =
+            |id: &Id| !is_out_of_reach(id) && reports.iter().any(|report| report.reports_as_up(id));
         if ids.iter().filter(|id| may_respond(id)).count() >= needed {
             return Vec::new();
         }
-        let mut vouched = Vec::new();
+        let mut proxy_reports = Vec::new();
         for report in reports.iter().filter(|report| report.is_configured) {
             let heard =
                 report.peers.iter().filter(|peer| peer.is_up() || self.has(Bug::SilentSentinelVouched));
-            vouched.extend(
+            proxy_reports.extend(
                 heard
                     .filter(|peer| is_out_of_reach(&peer.id))
                     .map(|peer| WitnessReport { witness: peer.id.clone(), ..report.witness_report.clone() }),
             );
         }
-        self.is_hidden |= !vouched.is_empty();
-        vouched
+        self.is_hidden |= !proxy_reports.is_empty();
+        proxy_reports
     }
 
     fn has(&self, bug: Bug) -> bool {

@@ -5,232 +5,239 @@ use quorate_proto::{
     TrustServers, VoterList, observer_wait,
 };
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::two_lists::{FAR_AHEAD, RELEASED, list_of};
-use super::{only_with, only_without};
+use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::two_lists::{HUGE_TERM, LEGACY_JOINT_LIST_BEHAVIOUR, list_of};
+use super::{assert_only_with_bug, assert_only_without_bug};
 
 /// Candidate 0 leads on voter 0 and is cut off. Candidate 1 stands by and can take voter 1 at any time.
-fn with_leader_of_former_list(planted: Mutation) -> Lab {
-    let mut lab = Lab::prepared_and_free("0>1", 2, planted);
-    lab.next_term(0, "0");
-    lab.start_with_lists(1, "0>1");
-    lab.pass(TTL / 10);
-    lab.cut(0, [0], Link::Cut);
-    lab
+fn with_leader_of_former_list(planted: Mutation) -> Simulator {
+    let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
+    sim.elect_with_lists(0, "0");
+    sim.start_with_lists(1, "0>1");
+    sim.advance(TTL / 10);
+    sim.set_links(0, [0], Link::Cut);
+    sim
 }
 
 #[test]
 fn while_both_lists_decide_a_leader_of_the_former_one_is_waited_for() {
-    only_with(Bug::PresentMajorityOnly, |planted| {
-        let mut lab = with_leader_of_former_list(planted);
-        lab.mark(&mut lab.command("0>1", &[]));
-        lab.pass(TTL / 5);
-        lab.leaders() == [0, 1]
+    assert_only_with_bug(Bug::PresentMajorityOnly, |planted| {
+        let mut sim = with_leader_of_former_list(planted);
+        sim.run_until_lease_wait(&mut sim.command("0>1", &[]));
+        sim.advance(TTL / 5);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn the_present_list_decides_only_when_the_leases_of_the_former_one_are_over() {
-    only_with(Bug::NoWaitForFormerLeases, |planted| {
-        let mut lab = with_leader_of_former_list(planted);
-        lab.run(&mut lab.command("0>1", &[]), TTL / 5);
-        lab.pass(TTL / 5);
-        lab.leaders() == [0, 1]
+    assert_only_with_bug(Bug::NoWaitForFormerLeases, |planted| {
+        let mut sim = with_leader_of_former_list(planted);
+        sim.run(&mut sim.command("0>1", &[]), TTL / 5);
+        sim.advance(TTL / 5);
+        sim.leaders() == [0, 1]
     });
 }
 
 /// Both candidates have met the middle value. Then candidate 0 and the command reach the present voters alone, and
 /// finish. Candidate 1 reaches the retired voter 0 alone.
-fn with_one_left_behind(lists: &'static str, planted: Mutation) -> Lab {
-    let mut lab = Lab::prepared(lists, 2, planted);
-    lab.start_with_lists(1, lists);
-    let mut command = lab.command(lists, &[]);
-    lab.mark(&mut command);
-    lab.pass(TTL / 5);
-    lab.cut(1, 1..lab.voters.len(), Link::Cut);
+fn with_candidate_missing_change_end(lists: &'static str, planted: Mutation) -> Simulator {
+    let mut sim = Simulator::with_joint_list_leader(lists, 2, planted);
+    sim.start_with_lists(1, lists);
+    let mut command = sim.command(lists, &[]);
+    sim.run_until_lease_wait(&mut command);
+    sim.advance(TTL / 5);
+    sim.set_links(1, 1..sim.voters.len(), Link::Cut);
     command.reached.remove(0);
-    assert!(lab.run(&mut command, 2 * TTL));
-    lab.pass(TTL / 5);
-    lab
+    assert!(sim.run(&mut command, 2 * TTL));
+    sim.advance(TTL / 5);
+    sim
 }
 
 #[test]
 fn a_candidate_that_missed_the_end_of_a_change_is_not_elected_by_retired_voters() {
-    only_with(Bug::FormerMajorityOnly, |planted| {
-        let mut lab = with_one_left_behind("0>1", planted);
-        lab.pass(2 * TTL);
-        lab.leaders() == [0, 1]
+    assert_only_with_bug(Bug::FormerMajorityOnly, |planted| {
+        let mut sim = with_candidate_missing_change_end("0>1", planted);
+        sim.advance(2 * TTL);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn a_candidate_that_missed_the_end_of_a_change_takes_no_floor_from_retired_voters() {
-    only_with(Bug::ReseedFromFormerOnly, |planted| {
-        let mut lab = with_one_left_behind("0>1,2,3", planted);
-        lab.crash(0);
-        lab.store_far_term(&[1, 2]);
-        lab.restart_empty(1);
-        lab.cut(1, [1], Link::Up);
-        lab.pass(3 * TTL);
-        lab.floors(1).iter().any(|&(_, _, floor)| floor < FAR_AHEAD)
+    assert_only_with_bug(Bug::ReseedFromFormerOnly, |planted| {
+        let mut sim = with_candidate_missing_change_end("0>1,2,3", planted);
+        sim.crash(0);
+        sim.store_huge_term(&[1, 2]);
+        sim.restart_empty(1);
+        sim.set_links(1, [1], Link::Up);
+        sim.advance(3 * TTL);
+        sim.floors(1).iter().any(|&(_, _, floor)| floor < HUGE_TERM)
     });
 }
 
 #[test]
 fn a_grant_of_the_former_list_does_not_count_for_the_present_one() {
-    only_without(Bug::AttemptOutlivesList, |planted| {
-        let mut lab = Lab::prepared_and_free("0,1,2>0", 2, planted);
-        lab.store_far_term(&[1, 2]);
-        lab.participants[1].ahead = 2 * TTL;
-        lab.cut(1, [1, 2], Link::OnlyObserve);
-        lab.start_with_lists(1, "0,1,2>0");
-        lab.pass_until(TTL, |lab| lab.voters[0].held() == 1);
-        lab.pass(TTL / 1000);
+    assert_only_without_bug(Bug::AttemptOutlivesList, |planted| {
+        let mut sim = Simulator::with_joint_list_and_no_leader("0,1,2>0", 2, planted);
+        sim.store_huge_term(&[1, 2]);
+        sim.participants[1].ahead = 2 * TTL;
+        sim.set_links(1, [1, 2], Link::OnlyObserve);
+        sim.start_with_lists(1, "0,1,2>0");
+        sim.advance_until(TTL, |sim| sim.voters[0].held() == 1);
+        sim.advance(TTL / 1000);
         // The candidate's clocks stand still during the change: the order of terms must not depend on them.
-        let mut command = lab.command("0,1,2>0", &[]);
-        lab.mark(&mut command);
-        lab.pass_without(1, observer_wait(TTL));
-        lab.participants[1].ahead -= observer_wait(TTL);
-        lab.round(&mut command);
+        let mut command = sim.command("0,1,2>0", &[]);
+        sim.run_until_lease_wait(&mut command);
+        sim.advance_with_paused(1, observer_wait(TTL));
+        sim.participants[1].ahead -= observer_wait(TTL);
+        sim.round(&mut command);
         assert_eq!(command.change.step(), ChangeStep::Done);
-        lab.send_event(1, Event::ReleaseNotification { voter: 0, released: None });
-        lab.pass_until(3 * TTL, |lab| lab.leads(1));
-        lab.terms(1)[0] > FAR_AHEAD
+        sim.send_event(1, Event::ReleaseNotification { voter: 0, released: None });
+        sim.advance_until(3 * TTL, |sim| sim.leads(1));
+        sim.terms(1)[0] > HUGE_TERM
     });
 }
 
 #[test]
 fn a_candidate_of_an_earlier_change_moves_no_voter_back() {
-    only_with(Bug::LaterListMovedBack, |planted| {
-        let mut lab = Lab::prepared("0>1", 2, planted);
-        lab.change("0>1");
-        lab.pass(TTL / 5);
-        lab.cut(0, [0, 1], Link::Cut);
-        lab.change("1>0");
-        lab.next_term(1, "1>0");
-        lab.cut(0, [1], Link::Up);
-        lab.pass(3 * TTL);
-        lab.leaders() == [0, 1]
+    assert_only_with_bug(Bug::LaterListMovedBack, |planted| {
+        let mut sim = Simulator::with_joint_list_leader("0>1", 2, planted);
+        sim.change("0>1");
+        sim.advance(TTL / 5);
+        sim.set_links(0, [0, 1], Link::Cut);
+        sim.change("1>0");
+        sim.elect_with_lists(1, "1>0");
+        sim.set_links(0, [1], Link::Up);
+        sim.advance(3 * TTL);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn of_two_different_changes_the_second_changes_nothing() {
-    only_with(Bug::AnyListMoved, |planted| {
-        let mut lab = Lab::prepared("0,1,2>0", 2, planted);
-        lab.change("0,1,2>0");
-        lab.pass(TTL / 5);
-        let mut rival = lab.command("0,1,2>2", &[]);
-        lab.mark(&mut rival);
-        if !lab.run(&mut rival, 2 * TTL) {
-            assert!(lab.voters.iter().all(|voter| voter.electorate() == Some("3 0")));
+    assert_only_with_bug(Bug::AnyListMoved, |planted| {
+        let mut sim = Simulator::with_joint_list_leader("0,1,2>0", 2, planted);
+        sim.change("0,1,2>0");
+        sim.advance(TTL / 5);
+        let mut rival = sim.command("0,1,2>2", &[]);
+        sim.run_until_lease_wait(&mut rival);
+        if !sim.run(&mut rival, 2 * TTL) {
+            assert!(sim.voters.iter().all(|voter| voter.electorate() == Some("3 0")));
         }
-        lab.start_with_lists(1, "0,1,2>2");
-        lab.pass(3 * TTL);
-        lab.leaders() == [0, 1]
+        sim.start_with_lists(1, "0,1,2>2");
+        sim.advance(3 * TTL);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn a_retired_voter_without_data_is_not_reset_while_the_present_ones_are_silent() {
-    only_with(Bug::ResetWithoutPresentVoters, |planted| {
-        let mut lab = Lab::prepared("0>1", 3, planted);
-        lab.change("0>1");
-        lab.pass(TTL / 5);
-        lab.restart_empty(0);
-        (1..3).for_each(|candidate| lab.cut(candidate, [1], Link::Cut));
-        lab.start_with_lists(1, "0>1");
-        lab.participants[2].electorate = Some("0>1");
-        lab.start_with(2, CandidateSettings { voters: list_of("0>1"), planted: RELEASED, ..lab.settings() });
-        lab.pass(3 * TTL);
-        lab.leaders() == [0, 2]
+    assert_only_with_bug(Bug::ResetWithoutPresentVoters, |planted| {
+        let mut sim = Simulator::with_joint_list_leader("0>1", 3, planted);
+        sim.change("0>1");
+        sim.advance(TTL / 5);
+        sim.restart_empty(0);
+        (1..3).for_each(|candidate| sim.set_links(candidate, [1], Link::Cut));
+        sim.start_with_lists(1, "0>1");
+        sim.participants[2].electorate = Some("0>1");
+        sim.start_with(
+            2,
+            CandidateSettings {
+                voters: list_of("0>1"),
+                planted: LEGACY_JOINT_LIST_BEHAVIOUR,
+                ..sim.settings()
+            },
+        );
+        sim.advance(3 * TTL);
+        sim.leaders() == [0, 2]
     });
 }
 
 #[test]
 fn one_loss_of_data_after_a_change_does_not_bring_the_former_list_back() {
-    only_with(Bug::MajorityMarked, |planted| {
-        let mut lab = Lab::prepared_and_free("0,1,2>0", 2, planted);
-        let mut command = lab.command("0,1,2>0", &[]);
+    assert_only_with_bug(Bug::MajorityMarked, |planted| {
+        let mut sim = Simulator::with_joint_list_and_no_leader("0,1,2>0", 2, planted);
+        let mut command = sim.command("0,1,2>0", &[]);
         command.reached.remove(2);
-        lab.run(&mut command, 2 * TTL);
-        lab.restart_empty(1);
-        lab.cut(0, [1, 2], Link::Cut);
-        lab.start_with_lists(0, "0,1,2>0");
-        lab.cut(1, [0], Link::Cut);
-        lab.start_with_lists(1, "0,1,2");
-        lab.pass(5 * TTL);
-        lab.leaders() == [0, 1]
+        sim.run(&mut command, 2 * TTL);
+        sim.restart_empty(1);
+        sim.set_links(0, [1, 2], Link::Cut);
+        sim.start_with_lists(0, "0,1,2>0");
+        sim.set_links(1, [0], Link::Cut);
+        sim.start_with_lists(1, "0,1,2");
+        sim.advance(5 * TTL);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn a_trusted_voter_that_has_never_granted_is_marked_all_the_same() {
-    only_with(Bug::UnusedVoterNotMarked, |planted| {
-        let mut lab = Lab::new(2, 2, planted).trusting(TrustServers::All);
-        let mut command = lab.command("0>1", &[]);
-        lab.read(&mut command);
+    assert_only_with_bug(Bug::UnusedVoterNotMarked, |planted| {
+        let mut sim = Simulator::new(2, 2, planted).trusting(TrustServers::All);
+        let mut command = sim.command("0>1", &[]);
+        sim.run_until_voters_read(&mut command);
         // The command has not read this ttl, and would not wait for it.
-        lab.participants[0].electorate = Some("0");
+        sim.participants[0].electorate = Some("0");
         let timing = Timing::from_ttl(2 * TTL);
-        lab.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..lab.settings() });
-        lab.pass(TTL / 100);
-        lab.cut(0, [0], Link::Cut);
-        assert!(lab.run(&mut command, 2 * TTL));
-        lab.next_term(1, "0>1");
-        lab.leaders() == [0, 1]
+        sim.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..sim.settings() });
+        sim.advance(TTL / 100);
+        sim.set_links(0, [0], Link::Cut);
+        assert!(sim.run(&mut command, 2 * TTL));
+        sim.elect_with_lists(1, "0>1");
+        sim.leaders() == [0, 1]
     });
 }
 
 /// Voter 0 alone has stored a large term.
-fn with_term_at_former_voter(planted: Mutation) -> Lab {
-    let mut lab = Lab::prepared_and_free("0>1", 2, planted);
-    lab.store_far_term(&[0]);
-    lab
+fn with_term_at_former_voter(planted: Mutation) -> Simulator {
+    let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
+    sim.store_huge_term(&[0]);
+    sim
 }
 
 #[test]
 fn the_terms_of_the_present_list_exceed_those_of_the_former_one() {
-    only_without(Bug::FloorsNotRaised, |planted| {
-        let mut lab = with_term_at_former_voter(planted);
-        lab.change("0>1");
-        lab.next_term(1, "0>1") > FAR_AHEAD
+    assert_only_without_bug(Bug::FloorsNotRaised, |planted| {
+        let mut sim = with_term_at_former_voter(planted);
+        sim.change("0>1");
+        sim.elect_with_lists(1, "0>1") > HUGE_TERM
     });
 }
 
 #[test]
 fn a_record_with_a_small_term_does_not_hide_a_raised_floor() {
-    only_without(Bug::RecordHidesFloor, |planted| {
-        let mut lab = Lab::prepared("0>1", 2, planted);
-        lab.crash(0);
-        lab.store_far_term(&[0]);
-        lab.change("0>1");
-        lab.next_term(1, "0>1") > FAR_AHEAD
+    assert_only_without_bug(Bug::RecordHidesFloor, |planted| {
+        let mut sim = Simulator::with_joint_list_leader("0>1", 2, planted);
+        sim.crash(0);
+        sim.store_huge_term(&[0]);
+        sim.change("0>1");
+        sim.elect_with_lists(1, "0>1") > HUGE_TERM
     });
 }
 
 #[test]
 fn a_change_does_not_lose_the_terms_of_a_former_voter_in_silence() {
-    only_with(Bug::MarkedWithoutFloor, |planted| {
-        let mut lab = with_term_at_former_voter(planted);
-        lab.restart_empty(0);
-        lab.run(&mut lab.command("0>1", &[]), 2 * TTL);
-        lab.next_term(1, "0>1") < FAR_AHEAD && lab.resets(1).is_empty()
+    assert_only_with_bug(Bug::MarkedWithoutFloor, |planted| {
+        let mut sim = with_term_at_former_voter(planted);
+        sim.restart_empty(0);
+        sim.run(&mut sim.command("0>1", &[]), 2 * TTL);
+        sim.elect_with_lists(1, "0>1") < HUGE_TERM && sim.resets(1).is_empty()
     });
 }
 
 #[test]
 fn a_voter_that_lost_its_data_after_it_was_read_is_read_again() {
-    only_without(Bug::AnyInstanceRaised, |planted| {
-        let mut lab = Lab::prepared_and_free("0>1", 2, planted);
-        let mut command = lab.command("0>1", &[]);
-        lab.read(&mut command);
-        lab.restart_empty(0);
-        lab.next_term(0, "0");
-        lab.crash(0);
-        lab.store_far_term(&[0]);
-        assert!(lab.run(&mut command, 2 * TTL));
-        lab.next_term(1, "0>1") > FAR_AHEAD
+    assert_only_without_bug(Bug::AnyInstanceRaised, |planted| {
+        let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
+        let mut command = sim.command("0>1", &[]);
+        sim.run_until_voters_read(&mut command);
+        sim.restart_empty(0);
+        sim.elect_with_lists(0, "0");
+        sim.crash(0);
+        sim.store_huge_term(&[0]);
+        assert!(sim.run(&mut command, 2 * TTL));
+        sim.elect_with_lists(1, "0>1") > HUGE_TERM
     });
 }
 
@@ -240,164 +247,164 @@ fn a_leader_keeps_its_term_and_standbys_show_it_all_the_time() {
         [("0>0,1,2", 3), ("0,1,2>0,1,2,3,4", 5), ("0,1,2,3,4>0,1,2", 5), ("0,1,2>3,4,5", 6)]
     {
         let former = lists.split('>').next().unwrap();
-        let mut lab = Lab::new(voters, 3, Mutation::none());
+        let mut sim = Simulator::new(voters, 3, Mutation::none());
         // Some new voters come later, and get a floor above the leader's term from another name.
-        let new = former.split(',').count()..lab.voters.len();
-        lab.cut_for_all(new.clone(), Link::Cut);
-        lab.next_term(2, former);
-        lab.resign(2, Cooldown::ForGood);
+        let new = former.split(',').count()..sim.voters.len();
+        sim.set_links_for_all(new.clone(), Link::Cut);
+        sim.elect_with_lists(2, former);
+        sim.resign(2, Cooldown::Indefinite);
         // A bare majority of the new list elects the leader.
         let present = list_of(lists).present();
         let early =
             new.clone().filter(|&voter| present.iter().take(present.len() / 2 + 1).any(|one| one == voter));
         let new = early.clone().next_back().map_or(new.start, |last| last + 1)..new.end;
-        lab.cut_for_all(early, Link::Up);
-        let term = lab.next_term(0, lists);
-        lab.participants[2].election = "other";
-        lab.start_with_lists(2, former);
-        lab.pass_until(TTL, |lab| lab.leads(2));
-        lab.crash(2);
-        lab.cut(1, new.clone(), Link::Up);
-        lab.start_with_lists(1, lists);
-        lab.pass(TTL / 5);
+        sim.set_links_for_all(early, Link::Up);
+        let term = sim.elect_with_lists(0, lists);
+        sim.participants[2].election = "other";
+        sim.start_with_lists(2, former);
+        sim.advance_until(TTL, |sim| sim.leads(2));
+        sim.crash(2);
+        sim.set_links(1, new.clone(), Link::Up);
+        sim.start_with_lists(1, lists);
+        sim.advance(TTL / 5);
         assert!(
-            new.clone().all(|voter| lab.floors(1).iter().any(|given| given.1 == voter && given.2 > term))
+            new.clone().all(|voter| sim.floors(1).iter().any(|given| given.1 == voter && given.2 > term))
         );
-        lab.cut_for_all(new, Link::Up);
-        lab.pass(2 * TTL);
+        sim.set_links_for_all(new, Link::Up);
+        sim.advance(2 * TTL);
 
-        let mut command = lab.command(lists, &[]);
+        let mut command = sim.command(lists, &[]);
         for _ in 0..40 {
-            lab.round(&mut command);
-            lab.pass(TTL / 17);
-            let standby = lab.participants[1].candidate.as_ref().unwrap();
+            sim.round(&mut command);
+            sim.advance(TTL / 17);
+            let standby = sim.participants[1].candidate.as_ref().unwrap();
             assert_eq!(
-                standby.observed_leader(lab.moment(1)).map(|(_, term, _)| term),
+                standby.observed_leader(sim.moment(1)).map(|(_, term, _)| term),
                 Some(term),
                 "{lists}"
             );
-            assert!(lab.remaining(0) > TTL / 2, "{lists}");
+            assert!(sim.remaining(0) > TTL / 2, "{lists}");
         }
-        assert_eq!((command.change.step(), lab.terms(0)), (ChangeStep::Done, vec![term]), "{lists}");
+        assert_eq!((command.change.step(), sim.terms(0)), (ChangeStep::Done, vec![term]), "{lists}");
     }
 }
 
 #[test]
 fn a_renewal_that_meets_a_later_list_is_sent_again_at_once() {
-    let mut lab = Lab::prepared("0,1,2>3,4,5", 1, Mutation::none());
-    lab.mark(&mut lab.command("0,1,2>3,4,5", &[]));
-    lab.send_event(0, Event::Verify { request: 1 });
-    lab.pass(TTL / 1000);
-    let term = lab.terms(0).pop();
-    assert!(lab.participants[0].reported.contains(&Action::Verified { request: 1, term }));
-    assert!(lab.remaining(0) > TTL * 49 / 50);
+    let mut sim = Simulator::with_joint_list_leader("0,1,2>3,4,5", 1, Mutation::none());
+    sim.run_until_lease_wait(&mut sim.command("0,1,2>3,4,5", &[]));
+    sim.send_event(0, Event::Verify { request: 1 });
+    sim.advance(TTL / 1000);
+    let term = sim.terms(0).pop();
+    assert!(sim.participants[0].reported.contains(&Action::Verified { request: 1, term }));
+    assert!(sim.remaining(0) > TTL * 49 / 50);
 }
 
 #[test]
 fn a_release_that_meets_a_later_list_is_sent_again_at_once() {
-    let mut lab = Lab::prepared("0,1,2>3,4,5", 1, Mutation::none());
-    lab.mark(&mut lab.command("0,1,2>3,4,5", &[]));
+    let mut sim = Simulator::with_joint_list_leader("0,1,2>3,4,5", 1, Mutation::none());
+    sim.run_until_lease_wait(&mut sim.command("0,1,2>3,4,5", &[]));
     // Like a lock, the process ends soon after its release.
-    lab.resign(0, Cooldown::ForGood);
-    lab.pass(4 * ONE_WAY);
-    lab.crash(0);
-    assert!((0..6).all(|voter| lab.voters[voter].held() == 0));
+    sim.resign(0, Cooldown::Indefinite);
+    sim.advance(4 * ONE_WAY_DELAY);
+    sim.crash(0);
+    assert!((0..6).all(|voter| sim.voters[voter].held() == 0));
 }
 
 #[test]
 fn a_dead_voter_holds_a_change_up_until_it_is_called_gone() {
     const LISTS: &str = "0,1,2>0,1,3";
-    let mut lab = Lab::prepared(LISTS, 1, Mutation::none());
-    lab.cut_for_all([2], Link::Cut);
-    let mut command = lab.command(LISTS, &[]);
+    let mut sim = Simulator::with_joint_list_leader(LISTS, 1, Mutation::none());
+    sim.set_links_for_all([2], Link::Cut);
+    let mut command = sim.command(LISTS, &[]);
     command.reached.remove(2);
-    assert!(!lab.run(&mut command, 3 * TTL));
+    assert!(!sim.run(&mut command, 3 * TTL));
     assert_eq!(command.change.obstacles().collect::<Vec<_>>(), [(2, ChangeObstacle::Silent)]);
 
-    assert!(lab.run(&mut lab.command(LISTS, &[2]), 2 * TTL));
-    lab.pass(TTL / 5);
+    assert!(sim.run(&mut sim.command(LISTS, &[2]), 2 * TTL));
+    sim.advance(TTL / 5);
     // The new voter counts: the leader can do without another one.
-    lab.cut_for_all([0], Link::Cut);
-    lab.pass(3 * TTL);
-    assert!(lab.leads(0) && lab.terms(0).len() == 1);
+    sim.set_links_for_all([0], Link::Cut);
+    sim.advance(3 * TTL);
+    assert!(sim.leads(0) && sim.terms(0).len() == 1);
 }
 
 /// Voter 2 is dead, and voter 0 has rejoined next to voter 1 alone. Candidate 0 leads with both lists.
-fn with_assumed_ttl(planted: Mutation) -> Lab {
-    let mut lab = Lab::prepared(REPLACING, 2, planted);
-    lab.cut_for_all([2], Link::Cut);
-    lab.restart_empty(0);
-    lab.pass(5 * TTL);
-    assert!(lab.leads(0));
-    lab
+fn with_assumed_ttl(planted: Mutation) -> Simulator {
+    let mut sim = Simulator::with_joint_list_leader(REPLACING, 2, planted);
+    sim.set_links_for_all([2], Link::Cut);
+    sim.restart_empty(0);
+    sim.advance(5 * TTL);
+    assert!(sim.leads(0));
+    sim
 }
 
 const REPLACING: &str = "0,1,2>0,1,3";
 
 #[test]
 fn an_assumed_ttl_holds_a_change_up_unless_the_operator_states_the_longest_one() {
-    let mut lab = with_assumed_ttl(Mutation::none());
-    let mut command = lab.command(REPLACING, &[2]);
-    assert!(!lab.run(&mut command, 10 * TTL));
-    assert!(command.change.assuming_voters().contains(0));
-    let mut command = lab.command_with_max_ttl(REPLACING, &[2], Some(2 * TTL));
-    assert!(!lab.run(&mut command, 2 * TTL), "a lease of the stated ttl may still run");
-    assert!(lab.run(&mut command, TTL / 2) && lab.leads(0));
+    let mut sim = with_assumed_ttl(Mutation::none());
+    let mut command = sim.command(REPLACING, &[2]);
+    assert!(!sim.run(&mut command, 10 * TTL));
+    assert!(command.change.voters_assuming_max_ttl().contains(0));
+    let mut command = sim.command_with_max_ttl(REPLACING, &[2], Some(2 * TTL));
+    assert!(!sim.run(&mut command, 2 * TTL), "a lease of the stated ttl may still run");
+    assert!(sim.run(&mut command, TTL / 2) && sim.leads(0));
 }
 
 #[test]
 fn a_stated_ttl_does_not_shorten_the_wait_for_one_that_a_voter_has_stored() {
-    only_with(Bug::MaxTtlCapsStoredTtl, |planted| {
-        let mut lab = Lab::prepared_and_free("0>1", 2, planted);
-        lab.participants[0].electorate = Some("0");
+    assert_only_with_bug(Bug::MaxTtlCapsStoredTtl, |planted| {
+        let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
+        sim.participants[0].electorate = Some("0");
         let timing = Timing::from_ttl(2 * TTL);
-        lab.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..lab.settings() });
-        lab.pass_until(2 * TTL, |lab| lab.leads(0));
-        lab.cut(0, [0], Link::Cut);
-        lab.start_with_lists(1, "0>1");
-        lab.run(&mut lab.command_with_max_ttl("0>1", &[], Some(TTL)), TTL * 3 / 2);
-        lab.pass(TTL / 5);
-        lab.leaders() == [0, 1]
+        sim.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..sim.settings() });
+        sim.advance_until(2 * TTL, |sim| sim.leads(0));
+        sim.set_links(0, [0], Link::Cut);
+        sim.start_with_lists(1, "0>1");
+        sim.run(&mut sim.command_with_max_ttl("0>1", &[], Some(TTL)), TTL * 3 / 2);
+        sim.advance(TTL / 5);
+        sim.leaders() == [0, 1]
     });
 }
 
 #[test]
 fn the_command_repairs_a_voter_that_is_back_with_data_from_before_the_change() {
     const LISTS: &str = "0>0,1,2";
-    let mut lab = Lab::prepared(LISTS, 2, Mutation::none());
-    let snapshot = lab.voters[1].clone();
-    lab.change(LISTS);
-    lab.crash(0);
-    lab.voters[1] = snapshot;
-    lab.restart_with_data(1);
-    lab.next_term(1, "0,1,2");
-    lab.pass(2 * TTL);
-    assert_eq!(lab.held_by(1), 2);
+    let mut sim = Simulator::with_joint_list_leader(LISTS, 2, Mutation::none());
+    let snapshot = sim.voters[1].clone();
+    sim.change(LISTS);
+    sim.crash(0);
+    sim.voters[1] = snapshot;
+    sim.restart_with_data(1);
+    sim.elect_with_lists(1, "0,1,2");
+    sim.advance(2 * TTL);
+    assert_eq!(sim.voters_held_by(1), 2);
 
-    let mut command = lab.command(LISTS, &[]);
-    (0..2).for_each(|_| lab.round_without_beginning(&mut command));
+    let mut command = sim.command(LISTS, &[]);
+    (0..2).for_each(|_| sim.round_without_starting_change(&mut command));
     assert_eq!(command.change.obstacles().next(), None);
-    assert!(lab.run(&mut command, TTL));
-    lab.pass(TTL / 2);
-    assert_eq!(lab.held_by(1), 3);
+    assert!(sim.run(&mut command, TTL));
+    sim.advance(TTL / 2);
+    assert_eq!(sim.voters_held_by(1), 3);
 }
 
 #[test]
 fn new_voters_that_all_lost_their_data_do_not_get_the_retired_list() {
-    let mut lab = Lab::prepared_and_free("0>1", 3, Mutation::none());
-    lab.change("0>1");
-    lab.cut_for_all([0], Link::Cut);
-    lab.restart_empty(1);
-    lab.start_with_lists(1, "0>1");
-    lab.pass(2 * TTL);
-    assert_eq!((lab.leaders(), lab.voters[1].electorate()), (vec![], None));
+    let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 3, Mutation::none());
+    sim.change("0>1");
+    sim.set_links_for_all([0], Link::Cut);
+    sim.restart_empty(1);
+    sim.start_with_lists(1, "0>1");
+    sim.advance(2 * TTL);
+    assert_eq!((sim.leaders(), sim.voters[1].electorate()), (vec![], None));
 }
 
 #[test]
 fn new_voters_are_ready_only_when_they_can_grant_the_longest_ttl_in_use() {
-    let mut lab = Lab::prepared("0>1", 1, Mutation::none());
-    let look = quorate_proto::Operation::observe(None).into();
-    let quorate_proto::VoterResponse::Observed(shown) = lab.apply("long", 0, &look, Some("0>1")).response
+    let mut sim = Simulator::with_joint_list_leader("0>1", 1, Mutation::none());
+    let poll = quorate_proto::Operation::observe(None).into();
+    let quorate_proto::VoterResponse::Observed(shown) = sim.apply("long", 0, &poll, Some("0>1")).response
     else {
         panic!("it has no memory")
     };
@@ -405,14 +412,17 @@ fn new_voters_are_ready_only_when_they_can_grant_the_longest_ttl_in_use() {
     let zero = std::time::Duration::ZERO;
     let floor = Some(0);
     let ttl = 5 * TTL;
-    let telling =
+    let join_request =
         quorate_proto::Operation::Join { instance, floor, add: zero, waited: zero, ttl, unused_for: zero };
-    lab.apply("long", 0, &telling.into(), Some("0>1"));
-    let mut command = lab.command("0>1", &[]);
-    lab.round_without_beginning(&mut command);
+    sim.apply("long", 0, &join_request.into(), Some("0>1"));
+    let mut command = sim.command("0>1", &[]);
+    sim.round_without_starting_change(&mut command);
     let obstacles: Vec<_> = command.change.obstacles().collect();
-    assert!(matches!(obstacles[..], [(1, ChangeObstacle::Young(time))] if time > 3 * TTL), "{obstacles:?}");
-    lab.pass(6 * TTL);
-    lab.round_without_beginning(&mut command);
+    assert!(
+        matches!(obstacles[..], [(1, ChangeObstacle::DataTooRecent(time))] if time > 3 * TTL),
+        "{obstacles:?}"
+    );
+    sim.advance(6 * TTL);
+    sim.round_without_starting_change(&mut command);
     assert_eq!(command.change.obstacles().count(), 0);
 }

@@ -6,27 +6,27 @@ use quorate_proto::{
     Bug, CandidateSettings, Cooldown, Instance, Mutation, Operation, ResetPolicy, TrustServers, VoterResponse,
 };
 
-use super::lab::{Lab, Link, TTL};
-use super::{only_with, only_without};
+use super::lab::{Link, Simulator, TTL};
+use super::{assert_only_with_bug, assert_only_without_bug};
 
 const RIGHT: [usize; 3] = [0, 1, 2];
 const CROSSED: [usize; 3] = [1, 0, 2];
 
 /// Voters 0 and 1 restart empty, and candidate 0 has their addresses crossed for so long.
-fn crossed_for(time: Duration, trust: TrustServers, planted: Mutation) -> Lab {
-    let mut lab = Lab::new(3, 2, planted).trusting(trust);
-    lab.start(0);
-    lab.pass(2 * TTL);
-    (0..2).for_each(|voter| lab.restart_empty(voter));
-    lab.participants[0].addresses = CROSSED.into();
-    lab.pass(time);
-    lab.participants[0].addresses = RIGHT.into();
-    lab
+fn with_addresses_swapped_for(time: Duration, trust: TrustServers, planted: Mutation) -> Simulator {
+    let mut sim = Simulator::new(3, 2, planted).trusting(trust);
+    sim.start(0);
+    sim.advance(2 * TTL);
+    (0..2).for_each(|voter| sim.restart_empty(voter));
+    sim.participants[0].addresses = CROSSED.into();
+    sim.advance(time);
+    sim.participants[0].addresses = RIGHT.into();
+    sim
 }
 
 /// The memories of the voters that have their right names.
-fn instances(lab: &mut Lab) -> Vec<Instance> {
-    let shown = (0..3).map(|voter| lab.ask_directly(voter, Operation::observe(None)));
+fn instances(sim: &mut Simulator) -> Vec<Instance> {
+    let shown = (0..3).map(|voter| sim.send_directly(voter, Operation::observe(None)));
     let instance = |response| match response {
         VoterResponse::Observed(shown) => Some(shown.memory.instance),
         _ => None,
@@ -35,41 +35,41 @@ fn instances(lab: &mut Lab) -> Vec<Instance> {
 }
 
 /// Whether all voters keep their memories while candidate 1 runs with these addresses.
-fn survives(mut lab: Lab, addresses: [usize; 3], settings: CandidateSettings) -> bool {
-    let before = instances(&mut lab);
-    lab.participants[1].addresses = addresses.into();
-    lab.start_with(1, settings);
-    lab.pass(10 * TTL);
-    instances(&mut lab) == before
+fn voters_keep_data(mut sim: Simulator, addresses: [usize; 3], settings: CandidateSettings) -> bool {
+    let before = instances(&mut sim);
+    sim.participants[1].addresses = addresses.into();
+    sim.start_with(1, settings);
+    sim.advance(10 * TTL);
+    instances(&mut sim) == before
 }
 
 /// Candidate 0 has led for so long that it seldom adds to the age of the memories, and has resigned.
-fn without_holder(planted: Mutation) -> Lab {
-    let mut lab = Lab::with_leader(3, 2, planted);
-    lab.pass(30 * TTL);
-    lab.resign(0, Cooldown::For(100 * TTL));
-    lab.pass(TTL);
-    lab
+fn without_holder(planted: Mutation) -> Simulator {
+    let mut sim = Simulator::with_leader(3, 2, planted);
+    sim.advance(30 * TTL);
+    sim.resign(0, Cooldown::For(100 * TTL));
+    sim.advance(TTL);
+    sim
 }
 
 #[test]
 fn voters_that_stored_each_others_names_vote_again_with_a_larger_term() {
     for (&trust, time) in TrustServers::ALL.iter().flat_map(|trust| [(trust, TTL / 2), (trust, 5 * TTL)]) {
-        only_without(Bug::WrongNameKept, |planted| {
-            let mut lab = crossed_for(time, trust, planted);
-            lab.pass(3 * TTL + TTL / 2);
-            lab.leads(0) && lab.held_by(0) == 3 && lab.terms(0).is_sorted_by(|one, next| one < next)
+        assert_only_without_bug(Bug::WrongNameKept, |planted| {
+            let mut sim = with_addresses_swapped_for(time, trust, planted);
+            sim.advance(3 * TTL + TTL / 2);
+            sim.leads(0) && sim.voters_held_by(0) == 3 && sim.terms(0).is_sorted_by(|one, next| one < next)
         });
     }
 }
 
 #[test]
 fn short_tries_add_up_to_a_renaming() {
-    let mut lab = crossed_for(TTL / 2, TrustServers::None, Mutation::none());
-    lab.crash(0);
+    let mut sim = with_addresses_swapped_for(TTL / 2, TrustServers::None, Mutation::none());
+    sim.crash(0);
     let succeeds = |_| {
-        lab.pass(TTL / 2);
-        lab.try_lock(1, TTL, TTL / 100).is_some()
+        sim.advance(TTL / 2);
+        sim.try_lock(1, TTL, TTL / 100).is_some()
     };
     assert!((0..12).any(succeeds));
 }
@@ -77,12 +77,12 @@ fn short_tries_add_up_to_a_renaming() {
 #[test]
 fn a_voter_that_is_polled_under_its_name_keeps_it() {
     for addresses in [CROSSED, [0, 0, 2]] {
-        only_without(Bug::PolledVoterRenamed, |planted| {
-            let mut lab = without_holder(planted);
+        assert_only_without_bug(Bug::PolledVoterRenamed, |planted| {
+            let mut sim = without_holder(planted);
             // Else two names for one server leave it a quorum, and its lease protects the voter.
-            lab.cut(1, [2], Link::Cut);
-            let settings = lab.settings();
-            survives(lab, addresses, settings)
+            sim.set_links(1, [2], Link::Cut);
+            let settings = sim.settings();
+            voters_keep_data(sim, addresses, settings)
         });
     }
 }
@@ -90,47 +90,47 @@ fn a_voter_that_is_polled_under_its_name_keeps_it() {
 /// Only with `all` does the new memory not wait for that lease itself.
 #[test]
 fn a_voter_keeps_its_name_until_the_longest_lease_there_is_over() {
-    only_with(Bug::HeldVoterRenamed, |planted| {
-        let mut lab = Lab::new(3, 2, planted).trusting(TrustServers::All);
-        lab.start_with_ttl(0, 4 * TTL);
-        lab.pass_until(TTL, |lab| lab.held_by(0) == 3);
-        lab.cut(0, 0..3, Link::Cut);
-        lab.cut(1, [2], Link::Cut);
-        lab.participants[1].addresses = CROSSED.into();
-        lab.start(1);
-        lab.pass_until(6 * TTL, |lab| lab.leads(1));
-        lab.leads(0)
+    assert_only_with_bug(Bug::HeldVoterRenamed, |planted| {
+        let mut sim = Simulator::new(3, 2, planted).trusting(TrustServers::All);
+        sim.start_with_ttl(0, 4 * TTL);
+        sim.advance_until(TTL, |sim| sim.voters_held_by(0) == 3);
+        sim.set_links(0, 0..3, Link::Cut);
+        sim.set_links(1, [2], Link::Cut);
+        sim.participants[1].addresses = CROSSED.into();
+        sim.start(1);
+        sim.advance_until(6 * TTL, |sim| sim.leads(1));
+        sim.leads(0)
     });
 }
 
 /// The server may have missed terms that the voter of its new name had to know.
 #[test]
 fn a_renamed_voter_has_no_floor() {
-    only_with(Bug::RenamedWithItsData, |planted| {
-        let mut lab = without_holder(planted);
-        lab.crash(0);
-        lab.participants[1].addresses = CROSSED.into();
-        lab.start(1);
-        lab.pass_until(4 * TTL, |lab| lab.leads(1));
-        assert!(lab.terms(1)[0] > lab.terms(0)[0]);
-        lab.resets(1).is_empty()
+    assert_only_with_bug(Bug::RenamedWithItsData, |planted| {
+        let mut sim = without_holder(planted);
+        sim.crash(0);
+        sim.participants[1].addresses = CROSSED.into();
+        sim.start(1);
+        sim.advance_until(4 * TTL, |sim| sim.leads(1));
+        assert!(sim.terms(1)[0] > sim.terms(0)[0]);
+        sim.resets(1).is_empty()
     });
 }
 
 #[test]
 fn a_candidate_that_would_halt_renames_no_majority() {
-    let mut lab = without_holder(Mutation::none());
-    lab.crash(0);
-    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
-    assert!(survives(lab, CROSSED, settings));
+    let mut sim = without_holder(Mutation::none());
+    sim.crash(0);
+    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
+    assert!(voters_keep_data(sim, CROSSED, settings));
 }
 
 #[test]
 fn a_dead_voter_whose_address_once_led_to_another_server_does_not_keep_that_from_voting() {
-    only_without(Bug::SilentDuplicateKept, |planted| {
-        let mut lab = crossed_for(TTL / 2, TrustServers::None, planted);
-        lab.cut(0, [0], Link::Cut);
-        lab.pass(6 * TTL);
-        lab.leads(0)
+    assert_only_without_bug(Bug::SilentDuplicateKept, |planted| {
+        let mut sim = with_addresses_swapped_for(TTL / 2, TrustServers::None, planted);
+        sim.set_links(0, [0], Link::Cut);
+        sim.advance(6 * TTL);
+        sim.leads(0)
     });
 }

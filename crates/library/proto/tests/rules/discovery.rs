@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Bug, Discovery, Moment, Mutation, Peer, Primary, SentinelReport, WitnessReport};
 
-use super::{only_with, planted};
+use super::{assert_only_with_bug, planted};
 
 /// `id` names the server `a`. It hears from the peers in `up`, and has not heard from those in `silent` for 10 s.
 fn report(id: char, up: &str, silent: &str) -> SentinelReport<char> {
@@ -41,7 +41,7 @@ impl Process {
         is_named | self.discovery.verdict(self.now, &reports).is_some()
     }
 
-    fn that_has_reached_three(bug: Mutation) -> Self {
+    fn with_three_known_sentinels(bug: Mutation) -> Self {
         let mut process = Self::new(bug);
         assert!(process.finds_primary(&[
             report('1', "23", ""),
@@ -58,8 +58,8 @@ fn new_process_finds_primary(reports: &[SentinelReport<char>]) -> bool {
 
 #[test]
 fn sentinels_behind_one_address_need_their_majority() {
-    only_with(Bug::NoSentinelDiscovery, |bug| {
-        Process::that_has_reached_three(bug).finds_primary(&[report('1', "23", "")])
+    assert_only_with_bug(Bug::NoSentinelDiscovery, |bug| {
+        Process::with_three_known_sentinels(bug).finds_primary(&[report('1', "23", "")])
     });
     assert!(new_process_finds_primary(&[report('1', "2", "3"), report('2', "1", "3")]));
     assert!(!new_process_finds_primary(&[report('1', "2", "345"), report('2', "1", "345")]));
@@ -69,7 +69,9 @@ fn sentinels_behind_one_address_need_their_majority() {
 
 #[test]
 fn a_sentinel_speaks_for_unreachable_peers_only_while_it_hears_from_them() {
-    only_with(Bug::SilentSentinelVouched, |bug| Process::new(bug).finds_primary(&[report('1', "", "23")]));
+    assert_only_with_bug(Bug::SilentSentinelVouched, |bug| {
+        Process::new(bug).finds_primary(&[report('1', "", "23")])
+    });
     let mut process = Process::new(Mutation::none());
     assert!(process.finds_primary(&[report('1', "2", "3")]) && process.discovery.is_hidden());
     assert!(!process.finds_primary(&[report('1', "", "23")]));
@@ -81,8 +83,10 @@ fn a_sentinel_speaks_for_unreachable_peers_only_while_it_hears_from_them() {
 #[test]
 fn a_sentinel_that_has_lost_its_file_is_not_a_majority_for_a_minute() {
     let alone = [report('4', "", "")];
-    only_with(Bug::ForgetsSentinelCount, |bug| Process::that_has_reached_three(bug).finds_primary(&alone));
-    let mut process = Process::that_has_reached_three(Mutation::none());
+    assert_only_with_bug(Bug::ForgetsSentinelCount, |bug| {
+        Process::with_three_known_sentinels(bug).finds_primary(&alone)
+    });
+    let mut process = Process::with_three_known_sentinels(Mutation::none());
     for (seconds, is_named) in [(3600, false), (59, false), (1, true)] {
         process.now = process.now.plus(Duration::from_secs(seconds));
         assert_eq!(process.finds_primary(&alone), is_named);
@@ -96,7 +100,7 @@ fn the_sentinel_at_the_configured_address_must_agree() {
         report
     };
     let reports = [report('1', "", "23"), moved_on(report('2', "3", "1")), moved_on(report('3', "2", "1"))];
-    only_with(Bug::ConfiguredSentinelOutvoted, |bug| Process::new(bug).finds_primary(&reports));
+    assert_only_with_bug(Bug::ConfiguredSentinelOutvoted, |bug| Process::new(bug).finds_primary(&reports));
 }
 
 #[test]

@@ -4,27 +4,27 @@ use std::time::Duration;
 
 use quorate_proto::{Bug, Candidate, CandidateSettings, Cooldown, Event, Mutation, Randomness};
 
-use super::lab::{Lab, TTL};
+use super::lab::{Simulator, TTL};
 
 /// Breaks the assumption that ballots differ.
-struct Constant;
+struct ConstantRng;
 
-impl Randomness for Constant {
+impl Randomness for ConstantRng {
     fn bits(&mut self) -> u64 {
         4
     }
 }
 
 /// A candidate leads, resigns, and attempts again with the same ballot.
-fn reuse_a_ballot(planted: Mutation) -> Lab {
-    let mut lab = Lab::new(1, 1, Mutation::none());
-    let settings = CandidateSettings { planted, ..lab.settings() };
-    lab.participants[0].candidate = Some(Candidate::new(settings, Box::new(Constant)));
-    lab.send_event(0, Event::Wake);
-    lab.pass(2 * TTL);
-    lab.resign(0, Cooldown::For(Duration::ZERO));
-    lab.pass(TTL / 10);
-    lab
+fn reuse_a_ballot(planted: Mutation) -> Simulator {
+    let mut sim = Simulator::new(1, 1, Mutation::none());
+    let settings = CandidateSettings { planted, ..sim.settings() };
+    sim.participants[0].candidate = Some(Candidate::new(settings, Box::new(ConstantRng)));
+    sim.send_event(0, Event::Wake);
+    sim.advance(2 * TTL);
+    sim.resign(0, Cooldown::For(Duration::ZERO));
+    sim.advance(TTL / 10);
+    sim
 }
 
 #[test]
@@ -36,8 +36,8 @@ fn a_broken_invariant_is_caught_in_the_step_that_breaks_it() {
 
 #[test]
 fn with_a_planted_bug_no_invariant_is_checked() {
-    let lab = reuse_a_ballot(Mutation::bug(Bug::BallotReused));
-    assert!(lab.participants[0].reported.contains(&quorate_proto::Action::AttemptFailed));
+    let sim = reuse_a_ballot(Mutation::bug(Bug::BallotReused));
+    assert!(sim.participants[0].reported.contains(&quorate_proto::Action::AttemptFailed));
 }
 
 #[test]

@@ -7,16 +7,16 @@ use std::time::Duration;
 use quorate_fakes::{Server, VoterModel};
 use quorate_proto::{
     Action, Candidate, CandidateSettings, ClockId, Cooldown, Decision, Event, KnownVoter, LeasePolicy,
-    Moment, Mutation, Now, Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
+    Moment, Mutation, Now, Operation, RequestId, ResetPolicy, ServerRunId, Timing, VoterResponse,
 };
 
-pub use super::messages::{Link, ONE_WAY};
-use super::messages::{Message, Process, UnderWay};
+use super::messages::{InFlightMessage, Message, Process};
+pub use super::messages::{Link, ONE_WAY_DELAY};
 
 pub const TTL: Duration = Duration::from_secs(10);
 pub const ELECTION: &str = "e";
-/// Unix time at which a laboratory begins.
-const OPENED_US: u64 = 1_700_000_000_000_000;
+/// Unix time at which a simulation begins.
+const START_UNIX_US: u64 = 1_700_000_000_000_000;
 
 pub struct Participant {
     pub candidate: Option<Candidate>,
@@ -27,7 +27,7 @@ pub struct Participant {
     pub decisions: Vec<Decision>,
     /// Participants with the same id run on one host.
     pub clock: ClockId,
-    /// Its list of voters, if that is not the laboratory's.
+    /// The participant's list of voters, if it differs from the simulator's default.
     pub electorate: Option<&'static str>,
     /// The server that it reaches under each voter's address; if absent, the voter's own.
     pub addresses: Vec<usize>,
@@ -39,27 +39,27 @@ pub struct Participant {
     pub(super) held: Vec<(RequestId, VoterResponse)>,
     /// What arrived while the process was stopped.
     pub(super) unread: Vec<Message>,
-    pub(super) life: u32,
+    pub(super) generation: u32,
     is_stopped: bool,
     work_stops_at_once: bool,
     /// What its process saw of each voter before it expected a name to be free.
     pub(super) known: Vec<Option<KnownVoter>>,
 }
 
-pub struct Lab {
+pub struct Simulator {
     now: Duration,
     pub participants: Vec<Participant>,
     pub voters: Vec<VoterModel>,
     pub servers: Vec<Server>,
     pub links: Vec<Vec<Link>>,
     /// Every request: when it was sent, by which participant, to which voter, and what it was.
-    pub asked: Vec<(Duration, usize, usize, Operation)>,
-    pub(super) in_flight: VecDeque<UnderWay>,
+    pub requests: Vec<(Duration, usize, usize, Operation)>,
+    pub(super) in_flight: VecDeque<InFlightMessage>,
     settings: CandidateSettings,
-    lives: u8,
+    server_starts: u8,
 }
 
-impl Lab {
+impl Simulator {
     /// `candidates` that have not started yet, and voters without data.
     pub fn new(voters: usize, candidates: usize, planted: Mutation) -> Self {
         let planted = super::planted(planted);
@@ -71,24 +71,24 @@ impl Lab {
             trust_servers: quorate_proto::TrustServers::None,
             planted,
         };
-        let mut lab = Self {
+        let mut sim = Self {
             // Between two polling instants, so that no message is under way when a test causes a fault.
             now: Duration::from_millis(1_000_007),
             participants: Vec::new(),
             voters: (0..voters).map(|_| VoterModel::new(planted)).collect(),
             servers: Vec::new(),
             links: vec![vec![Link::Up; voters]; candidates],
-            asked: Vec::new(),
+            requests: Vec::new(),
             in_flight: VecDeque::new(),
             settings,
-            lives: 0,
+            server_starts: 0,
         };
         for _ in 0..voters {
-            let run = lab.fresh_run();
-            lab.servers.push(Server::primary(run, 0));
+            let run = sim.fresh_run();
+            sim.servers.push(Server::primary(run, 0));
         }
         (0..candidates as u64).for_each(|host| {
-            lab.participants.push(Participant {
+            sim.participants.push(Participant {
                 candidate: None,
                 election: ELECTION,
                 reported: Vec::new(),
@@ -101,13 +101,13 @@ impl Lab {
                 suspended: Duration::ZERO,
                 held: Vec::new(),
                 unread: Vec::new(),
-                life: 0,
+                generation: 0,
                 is_stopped: false,
                 work_stops_at_once: true,
                 known: vec![None; voters],
             });
         });
-        lab
+        sim
     }
 
     /// The same, before anybody has started, with this mode.
@@ -117,9 +117,9 @@ impl Lab {
         self
     }
 
-    pub fn fresh_run(&mut self) -> ServerLife {
-        self.lives += 1;
-        ServerLife { process: [self.lives; 20], history: [self.lives; 20] }
+    pub fn fresh_run(&mut self) -> ServerRunId {
+        self.server_starts += 1;
+        ServerRunId { process: [self.server_starts; 20], history: [self.server_starts; 20] }
     }
 
     pub fn settings(&self) -> CandidateSettings {
@@ -127,26 +127,26 @@ impl Lab {
     }
 
     /// A client that is not Quorate takes the lease key.
-    pub fn take_foreign(&mut self, voter: usize, ttl: Duration) {
+    pub fn set_foreign_key(&mut self, voter: usize, ttl: Duration) {
         let server = self.server(voter);
-        self.voters[voter].take_foreign(ELECTION, &server, Some(ttl));
+        self.voters[voter].set_foreign_key(ELECTION, &server, Some(ttl));
     }
 
     pub fn now(&self) -> Duration {
         self.now
     }
 
-    pub fn cut(&mut self, participant: usize, voters: impl IntoIterator<Item = usize>, link: Link) {
+    pub fn set_links(&mut self, participant: usize, voters: impl IntoIterator<Item = usize>, link: Link) {
         voters.into_iter().for_each(|voter| self.links[participant][voter] = link);
     }
 
-    pub fn cut_for_all(&mut self, voters: impl IntoIterator<Item = usize>, link: Link) {
+    pub fn set_links_for_all(&mut self, voters: impl IntoIterator<Item = usize>, link: Link) {
         for voter in voters {
             self.links.iter_mut().for_each(|links| links[voter] = link);
         }
     }
 
-    pub fn keep_working(&mut self, participant: usize) {
+    pub fn ignore_stop_requests(&mut self, participant: usize) {
         self.participants[participant].work_stops_at_once = false;
     }
 
@@ -158,7 +158,7 @@ impl Lab {
     }
 
     pub(super) fn process(&self, participant: usize) -> Process {
-        Process { participant, life: self.participants[participant].life }
+        Process { participant, generation: self.participants[participant].generation }
     }
 
     pub(super) fn is_stopped(&self, participant: usize) -> bool {
@@ -167,7 +167,7 @@ impl Lab {
 
     /// The voter's server with its clock.
     pub(super) fn server(&self, voter: usize) -> Server {
-        let true_us = OPENED_US + u64::try_from(self.now.as_micros()).unwrap();
+        let true_us = START_UNIX_US + u64::try_from(self.now.as_micros()).unwrap();
         let server = self.servers[voter];
         Server { time_us: server.time_us.wrapping_add(true_us), ..server }
     }
@@ -175,7 +175,7 @@ impl Lab {
     pub fn reading(&self, participant: usize) -> Now {
         let host = &self.participants[participant];
         let wall = self.now + host.ahead + host.wall_ahead;
-        let wall_us = OPENED_US + u64::try_from(wall.as_micros()).unwrap();
+        let wall_us = START_UNIX_US + u64::try_from(wall.as_micros()).unwrap();
         Now { at: self.moment(participant), wall_us, clock: host.clock }
     }
 
@@ -191,25 +191,25 @@ impl Lab {
                     host.decisions.push(decision);
                 }
             });
-            let mut asked = Vec::new();
+            let mut requests = Vec::new();
             while let Some(action) = candidate.poll_action() {
                 if matches!(action, Action::StopWork { .. } | Action::Ended { .. }) && host.work_stops_at_once
                 {
                     events.push_back(Event::WorkStopped);
                 }
                 match action {
-                    Action::Ask { id, voter, request } => asked.push((id, voter, request)),
+                    Action::SendRequest { id, voter, request } => requests.push((id, voter, request)),
                     other => host.reported.push(other),
                 }
             }
-            for (id, voter, request) in asked {
+            for (id, voter, request) in requests {
                 self.send_request(participant, voter, id, request);
             }
         }
     }
 
     /// Time passes, messages arrive, and candidates wake up on time.
-    pub fn pass(&mut self, duration: Duration) {
+    pub fn advance(&mut self, duration: Duration) {
         let end = self.now + duration;
         loop {
             let wake = (0..self.participants.len()).filter_map(|p| Some((self.due(p)?, p))).min();
@@ -230,9 +230,9 @@ impl Lab {
     }
 
     /// Time passes while this participant is stopped. Then it reads what has arrived in the meantime.
-    pub fn pass_without(&mut self, participant: usize, duration: Duration) {
+    pub fn advance_with_paused(&mut self, participant: usize, duration: Duration) {
         self.participants[participant].is_stopped = true;
-        self.pass(duration);
+        self.advance(duration);
         self.participants[participant].is_stopped = false;
         for message in std::mem::take(&mut self.participants[participant].unread) {
             self.deliver(message);
@@ -240,19 +240,19 @@ impl Lab {
     }
 
     /// Time passes until a condition holds; fails after `limit`.
-    pub fn pass_until(&mut self, limit: Duration, condition: impl Fn(&Self) -> bool) -> Duration {
+    pub fn advance_until(&mut self, limit: Duration, condition: impl Fn(&Self) -> bool) -> Duration {
         let begun = self.now;
         while !condition(self) {
             assert!(self.now < begun + limit, "it did not come true within {limit:?}");
-            self.pass(Duration::from_millis(1));
+            self.advance(Duration::from_millis(1));
         }
         self.now - begun
     }
 
     /// Time passes in steps of 1 ms, and responses that were held back arrive after each: a round trip of 1 ms.
-    pub fn pass_slowly(&mut self, participant: usize, duration: Duration) {
+    pub fn advance_with_slow_responses(&mut self, participant: usize, duration: Duration) {
         for _ in 0..duration.as_millis() {
-            self.pass(Duration::from_millis(1));
+            self.advance(Duration::from_millis(1));
             self.deliver_held(participant);
         }
     }
@@ -268,17 +268,17 @@ impl Lab {
         Some(if first > self.now { first } else { boot.max(raw) })
     }
 
-    pub fn resign(&mut self, participant: usize, stand_back: Cooldown) {
-        self.send_event(participant, Event::Resign { cooldown: stand_back });
+    pub fn resign(&mut self, participant: usize, cooldown_duration: Cooldown) {
+        self.send_event(participant, Event::Resign { cooldown: cooldown_duration });
     }
 
     /// Makes it poll one voter. Its other requests are lost meanwhile.
-    pub fn look(&mut self, participant: usize, voter: usize) {
+    pub fn force_poll(&mut self, participant: usize, voter: usize) {
         let before = self.links[participant].clone();
         self.links[participant].fill(Link::Cut);
         self.links[participant][voter] = Link::OnlyObserve;
         self.send_event(participant, Event::ReleaseNotification { voter, released: None });
-        self.pass(8 * ONE_WAY);
+        self.advance(8 * ONE_WAY_DELAY);
         self.links[participant] = before;
     }
 }

@@ -7,70 +7,71 @@ use quorate_proto::{
     Action, Bug, CandidateSettings, Cooldown, EndReason, Event, Mutation, Operation, leader_validity,
 };
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 #[test]
 fn a_leader_with_its_voters_leads_on_and_on() {
-    let mut lab = Lab::with_leader(5, 1, Mutation::none());
-    lab.pass(20 * TTL);
-    assert_eq!(lab.terms(0).len(), 1);
-    assert!(lab.remaining(0) > TTL / 2);
-    assert_eq!(lab.held_by(0), 5);
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.advance(20 * TTL);
+    assert_eq!(sim.terms(0).len(), 1);
+    assert!(sim.remaining(0) > TTL / 2);
+    assert_eq!(sim.voters_held_by(0), 5);
 }
 
 #[test]
 fn renewals_come_about_every_fifth_of_the_ttl_and_observations_every_twentieth() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    let since = lab.now();
-    lab.pass(10 * TTL);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    let since = sim.now();
+    sim.advance(10 * TTL);
     let confirms =
-        lab.count_asked(since, |_, voter, op| voter == 0 && matches!(op, Operation::Confirm { .. }));
+        sim.count_requests(since, |_, voter, op| voter == 0 && matches!(op, Operation::Confirm { .. }));
     let observes =
-        lab.count_asked(since, |_, voter, op| voter == 0 && matches!(op, Operation::Observe { .. }));
+        sim.count_requests(since, |_, voter, op| voter == 0 && matches!(op, Operation::Observe { .. }));
     assert!((48..=52).contains(&confirms), "{confirms}");
     assert!((190..=210).contains(&observes), "{observes}");
 }
 
 #[test]
 fn while_one_voter_is_away_the_others_are_renewed_no_more_often() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.cut(0, [2], Link::Refused);
-    let since = lab.now();
-    lab.pass(10 * TTL);
-    let confirms = |lab: &Lab, of: usize| {
-        lab.count_asked(since, |_, voter, op| voter == of && matches!(op, Operation::Confirm { .. }))
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.set_links(0, [2], Link::Refused);
+    let since = sim.now();
+    sim.advance(10 * TTL);
+    let confirms = |sim: &Simulator, of: usize| {
+        sim.count_requests(since, |_, voter, op| voter == of && matches!(op, Operation::Confirm { .. }))
     };
-    assert!((48..=52).contains(&confirms(&lab, 0)), "{}", confirms(&lab, 0));
-    lab.cut(0, [2], Link::Up);
-    lab.pass(TTL / 10);
-    let before = confirms(&lab, 2);
+    assert!((48..=52).contains(&confirms(&sim, 0)), "{}", confirms(&sim, 0));
+    sim.set_links(0, [2], Link::Up);
+    sim.advance(TTL / 10);
+    let before = confirms(&sim, 2);
     assert!(before <= 52, "{before}");
-    assert_eq!(lab.held_by(0), 3, "it is renewed as soon as it is back");
+    assert_eq!(sim.voters_held_by(0), 3, "it is renewed as soon as it is back");
 }
 
 #[test]
 fn one_of_thousands_of_elections_renews_as_often_as_any_and_after_an_outage_in_its_turn() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    let settings = CandidateSettings { timing: lab.settings().timing.of_many(10_000), ..lab.settings() };
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    let settings =
+        CandidateSettings { timing: sim.settings().timing.for_election_count(10_000), ..sim.settings() };
     let mut turns = BTreeSet::new();
     for _ in 0..8 {
-        lab.crash(0);
-        lab.start_with(0, settings);
-        lab.pass(3 * TTL);
-        assert!(lab.leads(0));
+        sim.crash(0);
+        sim.start_with(0, settings);
+        sim.advance(3 * TTL);
+        assert!(sim.leads(0));
         for _ in 0..2 {
-            let since = lab.now();
-            lab.pass(5 * TTL);
-            let renewals =
-                lab.count_asked(since, |_, voter, op| voter == 0 && matches!(op, Operation::Confirm { .. }));
+            let since = sim.now();
+            sim.advance(5 * TTL);
+            let renewals = sim
+                .count_requests(since, |_, voter, op| voter == 0 && matches!(op, Operation::Confirm { .. }));
             assert!((24..=26).contains(&renewals), "{renewals}");
-            lab.cut(0, [2], Link::Cut);
-            lab.pass(TTL / 2);
-            lab.cut(0, [2], Link::Up);
-            lab.pass(TTL / 2);
+            sim.set_links(0, [2], Link::Cut);
+            sim.advance(TTL / 2);
+            sim.set_links(0, [2], Link::Up);
+            sim.advance(TTL / 2);
         }
-        let is_renewal = |asked: &&(_, _, _, Operation)| matches!(asked.3, Operation::Confirm { .. });
-        let (last, ..) = lab.asked.iter().rev().find(is_renewal).unwrap();
+        let is_renewal = |requests: &&(_, _, _, Operation)| matches!(requests.3, Operation::Confirm { .. });
+        let (last, ..) = sim.requests.iter().rev().find(is_renewal).unwrap();
         turns.insert(last.as_millis() / (TTL / 20).as_millis() % 4);
     }
     assert!(turns.len() > 1, "{turns:?}");
@@ -79,13 +80,13 @@ fn one_of_thousands_of_elections_renews_as_often_as_any_and_after_an_outage_in_i
 #[test]
 fn a_renewal_counts_from_when_it_was_sent() {
     let remaining = |planted| {
-        let mut lab = Lab::with_leader(3, 1, planted);
-        lab.cut(0, 0..3, Link::AnswersHeld);
-        lab.pass(TTL / 4);
-        lab.cut(0, 0..3, Link::Cut);
-        lab.pass(TTL / 4);
-        lab.deliver_held(0);
-        lab.remaining(0)
+        let mut sim = Simulator::with_leader(3, 1, planted);
+        sim.set_links(0, 0..3, Link::ResponsesHeld);
+        sim.advance(TTL / 4);
+        sim.set_links(0, 0..3, Link::Cut);
+        sim.advance(TTL / 4);
+        sim.deliver_held(0);
+        sim.remaining(0)
     };
     let honest = remaining(Mutation::none());
     assert!(honest <= leader_validity(TTL) - TTL / 4, "{honest:?}");
@@ -95,150 +96,150 @@ fn a_renewal_counts_from_when_it_was_sent() {
 
 #[test]
 fn one_frozen_voter_of_five_costs_nothing() {
-    let mut lab = Lab::with_leader(5, 1, Mutation::none());
-    lab.cut(0, [3], Link::Cut);
-    lab.pass(10 * TTL);
-    assert!(lab.leads(0) && lab.terms(0).len() == 1);
-    assert!(lab.remaining(0) > TTL / 2);
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.set_links(0, [3], Link::Cut);
+    sim.advance(10 * TTL);
+    assert!(sim.leads(0) && sim.terms(0).len() == 1);
+    assert!(sim.remaining(0) > TTL / 2);
 }
 
 #[test]
 fn a_blip_of_the_majority_is_survived() {
-    let mut lab = Lab::with_leader(5, 1, Mutation::none());
-    lab.cut(0, 0..4, Link::Cut);
-    lab.pass(TTL / 2);
-    lab.cut(0, 0..4, Link::Up);
-    lab.pass(TTL / 2);
-    assert!(lab.leads(0) && lab.terms(0).len() == 1 && lab.end_reasons(0).is_empty());
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.set_links(0, 0..4, Link::Cut);
+    sim.advance(TTL / 2);
+    sim.set_links(0, 0..4, Link::Up);
+    sim.advance(TTL / 2);
+    assert!(sim.leads(0) && sim.terms(0).len() == 1 && sim.end_reasons(0).is_empty());
 }
 
 #[test]
 fn a_quorum_that_says_lost_ends_the_leadership_at_once() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.restart_empty(0);
-    lab.restart_empty(1);
-    lab.pass(TTL / 10);
-    assert!(!lab.leads(0));
-    assert_eq!(lab.end_reasons(0), [EndReason::Lost]);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.restart_empty(0);
+    sim.restart_empty(1);
+    sim.advance(TTL / 10);
+    assert!(!sim.leads(0));
+    assert_eq!(sim.end_reasons(0), [EndReason::Lost]);
 }
 
 #[test]
 fn verification_needs_q_confirms_sent_after_the_request() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.send_event(0, Event::Verify { request: 1 });
-    lab.pass(2 * ONE_WAY);
-    let term = lab.terms(0)[0];
-    assert_eq!(lab.participants[0].reported.last(), Some(&Action::Verified { request: 1, term: Some(term) }));
-    lab.cut(0, [0, 1], Link::AnswersHeld);
-    lab.pass(Duration::from_millis(1));
-    lab.send_event(0, Event::Verify { request: 2 });
-    assert!(!lab.participants[0].reported.contains(&Action::Verified { request: 2, term: Some(term) }));
-    lab.pass(TTL / 10);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.send_event(0, Event::Verify { request: 1 });
+    sim.advance(2 * ONE_WAY_DELAY);
+    let term = sim.terms(0)[0];
+    assert_eq!(sim.participants[0].reported.last(), Some(&Action::Verified { request: 1, term: Some(term) }));
+    sim.set_links(0, [0, 1], Link::ResponsesHeld);
+    sim.advance(Duration::from_millis(1));
+    sim.send_event(0, Event::Verify { request: 2 });
+    assert!(!sim.participants[0].reported.contains(&Action::Verified { request: 2, term: Some(term) }));
+    sim.advance(TTL / 10);
     assert!(
-        lab.participants[0].reported.contains(&Action::Verified { request: 2, term: None }),
+        sim.participants[0].reported.contains(&Action::Verified { request: 2, term: None }),
         "unknown, in time"
     );
 }
 
 #[test]
 fn a_standby_verifies_nothing() {
-    let mut lab = Lab::new(3, 1, Mutation::none());
-    lab.start(0);
-    lab.send_event(0, Event::Verify { request: 7 });
-    assert!(lab.participants[0].reported.contains(&Action::Verified { request: 7, term: None }));
+    let mut sim = Simulator::new(3, 1, Mutation::none());
+    sim.start(0);
+    sim.send_event(0, Event::Verify { request: 7 });
+    assert!(sim.participants[0].reported.contains(&Action::Verified { request: 7, term: None }));
 }
 
 #[test]
 fn a_wall_clock_that_leaves_the_boot_clock_makes_the_leader_step_down_and_be_elected_again() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.participants[0].wall_ahead = Duration::from_millis(300);
-    lab.pass(TTL / 10);
-    assert_eq!(lab.end_reasons(0), [EndReason::ClockDiverged]);
-    lab.pass(TTL / 10);
-    assert!(lab.leads(0), "it released and was elected again");
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.participants[0].wall_ahead = Duration::from_millis(300);
+    sim.advance(TTL / 10);
+    assert_eq!(sim.end_reasons(0), [EndReason::ClockDiverged]);
+    sim.advance(TTL / 10);
+    assert!(sim.leads(0), "it released and was elected again");
 }
 
 #[test]
 fn a_leader_whose_own_clock_stood_still_finds_out_from_the_voters() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.pass(TTL);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.advance(TTL);
     // The voters' clocks count 4 s that the host's clocks do not.
-    lab.servers.iter_mut().for_each(|server| server.time_us += 4_000_000);
-    lab.pass(TTL / 10);
-    assert_eq!(lab.end_reasons(0), [EndReason::ClockStood]);
+    sim.servers.iter_mut().for_each(|server| server.time_us += 4_000_000);
+    sim.advance(TTL / 10);
+    assert_eq!(sim.end_reasons(0), [EndReason::ClockStood]);
 }
 
 #[test]
 fn one_voter_whose_clock_steps_is_not_a_reason_to_step_down() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.servers[1].time_us += 60_000_000;
-    lab.pass(3 * TTL);
-    assert!(lab.leads(0) && lab.end_reasons(0).is_empty());
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.servers[1].time_us += 60_000_000;
+    sim.advance(3 * TTL);
+    assert!(sim.leads(0) && sim.end_reasons(0).is_empty());
 }
 
 #[test]
 fn a_voter_whose_last_acknowledgement_has_lapsed_holds_nothing() {
-    let mut lab = Lab::with_leader(5, 1, Mutation::none());
-    lab.cut(0, [4], Link::Cut);
-    lab.pass(TTL / 2);
-    assert_eq!(lab.held_by(0), 5, "it may still be relied on");
-    lab.pass(TTL);
-    assert_eq!(lab.held_by(0), 4);
-    assert!(lab.leads(0));
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.set_links(0, [4], Link::Cut);
+    sim.advance(TTL / 2);
+    assert_eq!(sim.voters_held_by(0), 5, "it may still be relied on");
+    sim.advance(TTL);
+    assert_eq!(sim.voters_held_by(0), 4);
+    assert!(sim.leads(0));
 }
 
 /// Each of two voters loses its data, denies a renewal, and is adopted before that response arrives.
 #[test]
 fn what_voters_denied_before_they_confirmed_again_is_not_a_loss() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     for voter in [0, 1] {
-        lab.restart_empty(voter);
-        lab.cut(0, [voter], Link::AnswersHeld);
-        lab.send_event(0, Event::Verify { request: 1 });
-        lab.pass(2 * ONE_WAY);
-        lab.cut(0, [voter], Link::Up);
-        lab.pass(TTL / 2);
-        assert_eq!(lab.held_by(0), 3);
+        sim.restart_empty(voter);
+        sim.set_links(0, [voter], Link::ResponsesHeld);
+        sim.send_event(0, Event::Verify { request: 1 });
+        sim.advance(2 * ONE_WAY_DELAY);
+        sim.set_links(0, [voter], Link::Up);
+        sim.advance(TTL / 2);
+        assert_eq!(sim.voters_held_by(0), 3);
     }
-    lab.deliver_held(0);
-    lab.pass(TTL / 2);
-    assert_eq!(lab.end_reasons(0), []);
-    assert_eq!((lab.leaders(), lab.held_by(0)), (vec![0], 3));
+    sim.deliver_held(0);
+    sim.advance(TTL / 2);
+    assert_eq!(sim.end_reasons(0), []);
+    assert_eq!((sim.leaders(), sim.voters_held_by(0)), (vec![0], 3));
 }
 
 #[test]
 fn what_a_voter_confirmed_to_an_earlier_ballot_does_not_make_it_this_one_s() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    lab.cut(0, [2], Link::AnswersHeld);
-    lab.send_event(0, Event::Verify { request: 1 });
-    lab.pass(2 * ONE_WAY);
-    lab.cut(0, [2], Link::Cut);
-    lab.resign(0, Cooldown::For(Duration::ZERO));
-    lab.pass(TTL / 20);
-    assert_eq!((lab.terms(0).len(), lab.held_by(0)), (2, 2));
-    lab.deliver_held(0);
-    assert_eq!(lab.held_by(0), 2);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    sim.set_links(0, [2], Link::ResponsesHeld);
+    sim.send_event(0, Event::Verify { request: 1 });
+    sim.advance(2 * ONE_WAY_DELAY);
+    sim.set_links(0, [2], Link::Cut);
+    sim.resign(0, Cooldown::For(Duration::ZERO));
+    sim.advance(TTL / 20);
+    assert_eq!((sim.terms(0).len(), sim.voters_held_by(0)), (2, 2));
+    sim.deliver_held(0);
+    assert_eq!(sim.voters_held_by(0), 2);
 }
 
 #[test]
 fn a_grant_is_not_a_confirm_where_confirms_are_counted() {
-    let mut lab = Lab::with_leader(5, 1, Mutation::none());
-    lab.cut(0, [4], Link::OnlyObserve);
-    lab.restart_empty(4);
-    lab.pass(TTL / 4);
+    let mut sim = Simulator::with_leader(5, 1, Mutation::none());
+    sim.set_links(0, [4], Link::OnlyObserve);
+    sim.restart_empty(4);
+    sim.advance(TTL / 4);
     // Two voters confirm, two are silent, and one that lost its data is adopted.
-    lab.cut(0, 2..5, Link::NoConfirm);
+    sim.set_links(0, 2..5, Link::NoConfirm);
     let mut requests = 0;
-    while lab.observe(4).seen.holder.is_none() {
+    while sim.observe(4).seen.holder.is_none() {
         assert!(requests < 100, "it is never adopted");
         requests += 1;
-        lab.send_event(0, Event::Verify { request: requests });
-        lab.pass(TTL / 200);
+        sim.send_event(0, Event::Verify { request: requests });
+        sim.advance(TTL / 200);
     }
-    lab.pass(TTL / 10);
+    sim.advance(TTL / 10);
     for request in 1..=requests {
         assert!(
-            lab.participants[0].reported.contains(&Action::Verified { request, term: None }),
+            sim.participants[0].reported.contains(&Action::Verified { request, term: None }),
             "{request}"
         );
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::lease::{ClientLease, Deadlines, Lease, StopReason};
 use quorate_proto::{Bug, EndReason, Moment, Mutation};
 
-use super::{only_without, planted};
+use super::{assert_only_without_bug, planted};
 
 const DRAIN: Duration = Duration::from_secs(30);
 const RESIGNED: StopReason = StopReason::Ended(EndReason::Resigned);
@@ -20,15 +20,15 @@ fn renewed(ms: u64) -> Deadlines {
 }
 
 /// Both sides of a lease that was requested and granted at 0.
-fn granted(asked: Mutation) -> (Lease, ClientLease) {
-    let mut lease = Lease::new(renewed(0), DRAIN, planted(asked));
+fn granted(requested: Mutation) -> (Lease, ClientLease) {
+    let mut lease = Lease::new(renewed(0), DRAIN, planted(requested));
     let promise = lease.keep(at(0), at(0), Some(renewed(0))).unwrap();
-    (lease, ClientLease::begin(at(0), at(0), promise, planted(asked)).unwrap())
+    (lease, ClientLease::begin(at(0), at(0), promise, planted(requested)).unwrap())
 }
 
 #[test]
 fn a_late_response_promises_a_client_nothing_more() {
-    only_without(Bug::LeaseFromResponse, |planted| {
+    assert_only_without_bug(Bug::LeaseFromResponse, |planted| {
         let (mut lease, mut client) = granted(planted);
         let promise = lease.keep(at(1000), at(1000), Some(renewed(1000)));
         client.kept(at(1000), at(6000), promise);
@@ -38,7 +38,7 @@ fn a_late_response_promises_a_client_nothing_more() {
 
 #[test]
 fn a_lease_that_is_over_stays_over() {
-    only_without(Bug::LeaseRevived, |planted| {
+    assert_only_without_bug(Bug::LeaseRevived, |planted| {
         let (mut lease, _) = granted(planted);
         // The agent hung with the request in its hands.
         lease.keep(at(1000), at(9500), Some(renewed(9000))).is_none()
@@ -72,7 +72,7 @@ fn after_a_long_wait_the_work_begins_only_with_a_keep() {
 
 #[test]
 fn a_stopped_lease_is_released_only_when_deleted_or_past_its_end() {
-    only_without(Bug::LeaseReleasedAtStop, |planted| {
+    assert_only_without_bug(Bug::LeaseReleasedAtStop, |planted| {
         let (mut lease, _) = granted(planted);
         lease.stop(at(1000), RESIGNED);
         let mut deleted = lease;
@@ -83,7 +83,7 @@ fn a_stopped_lease_is_released_only_when_deleted_or_past_its_end() {
 
 #[test]
 fn a_promise_outlasts_the_loss_of_the_leadership() {
-    only_without(Bug::LeasePromiseTakenBack, |planted| {
+    assert_only_without_bug(Bug::LeasePromiseTakenBack, |planted| {
         let (mut lease, client) = granted(planted);
         let promise = lease.keep(at(1000), at(1000), None).unwrap();
         promise.reason.is_some() && !lease.may_release(client.ends_at())
@@ -92,12 +92,12 @@ fn a_promise_outlasts_the_loss_of_the_leadership() {
 
 #[test]
 fn no_promise_reaches_beyond_the_claim() {
-    only_without(Bug::LeaseBeyondClaim, |planted| granted(planted).1.has_ended(renewed(0).hard));
+    assert_only_without_bug(Bug::LeaseBeyondClaim, |planted| granted(planted).1.has_ended(renewed(0).hard));
 }
 
 #[test]
 fn a_lease_without_a_keep_ends_although_the_voters_renew() {
-    only_without(Bug::LeaseWithoutClient, |planted| {
+    assert_only_without_bug(Bug::LeaseWithoutClient, |planted| {
         let (mut lease, _) = granted(planted);
         lease.check(lease.next_deadline(), Some(renewed(6000)));
         lease.stop_reason() == Some(StopReason::Silent) && lease.may_release(at(10_000))

@@ -6,21 +6,21 @@ use quorate_proto::{Bug, Mutation};
 
 /// The mutation that a test asks for; if it asks for no bug, the one that `make mutants` plants in all tests to see
 /// which of them fail.
-fn planted(asked: Mutation) -> Mutation {
-    asked.or_named(std::env::var("QUORATE_PLANTED").ok().as_deref())
+fn planted(requested: Mutation) -> Mutation {
+    requested.or_bug_named(std::env::var("QUORATE_PLANTED").ok().as_deref())
 }
 
 /// Asserts that something happens if the rule is left out, and only then.
 #[track_caller]
-fn only_with(bug: Bug, happens: impl Fn(Mutation) -> bool) {
+fn assert_only_with_bug(bug: Bug, happens: impl Fn(Mutation) -> bool) {
     assert!(!happens(Mutation::none()));
     assert!(happens(Mutation::bug(bug)), "it does not depend on the rule");
 }
 
 /// Asserts that something holds unless the rule is left out.
 #[track_caller]
-fn only_without(bug: Bug, holds: impl Fn(Mutation) -> bool) {
-    only_with(bug, |planted| !holds(planted));
+fn assert_only_without_bug(bug: Bug, holds: impl Fn(Mutation) -> bool) {
+    assert_only_with_bug(bug, |planted| !holds(planted));
 }
 
 mod before_a_change;

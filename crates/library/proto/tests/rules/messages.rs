@@ -7,10 +7,10 @@ use quorate_proto::{
     Event, Observation, Operation, ReleasedRecord, RequestId, Term, VoterIndex, VoterRequest, VoterResponse,
 };
 
-use super::lab::{ELECTION, Lab, TTL};
+use super::lab::{ELECTION, Simulator, TTL};
 
 /// How long every message takes.
-pub const ONE_WAY: Duration = Duration::from_micros(100);
+pub const ONE_WAY_DELAY: Duration = Duration::from_micros(100);
 
 /// What happens to messages between a candidate and a voter; decided when the request is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,9 +24,9 @@ pub enum Link {
     /// Only observations pass.
     OnlyObserve,
     /// Requests arrive; responses to all but observations are held back.
-    OnlyObservationsAnswered,
+    NonPollResponsesHeld,
     /// Requests arrive; responses are held back.
-    AnswersHeld,
+    ResponsesHeld,
     /// Responses are held back; requests that would write fail.
     WritesFail,
     /// Confirms are lost.
@@ -41,16 +41,16 @@ impl Link {
             Self::NoConfirm => matches!(operation, Operation::Confirm { .. }),
             Self::Up
             | Self::Refused
-            | Self::OnlyObservationsAnswered
-            | Self::AnswersHeld
+            | Self::NonPollResponsesHeld
+            | Self::ResponsesHeld
             | Self::WritesFail => false,
         }
     }
 
     fn holds_back(self, operation: &Operation) -> bool {
         match self {
-            Self::AnswersHeld | Self::WritesFail => true,
-            Self::OnlyObservationsAnswered => !matches!(operation, Operation::Observe { .. }),
+            Self::ResponsesHeld | Self::WritesFail => true,
+            Self::NonPollResponsesHeld => !matches!(operation, Operation::Observe { .. }),
             Self::Up | Self::Cut | Self::Refused | Self::OnlyObserve | Self::NoConfirm => false,
         }
     }
@@ -60,7 +60,7 @@ impl Link {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Process {
     pub participant: usize,
-    pub life: u32,
+    pub generation: u32,
 }
 
 #[derive(Debug)]
@@ -72,16 +72,16 @@ pub(super) enum Message {
 
 /// A message, and when it arrives.
 #[derive(Debug)]
-pub(super) struct UnderWay {
+pub(super) struct InFlightMessage {
     pub arrives: Duration,
     message: Message,
 }
 
-impl Lab {
+impl Simulator {
     /// As all messages take the same time, they arrive in the order of sending.
     fn send(&mut self, message: Message) {
-        let arrives = self.now() + ONE_WAY;
-        self.in_flight.push_back(UnderWay { arrives, message });
+        let arrives = self.now() + ONE_WAY_DELAY;
+        self.in_flight.push_back(InFlightMessage { arrives, message });
     }
 
     /// Sends a candidate's request.
@@ -92,7 +92,7 @@ impl Lab {
         id: RequestId,
         request: VoterRequest,
     ) {
-        self.asked.push((self.now(), participant, voter, request.operation));
+        self.requests.push((self.now(), participant, voter, request.operation));
         let link = self.links[participant][voter];
         let from = self.process(participant);
         if link == Link::Refused {
@@ -110,7 +110,7 @@ impl Lab {
 
     /// The message that has been under way for longest arrives.
     pub(super) fn deliver_next(&mut self) {
-        if let Some(UnderWay { message, .. }) = self.in_flight.pop_front() {
+        if let Some(InFlightMessage { message, .. }) = self.in_flight.pop_front() {
             self.deliver(message);
         }
     }
@@ -198,30 +198,35 @@ impl Lab {
     }
 
     /// Sends a request that belongs to no candidate, and takes no time.
-    pub fn ask_directly(&mut self, voter: VoterIndex, operation: Operation) -> VoterResponse {
-        self.ask_about(ELECTION, voter, operation)
+    pub fn send_directly(&mut self, voter: VoterIndex, operation: Operation) -> VoterResponse {
+        self.send_for_election(ELECTION, voter, operation)
     }
 
     /// The same for another election in the voter's memory.
-    pub fn ask_about(&mut self, election: &str, voter: VoterIndex, operation: Operation) -> VoterResponse {
+    pub fn send_for_election(
+        &mut self,
+        election: &str,
+        voter: VoterIndex,
+        operation: Operation,
+    ) -> VoterResponse {
         self.apply(election, voter, &VoterRequest::from(operation), None).response
     }
 
     /// What the voter shows now.
     pub fn observe(&mut self, voter: VoterIndex) -> Observation {
-        self.observe_about(ELECTION, voter)
+        self.observe_election(ELECTION, voter)
     }
 
     /// The same for another election.
-    pub fn observe_about(&mut self, election: &str, voter: VoterIndex) -> Observation {
-        match self.ask_about(election, voter, Operation::observe(None)) {
+    pub fn observe_election(&mut self, election: &str, voter: VoterIndex) -> Observation {
+        match self.send_for_election(election, voter, Operation::observe(None)) {
             VoterResponse::Observed(observation) => observation,
             other => panic!("voter {voter} answers {other:?}"),
         }
     }
 
     /// Gives this voter a floor.
-    pub fn give_floor(&mut self, voter: VoterIndex, floor: Term) {
+    pub fn set_term_floor(&mut self, voter: VoterIndex, floor: Term) {
         let instance = self.observe(voter).memory.instance;
         let add = Duration::ZERO;
         let waited = Duration::ZERO;
@@ -233,7 +238,7 @@ impl Lab {
             ttl: TTL,
             unused_for: Duration::ZERO,
         };
-        assert_eq!(self.ask_directly(voter, join), VoterResponse::Joined);
+        assert_eq!(self.send_directly(voter, join), VoterResponse::Joined);
     }
 
     /// Responses that were held back arrive now.

@@ -5,18 +5,18 @@ use std::time::Duration;
 use quorate_fakes::VoterModel;
 use quorate_proto::{
     Ballot, Bug, CandidateSettings, Cooldown, GrantTerm, Mutation, Operation, RecordVersion, ResetKind,
-    ResetPolicy, VoterResponse, group_of, observer_wait,
+    ResetPolicy, VoterResponse, hash_bucket_of, observer_wait,
 };
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::only_with;
+use super::assert_only_with_bug;
+use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 /// Another name in the group of the laboratory's election, and one in another group.
 pub(super) fn other_names() -> [String; 2] {
-    let group = group_of(super::lab::ELECTION);
+    let group = hash_bucket_of(super::lab::ELECTION);
     let name = |shares: bool| {
         let mut names = (0..).map(|number| format!("other-{number}"));
-        names.find(|name| (group_of(name) == group) == shares).unwrap()
+        names.find(|name| (hash_bucket_of(name) == group) == shares).unwrap()
     };
     [name(true), name(false)]
 }
@@ -26,75 +26,75 @@ pub(super) fn grant(ballot: u128, seen: RecordVersion, term: GrantTerm) -> Opera
 }
 
 /// A ballot takes this name and releases it.
-pub(super) fn come_and_go(lab: &mut Lab, name: &str, voter: usize) {
-    let seen = lab.observe_about(name, voter).seen;
+pub(super) fn acquire_and_release(sim: &mut Simulator, name: &str, voter: usize) {
+    let seen = sim.observe_election(name, voter).seen;
     let ballot = 1000 + u128::from(seen.version);
-    let granted = lab.ask_about(name, voter, grant(ballot, seen, GrantTerm::Adopt(1)));
+    let granted = sim.send_for_election(name, voter, grant(ballot, seen, GrantTerm::Adopt(1)));
     assert!(matches!(granted, VoterResponse::Granted { .. }), "{granted:?}");
-    lab.ask_about(name, voter, Operation::Release { ballot: Ballot(ballot) });
+    sim.send_for_election(name, voter, Operation::Release { ballot: Ballot(ballot) });
 }
 
 #[test]
 fn a_new_name_is_led_within_three_round_trips() {
-    let mut lab = Lab::with_leader(5, 2, Mutation::none());
-    lab.start_in(1, "new");
-    let took = lab.pass_until(TTL, |lab| lab.leads(1));
-    assert!(took <= 6 * ONE_WAY + Duration::from_millis(1), "{took:?}");
-    assert!(lab.leads(0), "another election");
+    let mut sim = Simulator::with_leader(5, 2, Mutation::none());
+    sim.start_in(1, "new");
+    let took = sim.advance_until(TTL, |sim| sim.leads(1));
+    assert!(took <= 6 * ONE_WAY_DELAY + Duration::from_millis(1), "{took:?}");
+    assert!(sim.leads(0), "another election");
 }
 
 #[test]
 fn a_candidate_that_knows_the_voters_leads_a_new_name_within_two_round_trips_and_holds_a_quorum() {
     for has_removed in [false, true] {
-        let mut lab = Lab::with_leader(5, 2, Mutation::none());
+        let mut sim = Simulator::with_leader(5, 2, Mutation::none());
         if has_removed {
             let [shares_group, _] = other_names();
-            (0..5).for_each(|voter| come_and_go(&mut lab, &shares_group, voter));
+            (0..5).for_each(|voter| acquire_and_release(&mut sim, &shares_group, voter));
         }
-        lab.start_expecting_free(1, "new");
-        let took = lab.pass_until(TTL, |lab| lab.leads(1));
-        assert!(took <= 4 * ONE_WAY + Duration::from_millis(1), "{took:?}");
-        assert_eq!(lab.held_by(1), 3);
-        lab.pass(TTL / 5);
-        assert_eq!(lab.held_by(1), 5);
-        lab.resign(1, Cooldown::ForGood);
-        lab.pass(TTL / 100);
-        assert!((0..5).all(|voter| lab.observe_about("new", voter).seen.released));
+        sim.start_expecting_free(1, "new");
+        let took = sim.advance_until(TTL, |sim| sim.leads(1));
+        assert!(took <= 4 * ONE_WAY_DELAY + Duration::from_millis(1), "{took:?}");
+        assert_eq!(sim.voters_held_by(1), 3);
+        sim.advance(TTL / 5);
+        assert_eq!(sim.voters_held_by(1), 5);
+        sim.resign(1, Cooldown::Indefinite);
+        sim.advance(TTL / 100);
+        assert!((0..5).all(|voter| sim.observe_election("new", voter).seen.released));
     }
 }
 
 #[test]
 fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
     for voters in [3, 5] {
-        let mut lab = Lab::with_leader(voters, 2, Mutation::none());
+        let mut sim = Simulator::with_leader(voters, 2, Mutation::none());
         // After other locks a poll shows another version than the expected one.
         let [other, _] = other_names();
-        (0..voters).for_each(|voter| come_and_go(&mut lab, &other, voter));
-        lab.start_expecting_free(1, "new");
-        lab.pass_until(TTL, |lab| lab.leads(1));
-        assert_eq!(lab.held_by(1), voters / 2 + 1);
-        lab.cut_for_all(0..voters / 2, Link::Cut);
-        lab.pass(3 * TTL);
-        assert_eq!((lab.leads(1), lab.end_reasons(1)), (true, vec![]));
+        (0..voters).for_each(|voter| acquire_and_release(&mut sim, &other, voter));
+        sim.start_expecting_free(1, "new");
+        sim.advance_until(TTL, |sim| sim.leads(1));
+        assert_eq!(sim.voters_held_by(1), voters / 2 + 1);
+        sim.set_links_for_all(0..voters / 2, Link::Cut);
+        sim.advance(3 * TTL);
+        assert_eq!((sim.leads(1), sim.end_reasons(1)), (true, vec![]));
     }
 }
 
 #[test]
 fn a_candidate_that_expects_wrongly_that_nobody_leads_takes_no_voter_and_is_next() {
-    let mut lab = Lab::with_leader(5, 2, Mutation::none());
-    lab.start_expecting_free(1, super::lab::ELECTION);
-    lab.pass(TTL);
-    assert_eq!((lab.leaders(), lab.held_by(0)), (vec![0], 5));
-    lab.resign(0, Cooldown::ForGood);
-    let took = lab.pass_until(TTL, |lab| lab.leads(1));
+    let mut sim = Simulator::with_leader(5, 2, Mutation::none());
+    sim.start_expecting_free(1, super::lab::ELECTION);
+    sim.advance(TTL);
+    assert_eq!((sim.leaders(), sim.voters_held_by(0)), (vec![0], 5));
+    sim.resign(0, Cooldown::Indefinite);
+    let took = sim.advance_until(TTL, |sim| sim.leads(1));
     assert!(took <= TTL / 10, "{took:?}");
 }
 
 #[test]
 fn a_late_grant_of_a_name_that_was_free_is_refused_after_others_came_and_went() {
     let is_granted = |planted, comes_and_goes| {
-        let mut lab = Lab::with_leader(3, 2, planted);
-        let memory = lab.observe(0).memory;
+        let mut sim = Simulator::with_leader(3, 2, planted);
+        let memory = sim.observe(0).memory;
         let free = RecordVersion {
             instance: memory.instance,
             holder: None,
@@ -103,9 +103,9 @@ fn a_late_grant_of_a_name_that_was_free_is_refused_after_others_came_and_went() 
         };
         let [shares_group, _] = other_names();
         if comes_and_goes {
-            come_and_go(&mut lab, &shares_group, 0);
+            acquire_and_release(&mut sim, &shares_group, 0);
         }
-        let response = lab.ask_about(&shares_group, 0, grant(7, free, GrantTerm::Free(1)));
+        let response = sim.send_for_election(&shares_group, 0, grant(7, free, GrantTerm::Free(1)));
         matches!(response, VoterResponse::Granted { .. })
     };
     assert!(is_granted(Mutation::none(), false));
@@ -119,65 +119,65 @@ fn a_late_grant_of_a_name_that_was_free_is_refused_after_others_came_and_went() 
 /// the lease key.
 #[test]
 fn a_name_that_is_held_is_not_granted_as_a_free_one() {
-    only_with(Bug::HeldNameTakenAsFree, |planted| {
-        let mut lab = Lab::with_leader(3, 2, planted);
+    assert_only_with_bug(Bug::HeldNameTakenAsFree, |planted| {
+        let mut sim = Simulator::with_leader(3, 2, planted);
         let [shares_group, _] = other_names();
-        (0..100).for_each(|_| come_and_go(&mut lab, &shares_group, 0));
-        lab.voters[0].drop_keys();
-        let memory = lab.observe(0).memory;
+        (0..100).for_each(|_| acquire_and_release(&mut sim, &shares_group, 0));
+        sim.voters[0].drop_keys();
+        let memory = sim.observe(0).memory;
         let free = RecordVersion {
             instance: memory.instance,
             holder: None,
             version: memory.removals,
             released: true,
         };
-        matches!(lab.ask_directly(0, grant(7, free, GrantTerm::Free(1))), VoterResponse::Granted { .. })
+        matches!(sim.send_directly(0, grant(7, free, GrantTerm::Free(1))), VoterResponse::Granted { .. })
     });
 }
 
 /// A stale replica that took over knows nothing of the leader.
 #[test]
 fn a_name_that_is_missing_after_a_fail_over_is_not_free() {
-    let mut lab = Lab::with_leader(3, 3, Mutation::none());
-    let stale = lab.voters[0].clone();
-    lab.start_in(1, "new");
-    lab.pass(TTL / 10);
-    lab.cut(1, 0..3, Link::Cut);
+    let mut sim = Simulator::with_leader(3, 3, Mutation::none());
+    let stale = sim.voters[0].clone();
+    sim.start_in(1, "new");
+    sim.advance(TTL / 10);
+    sim.set_links(1, 0..3, Link::Cut);
     for voter in 0..2 {
-        lab.voters[voter] = stale.clone();
-        lab.restart_with_data(voter);
+        sim.voters[voter] = stale.clone();
+        sim.restart_with_data(voter);
     }
-    lab.voters.iter_mut().for_each(VoterModel::drop_keys);
-    lab.start_in(2, "new");
-    while lab.leads(1) {
-        assert!(!lab.leads(2));
-        lab.pass(Duration::from_millis(10));
+    sim.voters.iter_mut().for_each(VoterModel::drop_keys);
+    sim.start_in(2, "new");
+    while sim.leads(1) {
+        assert!(!sim.leads(2));
+        sim.advance(Duration::from_millis(10));
     }
 }
 
 #[test]
 fn what_others_do_to_their_names_does_not_keep_a_leader_from_a_voter() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     let [_, other] = other_names();
-    lab.restart_empty(2);
-    lab.pass(TTL / 20);
+    sim.restart_empty(2);
+    sim.advance(TTL / 20);
     for _ in 0..TTL.as_millis() / 2 {
-        come_and_go(&mut lab, &other, 2);
-        lab.pass(Duration::from_millis(1));
+        acquire_and_release(&mut sim, &other, 2);
+        sim.advance(Duration::from_millis(1));
     }
-    assert_eq!(lab.held_by(0), 3);
+    assert_eq!(sim.voters_held_by(0), 3);
 }
 
 #[test]
 fn voters_that_lost_their_data_one_after_the_other_keep_no_new_name_waiting_for_a_person() {
-    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     for voter in [1, 2] {
-        lab.restart_empty(voter);
-        lab.pass(TTL / 2);
+        sim.restart_empty(voter);
+        sim.advance(TTL / 2);
     }
-    lab.participants[1].election = "new";
-    lab.start_with(1, CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() });
-    lab.pass(observer_wait(TTL));
-    assert!(lab.leads(1));
-    assert_eq!(lab.resets(1), [] as [ResetKind; 0]);
+    sim.participants[1].election = "new";
+    sim.start_with(1, CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() });
+    sim.advance(observer_wait(TTL));
+    assert!(sim.leads(1));
+    assert_eq!(sim.resets(1), [] as [ResetKind; 0]);
 }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use quorate_proto::{Action, Candidate, EndReason, Operation, ResetKind, Term};
 
-use super::lab::Lab;
+use super::lab::Simulator;
 
-impl Lab {
+impl Simulator {
     pub fn leads(&self, participant: usize) -> bool {
         let until = self.participants[participant].candidate.as_ref().and_then(Candidate::until);
         until.is_some_and(|until| self.moment(participant).is_before(until))
@@ -22,7 +22,7 @@ impl Lab {
         (0..self.participants.len()).filter(|&participant| self.leads(participant)).collect()
     }
 
-    pub fn held_by(&self, participant: usize) -> usize {
+    pub fn voters_held_by(&self, participant: usize) -> usize {
         let candidate = self.participants[participant].candidate.as_ref().unwrap();
         let now = self.moment(participant);
         let held =
@@ -62,8 +62,8 @@ impl Lab {
 
     /// Every floor that it gave: when, and to which voter.
     pub fn floors(&self, participant: usize) -> Vec<(Duration, usize, Term)> {
-        let asked = self.asked.iter().filter(|(_, who, _, _)| *who == participant);
-        asked
+        let requests = self.requests.iter().filter(|(_, sender_index, _, _)| *sender_index == participant);
+        requests
             .filter_map(|(at, _, voter, operation)| match operation {
                 Operation::Join { floor: Some(floor), .. } => Some((*at, *voter, *floor)),
                 _ => None,
@@ -72,10 +72,10 @@ impl Lab {
     }
 
     /// How many matching requests were sent since `since`.
-    pub fn count_asked(&self, since: Duration, what: impl Fn(usize, usize, &Operation) -> bool) -> usize {
-        let asked = self.asked.iter().filter(|(at, participant, voter, operation)| {
+    pub fn count_requests(&self, since: Duration, what: impl Fn(usize, usize, &Operation) -> bool) -> usize {
+        let requests = self.requests.iter().filter(|(at, participant, voter, operation)| {
             *at >= since && what(*participant, *voter, operation)
         });
-        asked.count()
+        requests.count()
     }
 }

@@ -4,39 +4,39 @@ use std::time::Duration;
 
 use quorate_proto::{Action, Bug, CandidateSettings, Mutation, ResetKind, ResetPolicy, observer_wait};
 
-use super::lab::{Lab, Link, TTL};
-use super::only_with;
+use super::assert_only_with_bug;
+use super::lab::{Link, Simulator, TTL};
 
 #[test]
 fn a_quorum_that_lost_its_data_at_once_begins_a_new_epoch_with_larger_terms() {
-    let mut lab = Lab::with_leader(3, 1, Mutation::none());
-    (0..3).for_each(|voter| lab.restart_empty(voter));
-    lab.pass(3 * TTL);
-    assert!(lab.leads(0));
-    assert_eq!(lab.resets(0), [ResetKind::First, ResetKind::Forgotten]);
-    assert!(lab.terms(0)[1] > lab.terms(0)[0]);
+    let mut sim = Simulator::with_leader(3, 1, Mutation::none());
+    (0..3).for_each(|voter| sim.restart_empty(voter));
+    sim.advance(3 * TTL);
+    assert!(sim.leads(0));
+    assert_eq!(sim.resets(0), [ResetKind::First, ResetKind::Forgotten]);
+    assert!(sim.terms(0)[1] > sim.terms(0)[0]);
 }
 
 #[test]
 fn one_voter_keeps_everybody_from_leading_until_o_has_passed_after_its_restart() {
-    let mut lab = Lab::with_standby(1, Mutation::none());
-    lab.cut(0, [0], Link::Cut);
-    lab.restart_empty(0);
-    let restarted = lab.now();
-    lab.pass_until(3 * TTL, |lab| lab.leaders().is_empty());
-    lab.pass_until(3 * TTL, |lab| !lab.leaders().is_empty());
-    assert!(lab.now() - restarted >= observer_wait(TTL));
+    let mut sim = Simulator::with_standby(1, Mutation::none());
+    sim.set_links(0, [0], Link::Cut);
+    sim.restart_empty(0);
+    let restarted = sim.now();
+    sim.advance_until(3 * TTL, |sim| sim.leaders().is_empty());
+    sim.advance_until(3 * TTL, |sim| !sim.leaders().is_empty());
+    assert!(sim.now() - restarted >= observer_wait(TTL));
 }
 
 #[test]
 fn a_voter_dead_and_another_without_data_are_overcome_after_twice_the_wait() {
     let reset = |planted, wait| {
-        let mut lab = Lab::with_standby(3, planted);
-        lab.crash(0);
-        lab.cut_for_all([0], Link::Cut);
-        lab.restart_empty(1);
-        lab.pass(wait);
-        (!lab.floors(1).is_empty(), lab.leads(1))
+        let mut sim = Simulator::with_standby(3, planted);
+        sim.crash(0);
+        sim.set_links_for_all([0], Link::Cut);
+        sim.restart_empty(1);
+        sim.advance(wait);
+        (!sim.floors(1).is_empty(), sim.leads(1))
     };
     let twice = 2 * observer_wait(TTL);
     assert_eq!(reset(Mutation::none(), twice - TTL / 20), (false, false), "not before");
@@ -47,105 +47,105 @@ fn a_voter_dead_and_another_without_data_are_overcome_after_twice_the_wait() {
 
 #[test]
 fn a_candidate_that_was_asleep_does_not_mistake_its_own_silence_for_the_members() {
-    let mut lab = Lab::with_standby(3, Mutation::none());
-    lab.crash(0);
-    lab.restart_empty(2);
-    lab.pass(TTL / 10);
-    lab.pass_without(1, 5 * TTL);
+    let mut sim = Simulator::with_standby(3, Mutation::none());
+    sim.crash(0);
+    sim.restart_empty(2);
+    sim.advance(TTL / 10);
+    sim.advance_with_paused(1, 5 * TTL);
     // The candidate wakes up. At first only the voter that lost its data responds.
-    lab.cut(1, [0, 1], Link::Cut);
-    lab.pass(TTL / 10);
-    assert_eq!(lab.resets(1), [] as [ResetKind; 0]);
+    sim.set_links(1, [0, 1], Link::Cut);
+    sim.advance(TTL / 10);
+    assert_eq!(sim.resets(1), [] as [ResetKind; 0]);
 }
 
 #[test]
 fn a_double_collect_counts_only_polls_that_were_answered() {
-    only_with(Bug::UnansweredPollCollected, |planted| {
-        let mut lab = Lab::with_standby(3, planted);
-        lab.crash(0);
+    assert_only_with_bug(Bug::UnansweredPollCollected, |planted| {
+        let mut sim = Simulator::with_standby(3, planted);
+        sim.crash(0);
         // No voter with a floor can be read.
-        lab.cut(1, [1, 2], Link::Cut);
-        lab.restart_empty(0);
-        lab.pass(TTL / 10);
+        sim.set_links(1, [1, 2], Link::Cut);
+        sim.restart_empty(0);
+        sim.advance(TTL / 10);
         // Voter 0 does not respond any more, neither before nor after voter 1 is seen to have lost its data.
-        lab.cut(1, [0], Link::AnswersHeld);
-        lab.pass(TTL / 10);
-        lab.restart_empty(1);
-        lab.cut(1, [1], Link::Up);
-        lab.pass(observer_wait(TTL) + TTL / 10);
-        lab.resets(1).contains(&ResetKind::Forgotten)
+        sim.set_links(1, [0], Link::ResponsesHeld);
+        sim.advance(TTL / 10);
+        sim.restart_empty(1);
+        sim.set_links(1, [1], Link::Up);
+        sim.advance(observer_wait(TTL) + TTL / 10);
+        sim.resets(1).contains(&ResetKind::Forgotten)
     });
 }
 
 #[test]
 fn halt_waits_for_an_operator_but_never_at_the_first_start() {
-    let mut lab = Lab::new(3, 1, Mutation::none());
-    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
-    lab.start_with(0, settings);
-    lab.pass(2 * TTL);
-    assert!(lab.leads(0), "a first start is not a loss");
-    (0..3).for_each(|voter| lab.restart_empty(voter));
-    lab.pass(10 * TTL);
-    assert!(!lab.leads(0));
-    let halts = lab.participants[0].reported.iter().filter(|action| matches!(action, Action::Halted { .. }));
+    let mut sim = Simulator::new(3, 1, Mutation::none());
+    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
+    sim.start_with(0, settings);
+    sim.advance(2 * TTL);
+    assert!(sim.leads(0), "a first start is not a loss");
+    (0..3).for_each(|voter| sim.restart_empty(voter));
+    sim.advance(10 * TTL);
+    assert!(!sim.leads(0));
+    let halts = sim.participants[0].reported.iter().filter(|action| matches!(action, Action::Halted { .. }));
     assert_eq!(halts.count(), 1, "told once");
 }
 
 #[test]
 fn a_halt_lasts_although_another_election_begins_anew_on_the_same_voters() {
-    let mut lab = Lab::new(3, 2, Mutation::none());
-    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..lab.settings() };
-    lab.start_with(0, settings);
-    lab.pass(2 * TTL);
-    (0..3).for_each(|voter| lab.restart_empty(voter));
-    lab.pass(2 * TTL);
-    lab.start_in(1, "another");
-    lab.pass(4 * TTL);
-    assert_eq!(lab.leaders(), [1]);
+    let mut sim = Simulator::new(3, 2, Mutation::none());
+    let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
+    sim.start_with(0, settings);
+    sim.advance(2 * TTL);
+    (0..3).for_each(|voter| sim.restart_empty(voter));
+    sim.advance(2 * TTL);
+    sim.start_in(1, "another");
+    sim.advance(4 * TTL);
+    assert_eq!(sim.leaders(), [1]);
     // An operator restarts the candidate.
-    lab.crash(0);
-    lab.start_with(0, settings);
-    lab.pass(TTL / 10);
-    assert_eq!(lab.leaders(), [0, 1]);
+    sim.crash(0);
+    sim.start_with(0, settings);
+    sim.advance(TTL / 10);
+    assert_eq!(sim.leaders(), [0, 1]);
 }
 
 #[test]
 fn voters_that_lost_their_data_one_after_the_other_are_not_a_quorum_that_lost_its_data_at_once() {
-    let mut lab = Lab::with_standby(3, Mutation::none());
-    lab.crash(0);
-    lab.restart_empty(0);
-    lab.look(1, 0);
+    let mut sim = Simulator::with_standby(3, Mutation::none());
+    sim.crash(0);
+    sim.restart_empty(0);
+    sim.force_poll(1, 0);
     // Voter 0 gets a floor before the next voter loses its data.
-    let floor = lab.observe(2).term;
-    lab.give_floor(0, floor);
-    lab.restart_empty(1);
-    lab.look(1, 1);
+    let floor = sim.observe(2).term;
+    sim.set_term_floor(0, floor);
+    sim.restart_empty(1);
+    sim.force_poll(1, 1);
     // The candidate wakes up long after, and decides before it has polled again.
-    lab.pass_without(1, 2 * TTL);
-    lab.pass(TTL / 10);
-    assert_eq!(lab.resets(1), [] as [ResetKind; 0]);
+    sim.advance_with_paused(1, 2 * TTL);
+    sim.advance(TTL / 10);
+    assert_eq!(sim.resets(1), [] as [ResetKind; 0]);
 }
 
 #[test]
 fn if_fewer_than_a_quorum_answer_nothing_is_reset() {
-    let mut lab = Lab::with_standby(3, Mutation::none());
-    lab.crash(0);
-    lab.cut(1, [0, 2], Link::Cut);
-    lab.restart_empty(1);
-    lab.pass(10 * TTL);
-    assert_eq!((lab.resets(1), lab.floors(1)), (vec![], vec![]));
+    let mut sim = Simulator::with_standby(3, Mutation::none());
+    sim.crash(0);
+    sim.set_links(1, [0, 2], Link::Cut);
+    sim.restart_empty(1);
+    sim.advance(10 * TTL);
+    assert_eq!((sim.resets(1), sim.floors(1)), (vec![], vec![]));
 }
 
 #[test]
 fn the_floor_of_a_reset_is_not_below_the_clocks_of_most_voters() {
     let hour = Duration::from_hours(1);
     let first_floor = |ahead: usize| {
-        let mut lab = Lab::new(3, 1, Mutation::none());
+        let mut sim = Simulator::new(3, 1, Mutation::none());
         let us = u64::try_from(hour.as_micros()).unwrap();
-        lab.servers[..ahead].iter_mut().for_each(|server| server.time_us += us);
-        lab.start(0);
-        lab.pass(TTL / 5);
-        lab.floors(0)[0].2
+        sim.servers[..ahead].iter_mut().for_each(|server| server.time_us += us);
+        sim.start(0);
+        sim.advance(TTL / 5);
+        sim.floors(0)[0].2
     };
     // Voters were read up to one interval before the candidate's own clock.
     let far = first_floor(0) + u64::try_from((hour - TTL / 10).as_millis()).unwrap();

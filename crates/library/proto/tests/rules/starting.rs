@@ -7,11 +7,11 @@ use quorate_proto::{
     Randomness, Timing, observer_wait,
 };
 
-use super::lab::{Lab, ONE_WAY, Participant, TTL};
+use super::lab::{ONE_WAY_DELAY, Participant, Simulator, TTL};
 
-pub struct Counter(pub u64);
+pub struct TestRng(pub u64);
 
-impl Randomness for Counter {
+impl Randomness for TestRng {
     fn bits(&mut self) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         self.0 >> 8
@@ -19,20 +19,20 @@ impl Randomness for Counter {
 }
 
 impl Participant {
-    fn know(&mut self, voter: usize, observation: &Observation, now: Moment) {
+    fn cache_observation(&mut self, voter: usize, observation: &Observation, now: Moment) {
         let before = self.known[voter];
-        self.known[voter] = Some(KnownVoter::after(before, observation, now, 2 * ONE_WAY));
+        self.known[voter] = Some(KnownVoter::after(before, observation, now, 2 * ONE_WAY_DELAY));
     }
 }
 
-impl Lab {
+impl Simulator {
     /// Candidate 0 leads and holds every voter; the others have not started.
     pub fn with_leader(voters: usize, candidates: usize, planted: Mutation) -> Self {
-        let mut lab = Self::new(voters, candidates, planted);
-        lab.start(0);
-        lab.pass(observer_wait(TTL) + TTL / 2);
-        assert!(lab.leads(0), "the first candidate leads: {:?}", lab.participants[0].reported);
-        lab
+        let mut sim = Self::new(voters, candidates, planted);
+        sim.start(0);
+        sim.advance(observer_wait(TTL) + TTL / 2);
+        assert!(sim.leads(0), "the first candidate leads: {:?}", sim.participants[0].reported);
+        sim
     }
 
     /// The same, and candidate 1 has watched it for a while.
@@ -42,10 +42,10 @@ impl Lab {
 
     /// The same with several standbys, from candidate 1 on.
     pub fn with_standbys(voters: usize, standbys: usize, planted: Mutation) -> Self {
-        let mut lab = Self::with_leader(voters, 1 + standbys, planted);
-        (1..=standbys).for_each(|standby| lab.start(standby));
-        lab.pass(TTL / 10);
-        lab
+        let mut sim = Self::with_leader(voters, 1 + standbys, planted);
+        (1..=standbys).for_each(|standby| sim.start(standby));
+        sim.advance(TTL / 10);
+        sim
     }
 
     pub fn start(&mut self, participant: usize) {
@@ -69,11 +69,11 @@ impl Lab {
         self.start_lock(participant, ttl);
         let end = self.now() + wait;
         while !self.leads(participant) && self.now() < end {
-            self.pass((wait / 100).max(ONE_WAY));
+            self.advance((wait / 100).max(ONE_WAY_DELAY));
         }
         let term = self.terms(participant).last().copied().filter(|_| self.leads(participant));
-        self.resign(participant, Cooldown::ForGood);
-        self.pass(4 * ONE_WAY);
+        self.resign(participant, Cooldown::Indefinite);
+        self.advance(4 * ONE_WAY_DELAY);
         self.crash(participant);
         term
     }
@@ -87,22 +87,25 @@ impl Lab {
     /// Starts a candidate that expects its election to be free, in a process that knows the voters.
     pub fn start_expecting_free(&mut self, participant: usize, election: &'static str) {
         self.participants[participant].election = election;
-        self.get_to_know_voters(participant);
-        self.start_with_what_is_known(participant);
+        self.warm_voter_cache(participant);
+        self.start_with_cached_voters(participant);
     }
 
     /// Lets its process poll the voters.
-    pub fn get_to_know_voters(&mut self, participant: usize) {
+    pub fn warm_voter_cache(&mut self, participant: usize) {
         let now = self.moment(participant);
         for voter in 0..self.voters.len() {
-            let observation = self.observe_about(self.participants[participant].election, voter);
-            self.participants[participant].know(voter, &observation, now);
+            let observation = self.observe_election(self.participants[participant].election, voter);
+            self.participants[participant].cache_observation(voter, &observation, now);
         }
     }
 
     /// Starts a candidate that expects its election to be free, with what its process knows by now.
-    pub fn start_with_what_is_known(&mut self, participant: usize) {
-        self.make(participant, CandidateSettings { policy: LeasePolicy::Lock, ..self.settings() });
+    pub fn start_with_cached_voters(&mut self, participant: usize) {
+        self.create_candidate(
+            participant,
+            CandidateSettings { policy: LeasePolicy::Lock, ..self.settings() },
+        );
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().expect_free(now, known);
@@ -110,17 +113,18 @@ impl Lab {
     }
 
     pub fn start_with(&mut self, participant: usize, settings: CandidateSettings) {
-        self.make(participant, settings);
+        self.create_candidate(participant, settings);
         self.send_event(participant, Event::Wake);
     }
 
-    fn make(&mut self, participant: usize, mut settings: CandidateSettings) {
+    fn create_candidate(&mut self, participant: usize, mut settings: CandidateSettings) {
         settings.planted = super::planted(settings.planted);
         // Processes that were started at different times have different phases.
         settings.timing.phase = settings.timing.observe_interval / 7 * u32::try_from(participant).unwrap();
-        let seed = Box::new(Counter(1 + participant as u64 + self.now().as_secs() + self.asked.len() as u64));
+        let seed =
+            Box::new(TestRng(1 + participant as u64 + self.now().as_secs() + self.requests.len() as u64));
         self.participants[participant].candidate = Some(Candidate::new(settings, seed));
-        self.participants[participant].life += 1;
+        self.participants[participant].generation += 1;
     }
 
     pub fn crash(&mut self, participant: usize) {

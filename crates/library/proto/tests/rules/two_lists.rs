@@ -7,13 +7,13 @@ use quorate_proto::{
     Operation, Term, VoterChange, VoterList, VoterRequest, VoterResponse, VoterSet, nanos, observer_wait,
 };
 
-use super::lab::{ELECTION, Lab, TTL};
-use super::starting::Counter;
+use super::lab::{ELECTION, Simulator, TTL};
+use super::starting::TestRng;
 
 /// A term that no clock of the laboratory reaches: only the voters' data can make the next one larger.
-pub const FAR_AHEAD: Term = 1 << 45;
+pub const HUGE_TERM: Term = 1 << 45;
 /// A candidate with both lists of commit a473ba2: it leads by the former list alone until it reads of the change.
-pub const RELEASED: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
+pub const LEGACY_JOINT_LIST_BEHAVIOUR: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
 /// The time between two rounds of the command.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -25,7 +25,7 @@ pub fn list_of(lists: &str) -> VoterList {
 }
 
 /// One run of `quorate change-voters` that begins without asking.
-pub struct Command {
+pub struct ChangeVotersRun {
     pub change: VoterChange,
     lists: &'static str,
     rounds: u64,
@@ -33,23 +33,27 @@ pub struct Command {
     pub reached: VoterSet,
 }
 
-impl Lab {
+impl Simulator {
     /// Candidate 0 has both lists, leads and holds every voter. The former list decides.
-    pub fn prepared(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
-        let mut lab = Self::new(list_of(lists).all().len(), candidates, planted);
-        lab.start_with_lists(0, lists);
-        lab.pass(observer_wait(TTL) + TTL / 2);
-        assert!(lab.leads(0) && lab.held_by(0) == lab.voters.len(), "{:?}", lab.participants[0].reported);
-        lab
+    pub fn with_joint_list_leader(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
+        let mut sim = Self::new(list_of(lists).all().len(), candidates, planted);
+        sim.start_with_lists(0, lists);
+        sim.advance(observer_wait(TTL) + TTL / 2);
+        assert!(
+            sim.leads(0) && sim.voters_held_by(0) == sim.voters.len(),
+            "{:?}",
+            sim.participants[0].reported
+        );
+        sim
     }
 
     /// The same after candidate 0 has released the name and ended.
-    pub fn prepared_and_free(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
-        let mut lab = Self::prepared(lists, candidates, planted);
-        lab.resign(0, quorate_proto::Cooldown::ForGood);
-        lab.pass(TTL / 100);
-        lab.crash(0);
-        lab
+    pub fn with_joint_list_and_no_leader(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
+        let mut sim = Self::with_joint_list_leader(lists, candidates, planted);
+        sim.resign(0, quorate_proto::Cooldown::Indefinite);
+        sim.advance(TTL / 100);
+        sim.crash(0);
+        sim
     }
 
     pub fn start_with_lists(&mut self, participant: usize, lists: &'static str) {
@@ -58,7 +62,7 @@ impl Lab {
     }
 
     /// A command that reaches all voters but the `gone` ones.
-    pub fn command(&self, lists: &'static str, gone: &[usize]) -> Command {
+    pub fn command(&self, lists: &'static str, gone: &[usize]) -> ChangeVotersRun {
         self.command_with_max_ttl(lists, gone, None)
     }
 
@@ -67,24 +71,29 @@ impl Lab {
         lists: &'static str,
         gone: &[usize],
         max_ttl: Option<Duration>,
-    ) -> Command {
+    ) -> ChangeVotersRun {
         let voters = list_of(lists);
         let gone = gone.iter().copied().collect();
         let first = voters.former().without(gone).iter().next().unwrap();
         let settings =
             ChangeSettings { voters, gone, first, ttl: TTL, max_ttl, planted: self.settings().planted };
-        Command { change: VoterChange::new(settings), lists, rounds: 0, reached: voters.all().without(gone) }
+        ChangeVotersRun {
+            change: VoterChange::new(settings),
+            lists,
+            rounds: 0,
+            reached: voters.all().without(gone),
+        }
     }
 
-    pub fn round(&mut self, command: &mut Command) {
-        self.round_without_beginning(command);
+    pub fn round(&mut self, command: &mut ChangeVotersRun) {
+        self.round_without_starting_change(command);
         command.change.begin();
     }
 
-    pub fn round_without_beginning(&mut self, command: &mut Command) {
+    pub fn round_without_starting_change(&mut self, command: &mut ChangeVotersRun) {
         let now = Moment::from_nanos(nanos(self.now()), nanos(self.now()));
         let mut responses = Vec::new();
-        let mut random = Counter(command.rounds);
+        let mut random = TestRng(command.rounds);
         command.rounds += 1;
         for (voter, request) in command.change.requests(now, &mut random) {
             let reply =
@@ -95,23 +104,23 @@ impl Lab {
     }
 
     /// Rounds without a pause, until the command waits for the leases of the former list.
-    pub fn mark(&mut self, command: &mut Command) {
+    pub fn run_until_lease_wait(&mut self, command: &mut ChangeVotersRun) {
         (0..8).for_each(|_| self.round(command));
         assert!(!matches!(command.change.step(), ChangeStep::Marking | ChangeStep::Raising));
     }
 
     /// Rounds without a pause, until the command has read all voters.
-    pub fn read(&mut self, command: &mut Command) {
+    pub fn run_until_voters_read(&mut self, command: &mut ChangeVotersRun) {
         (0..3).for_each(|_| self.round(command));
         assert_eq!(command.change.step(), ChangeStep::Raising);
     }
 
     /// Runs the command until it is done, but for no longer than `limit`. Returns whether it is done.
-    pub fn run(&mut self, command: &mut Command, limit: Duration) -> bool {
+    pub fn run(&mut self, command: &mut ChangeVotersRun, limit: Duration) -> bool {
         let end = self.now() + limit;
         while command.change.step() != ChangeStep::Done && self.now() < end {
             self.round(command);
-            self.pass(PAUSE);
+            self.advance(PAUSE);
         }
         command.change.step() == ChangeStep::Done
     }
@@ -121,8 +130,8 @@ impl Lab {
         assert!(self.run(&mut self.command(lists, &[]), 2 * TTL));
     }
 
-    /// Leaves at these voters what an earlier leader with the term [`FAR_AHEAD`] would have left.
-    pub fn store_far_term(&mut self, voters: &[usize]) {
+    /// Leaves at these voters what an earlier leader with the term [`HUGE_TERM`] would have left.
+    pub fn store_huge_term(&mut self, voters: &[usize]) {
         for &voter in voters {
             let value = self.voters[voter].electorate().unwrap().to_owned();
             let lists = ListVersion::split(&value).unwrap().1;
@@ -134,18 +143,18 @@ impl Lab {
                 panic!("no memory")
             };
             let ballot = Ballot(1);
-            let term = GrantTerm::Adopt(FAR_AHEAD);
+            let term = GrantTerm::Adopt(HUGE_TERM);
             let grant =
                 Operation::Grant { ballot, ttl: TTL, seen: shown.seen, key_did_not_expire: true, term };
-            assert!(matches!(send_request(grant), VoterResponse::Granted { term: FAR_AHEAD, .. }));
+            assert!(matches!(send_request(grant), VoterResponse::Granted { term: HUGE_TERM, .. }));
             send_request(Operation::Release { ballot });
         }
     }
 
     /// Starts a candidate, and returns its first term.
-    pub fn next_term(&mut self, participant: usize, lists: &'static str) -> Term {
+    pub fn elect_with_lists(&mut self, participant: usize, lists: &'static str) -> Term {
         self.start_with_lists(participant, lists);
-        self.pass_until(4 * TTL, |lab| lab.leads(participant));
+        self.advance_until(4 * TTL, |sim| sim.leads(participant));
         self.terms(participant)[0]
     }
 }

@@ -4,10 +4,10 @@
 use quorate_fakes::{Caller, ModelReply, Server, VoterModel};
 use quorate_proto::{
     Ballot, Bug, GrantTerm, Instance, LeaseKey, Mutation, Observation, Operation, RecordVersion, Refusal,
-    ReleasedRecord, ServerLife, Standing, Term, VoterRequest, VoterResponse, observer_wait,
+    ReleasedRecord, ServerRunId, Standing, Term, VoterRequest, VoterResponse, observer_wait,
 };
 
-use super::only_without;
+use super::assert_only_without_bug;
 use std::time::Duration;
 
 const TTL: Duration = Duration::from_secs(10);
@@ -18,20 +18,20 @@ fn joining(instance: Instance, floor: Option<Term>, waited: Duration, add: Durat
 }
 
 /// One voter and its server.
-struct Bench {
+struct VoterFixture {
     voter: VoterModel,
     server: Server,
 }
 
-impl Bench {
+impl VoterFixture {
     /// A voter that has joined and is free.
     fn joined(planted: Mutation) -> Self {
         let planted = super::planted(planted);
-        let run = ServerLife { process: [1; 20], history: [1; 20] };
+        let run = ServerRunId { process: [1; 20], history: [1; 20] };
         let server = Server::primary(run, 1_700_000_000_000_000);
-        let mut bench = Self { voter: VoterModel::new(planted), server };
-        bench.join();
-        bench
+        let mut fixture = Self { voter: VoterModel::new(planted), server };
+        fixture.join();
+        fixture
     }
 
     /// Gives the voter a floor, and an age at which it may vote.
@@ -44,10 +44,10 @@ impl Bench {
     }
 
     fn send_request(&mut self, operation: Operation) -> VoterResponse {
-        self.ask_as(&OURS, operation).response
+        self.send_as(&OURS, operation).response
     }
 
-    fn ask_as(&mut self, caller: &Caller<'_>, operation: Operation) -> ModelReply {
+    fn send_as(&mut self, caller: &Caller<'_>, operation: Operation) -> ModelReply {
         self.voter.apply(&self.server, caller, &VoterRequest::from(operation))
     }
 
@@ -74,132 +74,132 @@ impl Bench {
         self.grant(ballot, seen)
     }
 
-    fn pass(&mut self, duration: Duration) {
+    fn advance(&mut self, duration: Duration) {
         self.server.time_us += u64::try_from(duration.as_micros()).unwrap();
     }
 }
 
 #[test]
 fn a_release_deletes_the_lease_key_only_if_it_is_its_own() {
-    only_without(Bug::BlindDelete, |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.take(1);
-        bench.voter.drop_keys();
-        bench.voter.take_foreign(OURS.election, &bench.server, None);
-        bench.send_request(Operation::Release { ballot: Ballot(1) });
-        bench.observe().key == LeaseKey::Foreign { left: None }
+    assert_only_without_bug(Bug::BlindDelete, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.take(1);
+        fixture.voter.drop_keys();
+        fixture.voter.set_foreign_key(OURS.election, &fixture.server, None);
+        fixture.send_request(Operation::Release { ballot: Ballot(1) });
+        fixture.observe().key == LeaseKey::Foreign { left: None }
     });
 }
 
 #[test]
 fn a_foreign_lease_key_is_never_overwritten() {
-    only_without(Bug::ForeignOverwritten, |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.voter.take_foreign(OURS.election, &bench.server, Some(TTL));
-        bench.take(1) == VoterResponse::Refused(Refusal::Foreign)
+    assert_only_without_bug(Bug::ForeignOverwritten, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.voter.set_foreign_key(OURS.election, &fixture.server, Some(TTL));
+        fixture.take(1) == VoterResponse::Refused(Refusal::Foreign)
     });
 }
 
 #[test]
 fn an_acknowledgement_always_renews() {
-    only_without(Bug::RepeatedGrantNotRenewed, |planted| {
-        let mut bench = Bench::joined(planted);
-        let seen = bench.observe().seen;
-        bench.grant(1, seen);
-        let before = bench.observe();
-        bench.pass(TTL / 2);
-        assert!(matches!(bench.grant(1, seen), VoterResponse::Granted { .. }));
-        let after = bench.observe();
+    assert_only_without_bug(Bug::RepeatedGrantNotRenewed, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        let seen = fixture.observe().seen;
+        fixture.grant(1, seen);
+        let before = fixture.observe();
+        fixture.advance(TTL / 2);
+        assert!(matches!(fixture.grant(1, seen), VoterResponse::Granted { .. }));
+        let after = fixture.observe();
         after.seen.version > before.seen.version && after.key == LeaseKey::Holders { left: TTL }
     });
 }
 
 #[test]
 fn a_version_that_was_seen_never_comes_back() {
-    only_without(Bug::VersionReset, |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.take(1);
-        let watched = bench.observe().seen;
+    assert_only_without_bug(Bug::VersionReset, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.take(1);
+        let watched = fixture.observe().seen;
         // Another ballot takes and releases the voter, and the leader adopts it again. A candidate that has watched all
         // the time must notice the change.
-        bench.voter.drop_keys();
-        bench.take(2);
-        bench.send_request(Operation::Release { ballot: Ballot(2) });
-        let seen = bench.observe().seen;
+        fixture.voter.drop_keys();
+        fixture.take(2);
+        fixture.send_request(Operation::Release { ballot: Ballot(2) });
+        let seen = fixture.observe().seen;
         let ballot = Ballot(1);
         let term = GrantTerm::Adopt(8);
         let adopt = Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term };
-        assert!(matches!(bench.send_request(adopt), VoterResponse::Granted { .. }));
-        bench.voter.drop_keys();
-        bench.grant(3, watched) == VoterResponse::Refused(Refusal::Changed)
+        assert!(matches!(fixture.send_request(adopt), VoterResponse::Granted { .. }));
+        fixture.voter.drop_keys();
+        fixture.grant(3, watched) == VoterResponse::Refused(Refusal::Changed)
     });
 }
 
 /// Otherwise a leader whose clock stopped could hold a quorum again, with a term that the resource refuses.
 #[test]
 fn a_grant_that_arrives_after_somebody_else_came_and_went_is_refused() {
-    only_without(Bug::VersionNotCompared, |planted| {
-        let mut bench = Bench::joined(planted);
-        let seen = bench.observe().seen;
-        bench.take(2);
-        bench.send_request(Operation::Release { ballot: Ballot(2) });
-        bench.grant(1, seen) == VoterResponse::Refused(Refusal::Changed)
+    assert_only_without_bug(Bug::VersionNotCompared, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        let seen = fixture.observe().seen;
+        fixture.take(2);
+        fixture.send_request(Operation::Release { ballot: Ballot(2) });
+        fixture.grant(1, seen) == VoterResponse::Refused(Refusal::Changed)
     });
 }
 
 #[test]
 fn an_instance_is_new_at_each_amnesia() {
-    only_without(Bug::InstanceRepeated, |planted| {
-        let mut bench = Bench::joined(planted);
-        let before = bench.observe().seen.instance;
-        bench.voter.flush();
-        bench.pass(Duration::from_millis(1));
-        before != bench.observe().seen.instance
+    assert_only_without_bug(Bug::InstanceRepeated, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        let before = fixture.observe().seen.instance;
+        fixture.voter.flush();
+        fixture.advance(Duration::from_millis(1));
+        before != fixture.observe().seen.instance
     });
 }
 
 #[test]
 fn a_late_join_for_an_old_instance_is_refused() {
-    let mut bench = Bench::joined(Mutation::none());
-    let instance = bench.observe().seen.instance;
-    bench.voter.flush();
-    bench.pass(Duration::from_millis(1));
-    assert_eq!(bench.observe().standing, Standing::Joining);
-    let late = bench.send_request(joining(instance, Some(9), Duration::ZERO, TTL));
+    let mut fixture = VoterFixture::joined(Mutation::none());
+    let instance = fixture.observe().seen.instance;
+    fixture.voter.flush();
+    fixture.advance(Duration::from_millis(1));
+    assert_eq!(fixture.observe().standing, Standing::Joining);
+    let late = fixture.send_request(joining(instance, Some(9), Duration::ZERO, TTL));
     assert_eq!(late, VoterResponse::Refused(Refusal::Changed));
 }
 
 #[test]
 fn a_record_binds_its_electorate_even_through_amnesia() {
-    only_without(Bug::ElectorateDropped, |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.server.run.history = [2; 20];
-        bench.observe();
+    assert_only_without_bug(Bug::ElectorateDropped, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.server.run.history = [2; 20];
+        fixture.observe();
         let others = Caller { lists: "a,x,y", ..OURS };
-        bench.ask_as(&others, Operation::observe(Some(2))).response
+        fixture.send_as(&others, Operation::observe(Some(2))).response
             == VoterResponse::Mismatch { electorate_differs: true, has_holder: false }
     });
 }
 
 #[test]
 fn one_memory_has_one_list_of_voters_for_all_elections() {
-    let mut bench = Bench::joined(Mutation::none());
+    let mut fixture = VoterFixture::joined(Mutation::none());
     let others = Caller { lists: "a,x,y", election: "new", ..OURS };
-    let response = bench.ask_as(&others, Operation::observe(Some(2))).response;
+    let response = fixture.send_as(&others, Operation::observe(Some(2))).response;
     assert_eq!(response, VoterResponse::Mismatch { electorate_differs: true, has_holder: false });
 }
 
 #[test]
 fn a_late_floor_hides_no_term_that_was_stored_before() {
     let highest = |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.voter.flush();
-        let seen = bench.observe().seen;
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.voter.flush();
+        let seen = fixture.observe().seen;
         let ballot = Ballot(1);
         let term = GrantTerm::Adopt(100);
-        bench.send_request(Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
-        bench.send_request(joining(seen.instance, Some(7), Duration::ZERO, Duration::ZERO));
-        bench.observe().memory.highest
+        fixture.send_request(Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term });
+        fixture.send_request(joining(seen.instance, Some(7), Duration::ZERO, Duration::ZERO));
+        fixture.observe().memory.highest
     };
     assert_eq!(highest(Mutation::none()), 100);
     assert_eq!(highest(Mutation::bug(Bug::TermBeforeFloorForgotten)), 7);
@@ -207,52 +207,52 @@ fn a_late_floor_hides_no_term_that_was_stored_before() {
 
 #[test]
 fn another_name_for_the_same_voter_is_a_mismatch() {
-    let mut bench = Bench::joined(Mutation::none());
+    let mut fixture = VoterFixture::joined(Mutation::none());
     let other = Caller { voter: "b", ..OURS };
-    let response = bench.ask_as(&other, Operation::observe(None)).response;
+    let response = fixture.send_as(&other, Operation::observe(None)).response;
     assert_eq!(response, VoterResponse::Mismatch { electorate_differs: false, has_holder: false });
 }
 
 #[test]
 fn a_replica_writes_nothing_and_says_so() {
-    only_without(Bug::RoleIgnored, |planted| {
-        let mut bench = Bench::joined(planted);
-        bench.server.primary = false;
-        bench.send_request(Operation::observe(Some(1))) == VoterResponse::Replica
+    assert_only_without_bug(Bug::RoleIgnored, |planted| {
+        let mut fixture = VoterFixture::joined(planted);
+        fixture.server.primary = false;
+        fixture.send_request(Operation::observe(Some(1))) == VoterResponse::Replica
     });
 }
 
 #[test]
 fn an_abandoned_ballot_cannot_come_back_by_a_late_duplicate_of_its_grant() {
-    let mut bench = Bench::joined(Mutation::none());
-    let seen = bench.observe().seen;
-    bench.grant(1, seen);
-    bench.send_request(Operation::Release { ballot: Ballot(1) });
-    assert_eq!(bench.grant(1, seen), VoterResponse::Refused(Refusal::Released));
+    let mut fixture = VoterFixture::joined(Mutation::none());
+    let seen = fixture.observe().seen;
+    fixture.grant(1, seen);
+    fixture.send_request(Operation::Release { ballot: Ballot(1) });
+    assert_eq!(fixture.grant(1, seen), VoterResponse::Refused(Refusal::Released));
     assert_eq!(
-        bench.send_request(Operation::Confirm { ballot: Ballot(1), term: 8, ttl: TTL }),
+        fixture.send_request(Operation::Confirm { ballot: Ballot(1), term: 8, ttl: TTL }),
         VoterResponse::Lost
     );
 }
 
 #[test]
 fn a_lease_key_that_outlived_a_clock_step_is_cut_to_the_ttl() {
-    let mut bench = Bench::joined(Mutation::none());
-    bench.take(1);
-    bench.server.time_us -= 60_000_000;
-    assert_eq!(bench.observe().key, LeaseKey::Holders { left: TTL });
+    let mut fixture = VoterFixture::joined(Mutation::none());
+    fixture.take(1);
+    fixture.server.time_us -= 60_000_000;
+    assert_eq!(fixture.observe().key, LeaseKey::Holders { left: TTL });
 }
 
 #[test]
 fn only_a_release_that_changes_something_publishes_the_notification() {
-    let mut bench = Bench::joined(Mutation::none());
-    bench.take(1);
+    let mut fixture = VoterFixture::joined(Mutation::none());
+    fixture.take(1);
     let release = Operation::Release { ballot: Ballot(1) };
-    let version = bench.observe().seen.version + 1;
+    let version = fixture.observe().seen.version + 1;
     assert_eq!(
-        bench.ask_as(&OURS, release).notification,
+        fixture.send_as(&OURS, release).notification,
         Some(ReleasedRecord { holder: Ballot(1), version })
     );
-    assert_eq!(bench.observe().seen.version, version);
-    assert_eq!(bench.ask_as(&OURS, release).notification, None);
+    assert_eq!(fixture.observe().seen.version, version);
+    assert_eq!(fixture.send_as(&OURS, release).notification, None);
 }

@@ -2,27 +2,27 @@
 
 use quorate_proto::{Bug, Moment, Primary, WitnessReport, Witnesses};
 
-use super::{only_with, planted};
+use super::{assert_only_with_bug, planted};
 
 /// Each answer is a witness, a server and an epoch.
-fn named(witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
-    named_after(0, witnesses, answers)
+fn named(witnesses: &mut Witnesses, reports: &[(char, char, u64)]) -> Option<char> {
+    named_after(0, witnesses, reports)
 }
 
-fn named_after(seconds: u64, witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
+fn named_after(seconds: u64, witnesses: &mut Witnesses, reports: &[(char, char, u64)]) -> Option<char> {
     let witness_report =
         |&(witness, server, epoch)| WitnessReport { witness, primary: Primary { server, epoch } };
-    let answers: Vec<_> = answers.iter().map(witness_report).collect();
+    let reports: Vec<_> = reports.iter().map(witness_report).collect();
     witnesses
-        .verdict(Moment::default().plus(std::time::Duration::from_secs(seconds)), &answers)
+        .verdict(Moment::default().plus(std::time::Duration::from_secs(seconds)), &reports)
         .map(|primary| primary.server)
 }
 
 #[test]
 fn only_a_majority_of_different_witnesses_names_the_primary() {
-    for answers in [&[('1', 'a', 0)][..], &[('1', 'a', 0), ('1', 'a', 0)], &[('1', 'a', 0), ('2', 'b', 0)]] {
-        only_with(Bug::OneWitnessIsEnough, |bug| {
-            named(&mut Witnesses::new(3, planted(bug)), answers).is_some()
+    for reports in [&[('1', 'a', 0)][..], &[('1', 'a', 0), ('1', 'a', 0)], &[('1', 'a', 0), ('2', 'b', 0)]] {
+        assert_only_with_bug(Bug::OneWitnessIsEnough, |bug| {
+            named(&mut Witnesses::new(3, planted(bug)), reports).is_some()
         });
     }
     let mut witnesses = Witnesses::new(3, quorate_proto::Mutation::none());
@@ -31,7 +31,7 @@ fn only_a_majority_of_different_witnesses_names_the_primary() {
 
 #[test]
 fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
-    only_with(Bug::ForgetsWitnessEpoch, |bug| {
+    assert_only_with_bug(Bug::ForgetsWitnessEpoch, |bug| {
         let mut witnesses = Witnesses::new(3, planted(bug));
         assert_ne!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0), ('3', 'b', 1)]), Some('a'));
         let too_early = named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0)]);

@@ -6,7 +6,7 @@ use crate::{format_1, naming};
 
 /// The elections that have keys of their own at a voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct KeyedNames {
+pub struct ScannedElections {
     /// The elections that have a key for notes (auxiliary texts), or for a record in the old storage format 1.
     pub elections: BTreeSet<String>,
     /// Whether the scan has covered all keys of the server.
@@ -17,7 +17,7 @@ pub struct KeyedNames {
 /// without the key prefix.
 pub(super) fn election_of(key: &str) -> Option<String> {
     let (name, what) = key.strip_prefix('{')?.split_once("}:")?;
-    (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::from_key(name))
+    (what.starts_with("notes:") || what == format_1::KEY_SUFFIX).then(|| naming::unescape_from_key(name))
 }
 
 #[cfg(test)]
@@ -32,7 +32,7 @@ mod tests {
             names = names.iter().flat_map(|name| parts.map(|part| format!("{name}{part}"))).collect();
         }
         for name in names {
-            let key = |what| format!("{{{}}}:{what}", naming::in_key(&name));
+            let key = |what| format!("{{{}}}:{what}", naming::escape_for_key(&name));
             assert_eq!(election_of(&key("notes:candidates")).as_ref(), Some(&name));
             assert_eq!(election_of(&key("record")).as_ref(), Some(&name));
             assert_eq!(election_of(&key("lease")), None);

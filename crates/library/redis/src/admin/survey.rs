@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_proto::{ServerLife, Term};
+use quorate_proto::{ServerRunId, Term};
 
 use crate::format_1::OldRecords;
 use crate::wire::stored_ttl;
@@ -13,7 +13,7 @@ use crate::wire::stored_ttl;
 pub struct Survey {
     /// Identifies the server's process and its history of writes, so that a restart or a replacement of its
     /// data shows.
-    pub run: ServerLife,
+    pub run: ServerRunId,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
     /// The configurations that wrote this voter's data. Each maps to the elections for which it wrote a record
@@ -168,7 +168,8 @@ impl SurveyedRecord {
 
 /// Parses the first part of the survey script's response, which describes the voter as a whole.
 pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
-    let [kind, fingerprint, is_there, run, time_us, format, voters, voter, floor, highest, told] = fields
+    let [kind, fingerprint, exists, run, time_us, format, voters, voter, floor, highest, stored_max_ttl] =
+        fields
     else {
         return None;
     };
@@ -177,10 +178,10 @@ pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
     Some(Survey {
         run: run.parse().ok()?,
         time_us: time_us.parse().ok()?,
-        owners: (is_there == "1").then(|| (owner, Vec::new())).into_iter().collect(),
+        owners: (exists == "1").then(|| (owner, Vec::new())).into_iter().collect(),
         has_floor: !floor.is_empty(),
         highest: highest.parse().ok(),
-        longest_ttl: stored_ttl(told),
+        longest_ttl: stored_ttl(stored_max_ttl),
         key: SurveyedKey::Free,
         is_complete,
         old: OldRecords::default(),

@@ -31,11 +31,11 @@ pub(super) struct Queue {
     waiting: VecDeque<QueuedRequest>,
     /// Low-priority requests, which are sent after `waiting`: grants and joins that arrived during a backlog.
     /// Later requests with the same ballot are queued here, too, so that they keep their order.
-    late: VecDeque<QueuedRequest>,
-    /// How many requests of each ballot are in `late`.
-    late_ballots: HashMap<Ballot, usize>,
+    deferred: VecDeque<QueuedRequest>,
+    /// How many requests of each ballot are in `deferred`.
+    deferred_ballots: HashMap<Ballot, usize>,
     /// Polls that a backlog has deferred behind all other requests.
-    late_polls: VecDeque<QueuedRequest>,
+    deferred_polls: VecDeque<QueuedRequest>,
     /// When a command was last answered.
     pub(super) responded: Option<Moment>,
     /// When a command last timed out.
@@ -47,7 +47,7 @@ pub(super) struct Queue {
     pub(super) is_slow: bool,
     /// Whether the last command had several requests, and the round trip is short. If so, collecting requests
     /// until the next response arrives is cheaper than sending several small commands.
-    pub(super) is_busy_and_near: bool,
+    pub(super) prefers_larger_batches: bool,
     /// How many commands with several requests are under way.
     pub(super) shared: usize,
     /// Ballots whose release was requested while commands with several requests were in flight. Their refused
@@ -56,24 +56,24 @@ pub(super) struct Queue {
 }
 
 pub(super) struct QueuedRequest {
-    pub(super) asked: ScopedRequest,
+    pub(super) scoped: ScopedRequest,
     pub(super) timeout: Duration,
     pub(super) reply_to: oneshot::Sender<ScriptReply>,
     /// Whether the request is sent alone, because the server has refused its batch.
     pub(super) is_unbatched: bool,
-    /// The ballot under which the request is counted in [`Queue::late_ballots`].
-    pub(super) late_ballot: Option<Ballot>,
+    /// The ballot under which the request is counted in [`Queue::deferred_ballots`].
+    pub(super) deferred_ballot: Option<Ballot>,
 }
 
 impl QueuedRequest {
     fn can_batch_with(&self, other: &Self) -> bool {
         self.is_unbatched == other.is_unbatched
-            && self.asked.list == other.asked.list
-            && self.asked.scope.can_batch_with(&other.asked.scope)
+            && self.scoped.list == other.scoped.list
+            && self.scoped.scope.can_batch_with(&other.scoped.scope)
     }
 
     pub(super) fn is_grant_of(&self, ballots: &[Ballot]) -> bool {
-        matches!(self.asked.request.operation, Operation::Grant { ballot, .. } if ballots.contains(&ballot))
+        matches!(self.scoped.request.operation, Operation::Grant { ballot, .. } if ballots.contains(&ballot))
     }
 }
 
@@ -83,32 +83,32 @@ impl Queue {
         if has_backlog {
             self.last_backlog = Some(clock::now().at);
         }
-        let queue = match request.asked.request.operation {
+        let queue = match request.scoped.request.operation {
             _ if !has_backlog => &mut self.waiting,
-            Operation::Observe { .. } => &mut self.late_polls,
+            Operation::Observe { .. } => &mut self.deferred_polls,
             Operation::Confirm { ballot, .. } | Operation::Release { ballot }
-                if !self.late_ballots.contains_key(&ballot) =>
+                if !self.deferred_ballots.contains_key(&ballot) =>
             {
                 &mut self.waiting
             }
             Operation::Grant { ballot, .. }
             | Operation::Confirm { ballot, .. }
             | Operation::Release { ballot } => {
-                *self.late_ballots.entry(ballot).or_default() += 1;
-                request.late_ballot = Some(ballot);
-                &mut self.late
+                *self.deferred_ballots.entry(ballot).or_default() += 1;
+                request.deferred_ballot = Some(ballot);
+                &mut self.deferred
             }
-            Operation::Join { .. } | Operation::Raise { .. } => &mut self.late,
+            Operation::Join { .. } | Operation::Raise { .. } => &mut self.deferred,
         };
         queue.push_back(request);
     }
 
     fn len(&self) -> usize {
-        self.waiting.len() + self.late.len() + self.late_polls.len()
+        self.waiting.len() + self.deferred.len() + self.deferred_polls.len()
     }
 
     /// The remainder of `timeout`, counted from the server's last response.
-    pub(super) fn rest_since_answer(&self, timeout: Duration) -> Option<Duration> {
+    pub(super) fn timeout_left_since_response(&self, timeout: Duration) -> Option<Duration> {
         timeout.checked_sub(clock::now().at.leader_elapsed(self.responded?))
     }
 
@@ -118,12 +118,12 @@ impl Queue {
     }
 
     pub(super) fn end_sending(&mut self) {
-        self.sending_time = self.own_delay(clock::now().at);
+        self.sending_time = self.local_send_delay(clock::now().at);
         self.sending_since = None;
     }
 
     /// The total time that commands have been delayed because this process was busy.
-    pub(super) fn own_delay(&self, now: Moment) -> Duration {
+    pub(super) fn local_send_delay(&self, now: Moment) -> Duration {
         self.sending_time + self.sending_since.map_or(Duration::ZERO, |since| now.leader_elapsed(since))
     }
 
@@ -131,7 +131,7 @@ impl Queue {
     pub(super) fn has_room(&self) -> bool {
         let max = if self.len() >= MAX_BATCH_SIZE && !self.is_slow {
             MAX_CONCURRENT_FULL_REQUESTS
-        } else if self.is_busy_and_near && self.len() < MAX_BATCH_SIZE {
+        } else if self.prefers_larger_batches && self.len() < MAX_BATCH_SIZE {
             1
         } else {
             MAX_CONCURRENT_REQUESTS
@@ -142,7 +142,7 @@ impl Queue {
     /// Takes the next batch: the first queued request and all compatible requests, in queue order.
     pub(super) fn next(&mut self) -> Vec<QueuedRequest> {
         let mut batch: Vec<QueuedRequest> = Vec::with_capacity(self.len().min(MAX_BATCH_SIZE));
-        for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
+        for queue in [&mut self.waiting, &mut self.deferred, &mut self.deferred_polls] {
             let mut others = Vec::new();
             while batch.len() < MAX_BATCH_SIZE
                 && let Some(waiting) = queue.pop_front()
@@ -153,7 +153,7 @@ impl Queue {
                     continue;
                 }
                 if let Some(Entry::Occupied(mut count)) =
-                    waiting.late_ballot.map(|ballot| self.late_ballots.entry(ballot))
+                    waiting.deferred_ballot.map(|ballot| self.deferred_ballots.entry(ballot))
                 {
                     *count.get_mut() -= 1;
                     if *count.get() == 0 {
@@ -173,7 +173,7 @@ impl Queue {
     }
 
     /// Requeues refused requests at the front, behind only the requests that were refused earlier.
-    pub(super) fn send_again(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
+    pub(super) fn requeue(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
         let place = self.waiting.iter().take_while(|waiting| waiting.is_unbatched).count();
         refused
             .into_iter()

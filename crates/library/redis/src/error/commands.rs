@@ -4,19 +4,20 @@ use super::{Cause, VoterError, VoterErrorKind};
 
 /// Error texts of proxies that read the Redis protocol, such as Envoy and redis-cluster-proxy. Redis and
 /// Valkey never send these texts.
-const OF_PROXIES: [&str; 5] = [
+const PROXY_ERROR_TEXTS: [&str; 5] = [
     "unsupported command",
     "NOPROTO",
     "HELLO options like AUTH and SETNAME are not supported",
     "no upstream host",
     "upstream failure",
 ];
-const KEEP_FROM_OTHERS: &str = "Quorate cannot use another name; an ACL keeps a command from other users";
+const RENAMED_COMMAND_ADVICE: &str =
+    "Quorate cannot use another name; an ACL keeps a command from other users";
 
 impl VoterError {
     /// The error for a reply that says that a command is unknown, or that comes from a proxy.
     pub(super) fn from_unknown_command(reply: &str) -> Option<Self> {
-        if OF_PROXIES.iter().any(|words| reply.contains(words)) {
+        if PROXY_ERROR_TEXTS.iter().any(|words| reply.contains(words)) {
             return Some(Self::proxy());
         }
         // Match two fragments, because the product's name (Redis or Valkey) stands between them.
@@ -44,7 +45,10 @@ impl VoterError {
                 format!("{enable}; or give the address of the server itself; or upgrade to Redis 6.2 or later"),
             )
         } else {
-            (format!("the command {command} is disabled or renamed"), format!("{enable}. {KEEP_FROM_OTHERS}"))
+            (
+                format!("the command {command} is disabled or renamed"),
+                format!("{enable}. {RENAMED_COMMAND_ADVICE}"),
+            )
         };
         Self {
             cause: Some(Cause::DisabledCommand),

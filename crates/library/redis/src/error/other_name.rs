@@ -13,13 +13,13 @@ const REMEDY: &str = "correct the URLs if they are wrong. If addresses were only
 
 impl VoterError {
     /// Marks a mismatch in which only the voter's name differs, and sets its problem and remedy.
-    pub(crate) fn for_other_name(self) -> Self {
-        self.with_cause(Cause::OtherName).with_problem(PROBLEM).with_remedy(REMEDY)
+    pub(crate) fn for_wrong_voter_name(self) -> Self {
+        self.with_cause(Cause::WrongVoterName).with_problem(PROBLEM).with_remedy(REMEDY)
     }
 
     /// Adds a remedy for a server whose data names it `name` in `electorate`, a list of voters that differs
     /// from the configured list.
-    pub(crate) fn for_other_list(
+    pub(crate) fn for_wrong_voter_list(
         self,
         electorate: &str,
         name: &str,
@@ -64,7 +64,7 @@ impl VoterError {
     }
 
     /// Whether the address has led to the server of another voter.
-    pub(crate) fn is_of_other_name(&self) -> bool {
-        self.has_cause(Cause::OtherName)
+    pub(crate) fn is_wrong_voter_name(&self) -> bool {
+        self.has_cause(Cause::WrongVoterName)
     }
 }

@@ -3,14 +3,14 @@
 use super::{VoterError, VoterErrorKind};
 
 /// How much of a server's message is kept, in characters.
-const MESSAGE_LIMIT: usize = 160;
+const MAX_MESSAGE_CHARS: usize = 160;
 
 impl VoterError {
     /// Converts a server's error reply. `code` is the reply's first word, and `message` is the rest.
     pub(crate) fn from_server_error(code: &str, message: &str) -> Self {
         // `NOINFO` and `DAMAGED` are internal codes of Quorate's scripts, so users do not see them.
         match code {
-            "NOINFO" => Self::from_reply("ERR", &format!("INFO in a script: {message}")).for_hidden_info(),
+            "NOINFO" => Self::from_reply("ERR", &format!("INFO in a script: {message}")).for_denied_info(),
             "DAMAGED" => Self::with(VoterErrorKind::Other, sanitize(message))
                 .with_remedy("somebody edited the data by hand; `quorate reset` removes it"),
             _ => Self::from_reply(code, message),
@@ -21,7 +21,7 @@ impl VoterError {
         // The other errors of Quorate's scripts have no code: their first word is "quorate:".
         let whole = format!("{code} {message}");
         let detail = sanitize(&whole);
-        if let Some(error) = Self::from_unknown_command(without_echo(&whole)) {
+        if let Some(error) = Self::from_unknown_command(strip_echoed_arguments(&whole)) {
             return Self { detail, ..error };
         }
         if is_cross_slot(code, message) {
@@ -31,21 +31,24 @@ impl VoterError {
                 )
                 .with_remedy("give it the standard hashing policy, or use a database without sharding");
         }
-        let kind = kind_of_code(code)
+        let kind = kind_from_code(code)
             // Redis 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script:
             // 12: -OOM …".
-            .or_else(|| message.split([' ', '-', ':']).find_map(kind_of_code))
-            .or_else(|| kind_of_words(message))
+            .or_else(|| message.split([' ', '-', ':']).find_map(kind_from_code))
+            .or_else(|| kind_from_message(message))
             .unwrap_or(VoterErrorKind::Other);
-        let lacks = (kind == VoterErrorKind::NoPerm).then(|| missing_right(message)).flatten();
-        let remedy = remedy_of_words(&whole).map(str::to_owned);
-        Self { remedy, lacks, ..Self::with(kind, detail) }
+        let missing_acl_rule =
+            (kind == VoterErrorKind::NoPerm).then(|| missing_permission(message)).flatten();
+        let remedy = remedy_from_message(&whole).map(str::to_owned);
+        Self { remedy, missing_acl_rule, ..Self::with(kind, detail) }
     }
 
     /// Adds the command that grants the missing right to this user, if the server named the right.
     pub(crate) fn for_user(self, username: &str) -> Self {
-        let grant =
-            self.lacks.as_ref().map(|right| format!("type `ACL SETUSER {username} {right}` at this server"));
+        let grant = self
+            .missing_acl_rule
+            .as_ref()
+            .map(|right| format!("type `ACL SETUSER {username} {right}` at this server"));
         Self { remedy: grant.or(self.remedy), ..self }
     }
 }
@@ -56,7 +59,7 @@ pub(crate) fn is_cross_slot(code: &str, message: &str) -> bool {
     code == "CROSSSLOT" || message.starts_with("CROSSSLOT")
 }
 
-fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
+fn kind_from_code(code: &str) -> Option<VoterErrorKind> {
     Some(match code {
         "NOAUTH" => VoterErrorKind::NoAuth,
         "WRONGPASS" => VoterErrorKind::WrongPass,
@@ -76,7 +79,7 @@ fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
 }
 
 /// Classifies an error that has no specific code, by its message.
-fn kind_of_words(message: &str) -> Option<VoterErrorKind> {
+fn kind_from_message(message: &str) -> Option<VoterErrorKind> {
     let has = |words: &str| message.contains(words);
     if has("max number of clients") {
         Some(VoterErrorKind::MaxClients)
@@ -90,7 +93,7 @@ fn kind_of_words(message: &str) -> Option<VoterErrorKind> {
 }
 
 /// A specific remedy for server messages that the kind's default remedy does not fit.
-fn remedy_of_words(message: &str) -> Option<&'static str> {
+fn remedy_from_message(message: &str) -> Option<&'static str> {
     if message.contains("DB index is out of range") {
         Some(
             "the server has fewer databases than the number in the voter's url; leave the number out, or raise `databases`",
@@ -115,7 +118,7 @@ fn remedy_of_words(message: &str) -> Option<&'static str> {
 
 /// Extracts the missing permission in ACL syntax: `+select` from "… no permissions to run the 'select'
 /// command".
-fn missing_right(message: &str) -> Option<String> {
+fn missing_permission(message: &str) -> Option<String> {
     let (_, rest) = message.split_once("permissions to run the '")?;
     let (command, _) = rest.split_once('\'')?;
     let is_command = |c: char| c.is_ascii_alphanumeric() || matches!(c, '|' | '-' | '_' | '.');
@@ -124,15 +127,15 @@ fn missing_right(message: &str) -> Option<String> {
 
 /// A server's message in one line of limited length, without the arguments that it may echo.
 fn sanitize(message: &str) -> String {
-    without_echo(message)
+    strip_echoed_arguments(message)
         .trim_end_matches([' ', ','])
         .chars()
         .map(|c| if c.is_control() { ' ' } else { c })
-        .take(MESSAGE_LIMIT)
+        .take(MAX_MESSAGE_CHARS)
         .collect()
 }
 
-fn without_echo(message: &str) -> &str {
+fn strip_echoed_arguments(message: &str) -> &str {
     message.split_once("with args").map_or(message, |(reported, _echo)| reported)
 }
 

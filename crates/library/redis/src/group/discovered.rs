@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use quorate_host::clock;
 use quorate_proto::{Discovery, Mutation, Primary, SentinelReport};
 
-use super::Answer;
+use super::MemberResponse;
 use crate::Voter;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::settings::{Address, Group};
@@ -37,31 +37,31 @@ impl Discovered {
         self.peers.iter().map(|(id, peer)| (id.clone(), peer.voter.clone())).collect()
     }
 
-    /// Records the latest entry of `answers`, and returns the primary that all responses so far determine.
+    /// Records the latest entry of `responses`, and returns the primary that all responses so far determine.
     pub(super) fn verdict(
         &mut self,
-        answers: &[Answer],
+        responses: &[MemberResponse],
         connect: impl Fn(Address) -> Voter,
     ) -> Option<Primary<String>> {
-        let newest = answers.last()?;
+        let newest = responses.last()?;
         if let Some(id) = &newest.peer {
             self.rule.record_contact(id, newest.result.is_ok());
             if let Some(peer) = self.peers.get_mut(id) {
                 peer.error = newest.result.as_ref().err().cloned();
             }
         }
-        let reports: Vec<_> = answers.iter().filter_map(report).collect();
+        let reports: Vec<_> = responses.iter().filter_map(report).collect();
         let primary = self.rule.verdict(clock::now().at, &reports);
-        self.follow_addresses(newest, connect);
+        self.update_peer_connections(newest, connect);
         if reports.iter().any(|report| report.is_configured) {
-            self.hidden = self.why_hidden(answers);
+            self.hidden = self.undiscoverable_peers_error(responses);
         }
         primary
     }
 
     /// Updates the connections from the peers that a Sentinel lists. A working connection is kept, because
     /// Sentinels may know one peer under different addresses.
-    fn follow_addresses(&mut self, response: &Answer, connect: impl Fn(Address) -> Voter) {
+    fn update_peer_connections(&mut self, response: &MemberResponse, connect: impl Fn(Address) -> Voter) {
         self.peers.retain(|id, _| self.rule.is_member(id));
         for (peer, address) in response.result.iter().flat_map(|response| response.peers.iter().flatten()) {
             let is_new = match self.peers.get(&peer.id) {
@@ -80,8 +80,8 @@ impl Discovered {
         }
     }
 
-    fn why_hidden(&self, answers: &[Answer]) -> Option<VoterError> {
-        let configured = answers.iter().filter(|response| response.peer.is_none());
+    fn undiscoverable_peers_error(&self, responses: &[MemberResponse]) -> Option<VoterError> {
+        let configured = responses.iter().filter(|response| response.peer.is_none());
         let configured: Vec<_> = configured.filter_map(|response| response.result.as_ref().ok()).collect();
         let mut with_others = configured.iter().filter(|response| response.others > 0);
         if let Some(refusal) = with_others.find_map(|response| response.peers.as_ref().err()) {
@@ -110,12 +110,12 @@ impl Discovered {
     }
 }
 
-fn report(response: &Answer) -> Option<SentinelReport<String>> {
-    let said = response.result.as_ref().ok()?;
+fn report(response: &MemberResponse) -> Option<SentinelReport<String>> {
+    let reported = response.result.as_ref().ok()?;
     Some(SentinelReport {
-        witness_report: said.witness_report.clone(),
-        peers: said.peers.iter().flatten().map(|(peer, _)| peer.clone()).collect(),
-        quorum: said.quorum,
+        witness_report: reported.witness_report.clone(),
+        peers: reported.peers.iter().flatten().map(|(peer, _)| peer.clone()).collect(),
+        quorum: reported.quorum,
         is_configured: response.peer.is_none(),
     })
 }

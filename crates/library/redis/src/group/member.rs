@@ -37,15 +37,15 @@ pub struct MemberInfo {
     /// The ids of all other nodes.
     pub(super) ids: Vec<String>,
     /// The primary's IP address, as a fallback if its host name does not resolve.
-    pub(crate) by_ip: Option<Address>,
+    pub(crate) ip_address: Option<Address>,
     /// The address at which the node was queried, if the node is itself the primary.
-    pub(crate) asked_at: Option<Address>,
+    pub(crate) queried_address: Option<Address>,
 }
 
 impl MemberInfo {
     /// Whether the responding node is itself the primary. Such a response is less reliable: a node that
     /// restarts at another address keeps listing its old address, while other nodes learn the new address.
-    pub(super) fn names_itself(&self) -> bool {
+    pub(super) fn is_from_primary(&self) -> bool {
         self.witness_report.witness == self.witness_report.primary.server
     }
 }
@@ -83,8 +83,8 @@ async fn query_sentinel(
     name: &str,
     group: &Group,
 ) -> Result<MemberInfo, VoterError> {
-    let (said, peers) = join(connection.sentinel(name), peers(connection, name, group)).await;
-    let Some(said) = said? else {
+    let (reported, peers) = join(connection.sentinel(name), peers(connection, name, group)).await;
+    let Some(reported) = reported? else {
         return Err(VoterError::new(VoterErrorKind::Witnesses)
             .with_problem(&format!("it watches no primary {name:?}"))
             .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
@@ -96,19 +96,19 @@ async fn query_sentinel(
     {
         return Err(error.clone());
     }
-    let address = server(group, &said.host, said.port)?;
-    let primary = Primary { server: address.server(), epoch: said.epoch };
+    let address = server(group, &reported.host, reported.port)?;
+    let primary = Primary { server: address.server(), epoch: reported.epoch };
     Ok(MemberInfo {
-        witness_report: WitnessReport { witness: said.id, primary },
+        witness_report: WitnessReport { witness: reported.id, primary },
         address,
-        others: said.others,
+        others: reported.others,
         peers,
-        quorum: said.quorum,
-        run_id: said.run_id,
+        quorum: reported.quorum,
+        run_id: reported.run_id,
         nodes: Vec::new(),
         ids: Vec::new(),
-        by_ip: None,
-        asked_at: None,
+        ip_address: None,
+        queried_address: None,
     })
 }
 
@@ -129,7 +129,7 @@ async fn peers(
 
 fn from_cluster_nodes(
     text: &str,
-    asked: &Address,
+    queried: &Address,
     group: &Group,
     slot: u16,
 ) -> Result<MemberInfo, VoterError> {
@@ -141,7 +141,7 @@ fn from_cluster_nodes(
             .with_remedy("assign all slots, as `redis-cli --cluster create` or `--cluster fix` does"));
     };
     let address = if owner.host.is_empty() && owner == itself {
-        asked.clone()
+        queried.clone()
     } else {
         server(group, owner.host, owner.port)?
     };
@@ -155,8 +155,8 @@ fn from_cluster_nodes(
         quorum: 0,
         run_id: None,
         ids: nodes.iter().filter(|node| *node != itself).map(|node| node.id.to_owned()).collect(),
-        by_ip: if owner.ip == owner.host { None } else { server(group, owner.ip, owner.port).ok() },
-        asked_at: (owner == itself).then(|| asked.clone()),
+        ip_address: if owner.ip == owner.host { None } else { server(group, owner.ip, owner.port).ok() },
+        queried_address: (owner == itself).then(|| queried.clone()),
         nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
     })
 }

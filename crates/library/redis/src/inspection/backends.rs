@@ -48,10 +48,10 @@ pub(crate) async fn find(
                 .iter()
                 .map(|(_, settings)| Voter::new(settings.clone()).for_prefix(key_prefix))
                 .collect();
-            let asking = voters
+            let queries = voters
                 .iter()
                 .map(|voter| voter.with_connection(timeout, async |connection| connection.info(&[]).await));
-            for ((address, _), info) in round.iter().zip(join_all(asking).await) {
+            for ((address, _), info) in round.iter().zip(join_all(queries).await) {
                 let mut facts = fields(&info.unwrap_or_default());
                 let Some(id) = facts.remove("run_id") else { continue };
                 let server = servers.entry(id).or_default();

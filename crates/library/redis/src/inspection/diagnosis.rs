@@ -18,7 +18,7 @@ const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
 const HELLO: &[u8] = b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n";
 /// The round-trip time from which latency is blamed for a timeout. An inspection has five seconds for about
 /// fifteen round trips.
-const SLOW: Duration = Duration::from_millis(150);
+const SLOW_ROUND_TRIP: Duration = Duration::from_millis(150);
 
 /// What listens at an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub(super) enum Peer {
     Tls(Duration),
     Http,
     /// The peer accepts connections and closes them.
-    HangsUp,
+    ClosesConnection,
     /// The peer accepts connections and sends nothing.
     Silent,
     Unknown,
@@ -57,7 +57,7 @@ pub(super) async fn peer(address: &Address, timeout: Duration) -> Peer {
             }
             [b'H', b'T', b'T', b'P', ..] => Peer::Http,
             _ if speaks_tls(connect().await?, host).await? => Peer::Tls(took),
-            [] => Peer::HangsUp,
+            [] => Peer::ClosesConnection,
             _ => Peer::Unknown,
         })
     };
@@ -88,13 +88,13 @@ async fn speaks_tls(socket: TcpStream, host: &str) -> Option<bool> {
 }
 
 /// Whether [`peer`] may find a better cause for this error.
-pub(super) fn is_vague(error: &VoterError) -> bool {
+pub(super) fn needs_diagnosis(error: &VoterError) -> bool {
     use VoterErrorKind::{Garbage, Timeout, Tls, Unreachable};
     matches!(error.kind, Timeout | Unreachable | Garbage | Tls) && !error.has_own_remedy()
 }
 
 /// Replaces a vague error by the cause and remedy that the diagnosed `peer` implies.
-pub(super) fn explained(error: VoterError, address: &Address, peer: Peer) -> VoterError {
+pub(super) fn with_diagnosis(error: VoterError, address: &Address, peer: Peer) -> VoterError {
     let is_tls = matches!(address, Address::Tls { .. });
     let is_timeout = error.kind == VoterErrorKind::Timeout;
     let kind = error.kind;
@@ -118,12 +118,12 @@ pub(super) fn explained(error: VoterError, address: &Address, peer: Peer) -> Vot
             "an HTTP server or proxy answers at this address",
             "give the port of Redis; a proxy in between must forward plain TCP (HAProxy's `mode tcp`)",
         ),
-        Peer::HangsUp => because(
+        Peer::ClosesConnection => because(
             "something accepts connections and closes them, with TLS and without: usually a proxy or balancer that \
              reaches no server",
             "check the servers behind the proxy, and that it lets this host in; or give the address of the server itself",
         ),
-        Peer::Plain(took) | Peer::Tls(took) if is_timeout && took >= SLOW => because(
+        Peer::Plain(took) | Peer::Tls(took) if is_timeout && took >= SLOW_ROUND_TRIP => because(
             &format!("the server answers, but slowly: a round trip takes {} ms", took.as_millis()),
             "look for the delay in the network and at the server (`redis-cli --latency`, SLOWLOG GET); or raise \
              timing.voterTimeout, with timing.ttl",

@@ -1,7 +1,7 @@
 //! Names of elections: which are valid, and how they are written in keys and in Kubernetes.
 //!
 //! Names that look the same are the same text ([`check_election`]), two elections never share a key on a
-//! voter ([`in_key`]), and every name maps to a valid Kubernetes name ([`object_name`]). Names that are DNS
+//! voter ([`escape_for_key`]), and every name maps to a valid Kubernetes name ([`object_name`]). Names that are DNS
 //! labels are the same everywhere.
 
 use std::borrow::Cow;
@@ -16,15 +16,15 @@ use super::InvalidText;
 
 /// The maximum length of an election's name, in bytes. A Kubernetes Event has at most 1024 bytes, and needs
 /// room for the message around the name.
-const ELECTION_LIMIT: usize = 200;
+const MAX_ELECTION_NAME_BYTES: usize = 200;
 /// The longest DNS label, and the longest value of a label in Kubernetes.
-const LABEL_LIMIT: usize = 63;
+const MAX_LABEL_LENGTH: usize = 63;
 /// How many hexadecimal digits of a hash end the name of a Kubernetes object. With these 40 bits, the chance of
 /// a collision among 1000 elections whose names begin alike is one in two million.
 const HASH_DIGITS: usize = 10;
-const URL_BEGINNINGS: [&str; 3] = ["redis://", "rediss://", "unix://"];
+const URL_PREFIXES: [&str; 3] = ["redis://", "rediss://", "unix://"];
 /// The readable part of the object name for an election whose name has no ASCII letter or digit.
-const SLUG_OF_OTHERS: &str = "election";
+const FALLBACK_SLUG: &str = "election";
 
 /// The maximum number of slots (concurrent holders) of one lock. A process that waits for a slot polls all of
 /// them.
@@ -56,7 +56,7 @@ pub fn check_election(name: &str) -> Result<String, InvalidText> {
     if let Some((rule, remedy)) = name.chars().find_map(character_problem) {
         return refuse(rule, remedy);
     }
-    if URL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning)) {
+    if URL_PREFIXES.iter().any(|beginning| name.starts_with(beginning)) {
         // Refuse a URL as a name: it may contain a password, and the names of elections are displayed.
         return refuse("must be a name, and is the URL of a voter".to_owned(), "give that as a voter");
     }
@@ -65,9 +65,9 @@ pub fn check_election(name: &str) -> Result<String, InvalidText> {
     }
     match name.len() {
         0 => refuse("must not be empty".to_owned(), "choose a name such as orders-writer"),
-        1..=ELECTION_LIMIT => Ok(name.into_owned()),
+        1..=MAX_ELECTION_NAME_BYTES => Ok(name.into_owned()),
         length => refuse(
-            format!("must be at most {ELECTION_LIMIT} bytes long, and has {length}"),
+            format!("must be at most {MAX_ELECTION_NAME_BYTES} bytes long, and has {length}"),
             "choose a shorter name; a letter outside of ASCII takes two to four bytes",
         ),
     }
@@ -104,7 +104,7 @@ fn character_problem(character: char) -> Option<(String, &'static str)> {
 
 /// The name as it is written between the braces of a key. Its own braces are percent-encoded, because they would end
 /// the hash tag early; so is `%`, so that no other name gives the same key.
-pub(crate) fn in_key(election: &str) -> Cow<'_, str> {
+pub(crate) fn escape_for_key(election: &str) -> Cow<'_, str> {
     if election.contains(['%', '{', '}']) {
         election.replace('%', "%25").replace('{', "%7B").replace('}', "%7D").into()
     } else {
@@ -112,8 +112,8 @@ pub(crate) fn in_key(election: &str) -> Cow<'_, str> {
     }
 }
 
-/// The inverse of [`in_key`].
-pub(crate) fn from_key(tag: &str) -> String {
+/// The inverse of [`escape_for_key`].
+pub(crate) fn unescape_from_key(tag: &str) -> String {
     tag.replace("%7D", "}").replace("%7B", "{").replace("%25", "%")
 }
 
@@ -126,10 +126,10 @@ pub fn object_name(election: &str) -> Cow<'_, str> {
     }
     let words = election.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let mut name = words.collect::<Vec<_>>().join("-").to_ascii_lowercase();
-    name.truncate(LABEL_LIMIT - HASH_DIGITS - 1);
+    name.truncate(MAX_LABEL_LENGTH - HASH_DIGITS - 1);
     name.truncate(name.trim_end_matches('-').len());
     if name.is_empty() {
-        name.push_str(SLUG_OF_OTHERS);
+        name.push_str(FALLBACK_SLUG);
     }
     name.push('-');
     for byte in &digest(&SHA256, election.as_bytes()).as_ref()[..HASH_DIGITS / 2] {
@@ -143,7 +143,7 @@ pub fn object_name(election: &str) -> Cow<'_, str> {
 #[must_use]
 pub fn is_dns_label(text: &str) -> bool {
     let is_edge = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
-    text.len() <= LABEL_LIMIT
+    text.len() <= MAX_LABEL_LENGTH
         && text.starts_with(is_edge)
         && text.ends_with(is_edge)
         && text.chars().all(|c| is_edge(c) || c == '-')

@@ -7,7 +7,7 @@ use super::{KeyLayout, NOTES, QUEUE, Script, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
 
 /// The `COUNT` of `SCAN` and `HSCAN`. A server reads this many entries in well under a millisecond.
-const PAGE: u32 = 1000;
+const SCAN_PAGE_SIZE: u32 = 1000;
 
 impl VoterConnection {
     /// Runs an admin script and returns the fields of its response. After an error, the server may have acted.
@@ -18,7 +18,7 @@ impl VoterConnection {
         arguments: &[&str],
     ) -> Result<Vec<String>, VoterError> {
         // Replace invalid UTF-8 instead of failing, so that operators can still see and remove damaged data.
-        self.run(script, keys, arguments).await?.into_iter().map(lossy).collect()
+        self.run(script, keys, arguments).await?.into_iter().map(to_string_lossy).collect()
     }
 
     /// Runs `notes.lua`, which writes and reads auxiliary texts. Returns the fields of its response for each key.
@@ -51,11 +51,11 @@ impl VoterConnection {
     ) -> Result<Vec<Value>, VoterError> {
         let call = async |keys: &[&str], writes: &[Vec<String>]| {
             let arguments: Vec<_> = [max_notes.to_string()].into_iter().chain(writes.concat()).collect();
-            self.evaluate(&NOTES, &self.call_of(&NOTES, keys, &arguments, KeyLayout::Ordinary)).await
+            self.evaluate(&NOTES, &self.evalsha_command(&NOTES, keys, &arguments, KeyLayout::Ordinary)).await
         };
         if self.layout() == KeyLayout::Ordinary {
             let reply = call(keys, writes).await?;
-            if !self.finds_sharding(&reply) {
+            if !self.detect_sharding(&reply) {
                 return self.values(reply);
             }
         }
@@ -99,11 +99,11 @@ impl VoterConnection {
         keys: &[&str],
         arguments: &[impl ToRedisArgs],
     ) -> Result<Vec<Value>, VoterError> {
-        let command = |layout| self.call_of(script, keys, arguments, layout);
+        let command = |layout| self.evalsha_command(script, keys, arguments, layout);
         self.values(self.evaluate_in_layout(script, command).await?)
     }
 
-    fn call_of(
+    fn evalsha_command(
         &self,
         script: &Script,
         keys: &[&str],
@@ -130,7 +130,10 @@ impl VoterConnection {
     /// Reads one page of a hash with `HSCAN`. Returns the next cursor (`0` after the last page), and
     /// alternating fields and values.
     pub(crate) async fn fields(&self, hash: &str, cursor: &str) -> Result<(String, Vec<String>), VoterError> {
-        paged(self.call(cmd("HSCAN").arg(&*self.naming.key(hash)).arg(cursor).arg("COUNT").arg(PAGE)).await?)
+        parse_scan_page(
+            self.call(cmd("HSCAN").arg(&*self.naming.key(hash)).arg(cursor).arg("COUNT").arg(SCAN_PAGE_SIZE))
+                .await?,
+        )
     }
 
     /// A page of the server's keys that match, and a cursor as with [`Self::fields`]. Needs the right to `SCAN`.
@@ -139,12 +142,15 @@ impl VoterConnection {
         pattern: &str,
         cursor: &str,
     ) -> Result<(String, Vec<String>), VoterError> {
-        paged(self.call(cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern).arg("COUNT").arg(PAGE)).await?)
+        parse_scan_page(
+            self.call(cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern).arg("COUNT").arg(SCAN_PAGE_SIZE))
+                .await?,
+        )
     }
 
     /// As [`Self::keys`], for the keys that begin with a key prefix, also in a cluster. `pattern` and the keys that are
     /// returned are without the prefix.
-    pub(crate) async fn keys_below(
+    pub(crate) async fn scan_keys_with_prefix(
         &self,
         prefix: &str,
         pattern: &str,
@@ -157,14 +163,14 @@ impl VoterConnection {
 
     /// The given sections of the server's `INFO`, or the default ones.
     pub(crate) async fn info(&self, sections: &[&str]) -> Result<String, VoterError> {
-        lossy(self.call(cmd("INFO").arg(sections)).await?)
+        to_string_lossy(self.call(cmd("INFO").arg(sections)).await?)
     }
 
     /// A line for each connection that is subscribed to a channel. Needs the right `client|list`.
     pub(crate) async fn subscribers(&self) -> Result<String, VoterError> {
         match self.call(cmd("CLIENT").arg("LIST").arg("TYPE").arg("pubsub")).await? {
             Value::VerbatimString { text, .. } => Ok(text),
-            value => lossy(value),
+            value => to_string_lossy(value),
         }
     }
 
@@ -173,11 +179,11 @@ impl VoterConnection {
     /// `CONFIG RESETSTAT`, so they would seem to have been reset.
     pub(crate) async fn backlog_ttl(&self) -> Option<u64> {
         let name = "repl-backlog-ttl";
-        if !self.has_flags {
+        if !self.supports_script_flags {
             return None;
         }
         let settings = self.call(cmd("CONFIG").arg("GET").arg(name)).await.ok()?;
-        super::fact(&settings, name)?.parse().ok()
+        super::map_field(&settings, name)?.parse().ok()
     }
 
     /// The largest number of subscribers among these channels. Only this method needs the permission
@@ -193,17 +199,17 @@ impl VoterConnection {
     }
 }
 
-fn paged(response: Value) -> Result<(String, Vec<String>), VoterError> {
+fn parse_scan_page(response: Value) -> Result<(String, Vec<String>), VoterError> {
     let parts = if let Value::Array(parts) = response { parts } else { Vec::new() };
     match <[Value; 2]>::try_from(parts) {
         Ok([cursor, Value::Array(page)]) => {
-            Ok((lossy(cursor)?, page.into_iter().map(lossy).collect::<Result<_, _>>()?))
+            Ok((to_string_lossy(cursor)?, page.into_iter().map(to_string_lossy).collect::<Result<_, _>>()?))
         }
         _ => Err(VoterError::new(VoterErrorKind::Malformed)),
     }
 }
 
-pub(super) fn lossy(value: Value) -> Result<String, VoterError> {
+pub(super) fn to_string_lossy(value: Value) -> Result<String, VoterError> {
     match value {
         Value::VerbatimString { text, .. } => Ok(text),
         Value::BulkString(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),

@@ -22,7 +22,7 @@ static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
 /// The hashes of the polling scripts of Quorate 0.1.0-pre1 and 0.1.0-pre2, with and without flags. Those
 /// versions load no marker script, so these scripts show instead that they have used a server. When called
 /// without keys, the scripts fail before they write.
-const RELEASED_SCRIPTS: [&str; 4] = [
+const LEGACY_SCRIPT_HASHES: [&str; 4] = [
     "18abb3e5d8b1c370ddfcc0865e92775ac4f500a0",
     "8408cebff42a4436ddb30d0fea400454daa97bc6",
     "4f3f131543ef36b96464c4fc81269046fc17c4cf",
@@ -33,7 +33,7 @@ const RELEASED_SCRIPTS: [&str; 4] = [
 enum Preparation {
     None,
     /// Check whether the marker script is cached, before a poll that asks whether Quorate has never used the server.
-    LookForMarker,
+    CheckMarker,
     /// Load the marker script before an operation that enables the server to grant leases. The field identifies
     /// the voter's current data.
     LoadMarker(Instance),
@@ -45,7 +45,7 @@ enum Preparation {
 impl Preparation {
     fn of(operation: &Operation) -> Self {
         match *operation {
-            Operation::Observe { options, .. } if options.asks_if_unused => Self::LookForMarker,
+            Operation::Observe { options, .. } if options.checks_server_unused => Self::CheckMarker,
             Operation::Join { instance, floor: Some(_), .. }
             | Operation::Grant { seen: RecordVersion { instance, .. }, term: GrantTerm::Adopt(_), .. } => {
                 Self::LoadMarker(instance)
@@ -61,7 +61,7 @@ impl VoterConnection {
     pub(crate) fn is_prepared_for(&self, operation: &Operation) -> bool {
         match Preparation::of(operation) {
             Preparation::None => true,
-            Preparation::LookForMarker => false,
+            Preparation::CheckMarker => false,
             Preparation::LoadMarker(instance) => {
                 self.marked.try_lock().is_ok_and(|marked| *marked == Some(instance))
             }
@@ -79,8 +79,10 @@ impl VoterConnection {
     ) -> Result<bool, VoterError> {
         match Preparation::of(operation) {
             Preparation::None => {}
-            Preparation::LookForMarker => {
-                return Ok(!may_be_unused || self.naming.may_have_moved() || self.knows_quorate().await?);
+            Preparation::CheckMarker => {
+                return Ok(!may_be_unused
+                    || self.naming.may_have_moved()
+                    || self.has_cached_quorate_script().await?);
             }
             Preparation::LoadMarker(instance) => {
                 let mut marked = self.marked.lock().await;
@@ -96,8 +98,8 @@ impl VoterConnection {
 
     /// Whether the server has cached the marker script or a script of an early Quorate version, which proves
     /// earlier use. Tests with `EVALSHA`, because the user may lack permission for `SCRIPT EXISTS`.
-    async fn knows_quorate(&self) -> Result<bool, VoterError> {
-        let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
+    async fn has_cached_quorate_script(&self) -> Result<bool, VoterError> {
+        let hashes = LEGACY_SCRIPT_HASHES.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
         let replies =
             join_all(hashes.map(|hash| async move { self.send(cmd("EVALSHA").arg(hash).arg(0)).await }))
                 .await;

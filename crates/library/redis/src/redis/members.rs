@@ -6,7 +6,7 @@ use futures_util::future::join3;
 use quorate_proto::Peer;
 use redis::{Value, cmd};
 
-use super::{VoterConnection, fact, text};
+use super::{VoterConnection, map_field, text};
 use crate::error::{VoterError, VoterErrorKind};
 
 /// The tolerance within which `last-ping-sent` and `last-ok-ping-reply` of a Sentinel's peer count as the same
@@ -33,7 +33,7 @@ pub(crate) struct ListedSentinel {
 }
 
 /// The first primary that a Sentinel watches.
-pub(crate) struct Watched {
+pub(crate) struct MonitoredPrimary {
     pub(crate) name: String,
     pub(crate) other_sentinels: Vec<(String, u16)>,
     /// Whether the Sentinel watches further primaries.
@@ -43,15 +43,15 @@ pub(crate) struct Watched {
 impl VoterConnection {
     /// Asks a Sentinel for its alphabetically first primary, and for its peers. Returns `None` if the
     /// Sentinel watches no primary.
-    pub(crate) async fn watched(&self) -> Result<Option<Watched>, VoterError> {
+    pub(crate) async fn monitored_primary(&self) -> Result<Option<MonitoredPrimary>, VoterError> {
         let primaries = self.sentinel_list(&["MASTERS"]).await?;
-        let Some(name) = primaries.iter().filter_map(|primary| fact(primary, "name")).min() else {
+        let Some(name) = primaries.iter().filter_map(|primary| map_field(primary, "name")).min() else {
             return Ok(None);
         };
         let others = self.other_sentinels(name).await?;
         let mut other_sentinels: Vec<_> = others.into_iter().map(|other| (other.host, other.port)).collect();
         other_sentinels.sort_unstable();
-        Ok(Some(Watched { name: name.to_owned(), other_sentinels, has_more: primaries.len() > 1 }))
+        Ok(Some(MonitoredPrimary { name: name.to_owned(), other_sentinels, has_more: primaries.len() > 1 }))
     }
 
     /// Lists the other Sentinels of this primary. Skips entries with port 0, which Redis 6.2 keeps for a
@@ -86,42 +86,47 @@ impl VoterConnection {
             let [host, port] = <[Value; 2]>::try_from(address).ok()?;
             let host = text(host)?;
             let port = text(port)?;
-            let are_facts_of_it = fact(&facts, "ip") == Some(&host) && fact(&facts, "port") == Some(&port);
+            let is_same_address =
+                map_field(&facts, "ip") == Some(&host) && map_field(&facts, "port") == Some(&port);
             let is_id = |id: &&str| id.len() == 40 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             Some(SentinelResponse {
                 id: text(id)?,
                 host,
                 port: port.parse().ok()?,
-                quorum: fact(&facts, "quorum")?.parse().ok()?,
-                run_id: fact(&facts, "runid").filter(|id| are_facts_of_it && is_id(id)).map(str::to_owned),
-                epoch: fact(&facts, "config-epoch")?.parse().ok()?,
-                others: fact(&facts, "num-other-sentinels")?.parse().ok()?,
+                quorum: map_field(&facts, "quorum")?.parse().ok()?,
+                run_id: map_field(&facts, "runid")
+                    .filter(|id| is_same_address && is_id(id))
+                    .map(str::to_owned),
+                epoch: map_field(&facts, "config-epoch")?.parse().ok()?,
+                others: map_field(&facts, "num-other-sentinels")?.parse().ok()?,
             })
         };
         read().map(Some).ok_or_else(|| VoterError::with(VoterErrorKind::Garbage, "SENTINEL MASTER"))
     }
 
     pub(crate) async fn cluster_nodes(&self) -> Result<String, VoterError> {
-        super::admin::lossy(self.call(cmd("CLUSTER").arg("NODES")).await?)
+        super::admin::to_string_lossy(self.call(cmd("CLUSTER").arg("NODES")).await?)
     }
 }
 
 fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
-    let age_ms = |name| fact(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
+    let age_ms =
+        |name| map_field(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
     let ping = age_ms("last-ping-sent")?;
     let reply = age_ms("last-ok-ping-reply")?;
     // Until the peer first replies, both ages count from when the Sentinel started or learned of the peer, and
     // so are equal. `ping` is 0 once a ping is answered.
     let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
-    let is_flagged = fact(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
+    let is_flagged =
+        map_field(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
     let peer = Peer {
-        id: fact(entry, "runid")?.to_owned(),
+        id: map_field(entry, "runid")?.to_owned(),
         silent_for: Duration::from_millis(reply.max(age_ms("last-hello-message")?)),
         is_down: is_flagged || has_never_replied,
     };
     Some(ListedSentinel {
         peer,
-        host: fact(entry, "ip")?.to_owned(),
-        port: fact(entry, "port")?.parse().ok()?,
+        host: map_field(entry, "ip")?.to_owned(),
+        port: map_field(entry, "port")?.parse().ok()?,
     })
 }

@@ -29,13 +29,13 @@ impl VoterConnection {
     pub(super) fn key<'a>(&self, key: &'a str, layout: KeyLayout) -> Cow<'a, str> {
         match layout {
             KeyLayout::Ordinary => self.naming.key(key),
-            KeyLayout::Sharded => in_slot_of_memory(key),
+            KeyLayout::Sharded => with_shared_hash_tag(key),
         }
     }
 
     /// Returns and records whether this reply shows that the server is sharded. If so, the server has not
     /// executed the command.
-    pub(super) fn finds_sharding(&self, reply: &Value) -> bool {
+    pub(super) fn detect_sharding(&self, reply: &Value) -> bool {
         let is_refused = matches!(reply, Value::ServerError(error) if is_cross_slot(error.code(), error.details().unwrap_or_default()));
         // In a Redis Cluster the key prefix is already the hash tag, so the sharded layout does not apply.
         let is_sharded = is_refused && self.naming.key_prefix.is_none();
@@ -53,7 +53,7 @@ impl VoterConnection {
         loop {
             let layout = self.layout();
             let reply = self.evaluate(script, &command(layout)).await?;
-            if layout == KeyLayout::Sharded || !self.finds_sharding(&reply) {
+            if layout == KeyLayout::Sharded || !self.detect_sharding(&reply) {
                 return Ok(reply);
             }
         }
@@ -64,7 +64,7 @@ impl VoterConnection {
 /// hashed whole, so this tag selects the slot of the key `PREFIX:memory`. The tag is the only pair of braces,
 /// because Redis Enterprise's standard policy takes the last pair and Redis Cluster the first. The key still
 /// begins with the prefix, so access rights stay the same.
-fn in_slot_of_memory(key: &str) -> Cow<'_, str> {
+fn with_shared_hash_tag(key: &str) -> Cow<'_, str> {
     let parts = key.split_once('{').and_then(|(prefix, rest)| Some((prefix, rest.split_once('}')?)));
     parts.map_or(key.into(), |(prefix, (election, what))| {
         format!("{prefix}{{{prefix}memory}}:({election}){what}").into()

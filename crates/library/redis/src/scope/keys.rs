@@ -15,7 +15,7 @@ pub(crate) struct Keys {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Texts<'a> {
+pub(crate) struct KeyNames<'a> {
     pub(crate) election: &'a str,
     pub(crate) memory: &'a str,
     /// The name of the hash field that a voter uses in place of this election's record once that record has been
@@ -27,8 +27,8 @@ pub(crate) struct Texts<'a> {
 }
 
 impl Keys {
-    pub(crate) fn new(lists: Arc<VoterLists>, texts: Texts<'_>) -> Self {
-        let Texts { election, memory, group, record, lease, notification } = texts;
+    pub(crate) fn new(lists: Arc<VoterLists>, texts: KeyNames<'_>) -> Self {
+        let KeyNames { election, memory, group, record, lease, notification } = texts;
         let texts = [election, memory, group, record, lease, notification];
         let bounds = std::array::from_fn(|before| texts[..before].iter().map(|text| text.len()).sum());
         Self { lists, texts: texts.concat(), bounds }

@@ -3,7 +3,7 @@
 //! `redis-cli` checks no names, and OpenSSL reads more kinds of certificates than webpki. So "it works with redis-cli"
 //! is common, and the remedies name the commands that repair such a certificate.
 
-use quorate_host::pinned::is_webpki;
+use quorate_host::pinned::is_webpki_error;
 use rustls::{AlertDescription, CertificateError, Error};
 
 /// The advice on how to reissue a certificate for the same key, as X.509 version 3 with a `subjectAltName`.
@@ -18,15 +18,15 @@ macro_rules! sign_again {
 /// The cause and the remedy for a TLS error; `None` if there is no advice beyond the error's own text.
 pub(super) fn of(error: &Error) -> Option<(&'static str, &'static str)> {
     Some(match error {
-        _ if is_webpki(error, "UnsupportedCertVersion") => {
+        _ if is_webpki_error(error, "UnsupportedCertVersion") => {
             ("the server's certificate is X.509 version 1, which has no subjectAltName", sign_again!())
         }
-        _ if is_webpki(error, "CaUsedAsEndEntity") => (
+        _ if is_webpki_error(error, "CaUsedAsEndEntity") => (
             "the server shows the certificate of an authority (CA:TRUE) as its own",
             "add the server's certificate itself to tls.caFile, or make one for the server with CA:FALSE: `openssl req -x509 … \
              -addext basicConstraints=CA:FALSE`",
         ),
-        _ if is_webpki(error, "UnsupportedCriticalExtension") => (
+        _ if is_webpki_error(error, "UnsupportedCriticalExtension") => (
             "the server's certificate has a critical extension that is unknown",
             "issue it without that extension, or without marking it as critical",
         ),

@@ -9,7 +9,7 @@ use crate::naming::InvalidText;
 const LIMIT_BYTES: usize = 8 * 1024;
 
 /// Strips the surrounding whitespace and quotes that an environment file may leave on a value.
-pub(super) fn unwrapped(text: &str) -> &str {
+pub(super) fn strip_quotes(text: &str) -> &str {
     let text = text.trim();
     let inside = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
     inside('"').or_else(|| inside('\'')).map_or(text, str::trim)
@@ -21,11 +21,11 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
         return None;
     }
     let is_scheme = |word: &str| word.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-".contains(&b));
-    let meant = match text.split_once("://").filter(|(scheme, _)| is_scheme(scheme)) {
+    let guess = match text.split_once("://").filter(|(scheme, _)| is_scheme(scheme)) {
         // A connection string to which somebody has added a scheme.
         Some((_, rest)) if rest.split(',').next().is_some_and(is_host) && rest.contains(",password=") => {
-            let meant = LikelyAddress::from_bare(rest);
-            LikelyAddress { is_tls: meant.is_tls || text.starts_with("rediss"), ..meant }
+            let guess = LikelyAddress::from_bare(rest);
+            LikelyAddress { is_tls: guess.is_tls || text.starts_with("rediss"), ..guess }
         }
         Some((scheme, rest)) => {
             let scheme = scheme.to_ascii_lowercase();
@@ -37,11 +37,11 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
             }
             LikelyAddress::from_url(&scheme, rest)?
         }
-        None => Some(LikelyAddress::from_bare(text)).filter(|meant| !meant.places.is_empty())?,
+        None => Some(LikelyAddress::from_bare(text)).filter(|guess| !guess.addresses.is_empty())?,
     };
     Some(InvalidText {
-        rule: format!("is not spelt as Quorate reads it, which is {}", meant.url()),
-        remedy: if meant.has_password {
+        rule: format!("is not spelt as Quorate reads it, which is {}", guess.url()),
+        remedy: if guess.has_password {
             "write that, with the password percent-encoded; or leave the password out, and name a file that has it"
         } else {
             "write that"
@@ -75,7 +75,7 @@ struct LikelyAddress<'a> {
     has_user: bool,
     has_password: bool,
     /// The hosts with their ports, or the path of a socket.
-    places: Vec<&'a str>,
+    addresses: Vec<&'a str>,
     /// The Sentinels' name for the primary.
     name: Option<&'a str>,
     database: Option<&'a str>,
@@ -85,29 +85,29 @@ impl<'a> LikelyAddress<'a> {
     /// Interprets a URL with another client's scheme. Returns `None` if the scheme is unknown, or if it is
     /// Quorate's own and the mistake is elsewhere.
     fn from_url(scheme: &str, rest: &'a str) -> Option<Self> {
-        let mut meant = Self::default();
+        let mut guess = Self::default();
         for word in scheme.split(['+', '-']) {
             match word {
                 "redis" | "valkey" | "tcp" => {}
-                "rediss" | "valkeys" | "tls" | "ssl" => meant.is_tls = true,
-                "unix" | "socket" => meant.kind = Kind::Socket,
-                "sentinel" => meant.kind = Kind::Sentinel,
-                "cluster" => meant.kind = Kind::Cluster,
+                "rediss" | "valkeys" | "tls" | "ssl" => guess.is_tls = true,
+                "unix" | "socket" => guess.kind = Kind::Socket,
+                "sentinel" => guess.kind = Kind::Sentinel,
+                "cluster" => guess.kind = Kind::Cluster,
                 _ => return None,
             }
         }
         // Celery joins whole URLs with semicolons.
         let urls: Vec<&str> =
-            if meant.kind == Kind::Sentinel { rest.split(";sentinel://").collect() } else { vec![rest] };
+            if guess.kind == Kind::Sentinel { rest.split(";sentinel://").collect() } else { vec![rest] };
         for url in urls {
-            meant.read(url);
+            guess.read(url);
         }
         let own = match scheme.split_once('+') {
             Some((first, "sentinel" | "cluster")) => first,
             _ => scheme,
         };
         let is_own = ["redis", "rediss", "valkey", "valkeys"].contains(&own) || scheme == "unix";
-        (!is_own).then_some(meant)
+        (!is_own).then_some(guess)
     }
 
     /// Parses the part of a URL after the scheme.
@@ -132,12 +132,12 @@ impl<'a> LikelyAddress<'a> {
         self.name = self.name.or(Some(fragment).filter(|name| is_name(name)));
         query.split('&').for_each(|option| self.option(option));
         if self.kind == Kind::Socket {
-            self.places.extend(Some(rest).filter(|path| path.starts_with('/') && is_path(path)));
+            self.addresses.extend(Some(rest).filter(|path| path.starts_with('/') && is_path(path)));
             return;
         }
         let (hosts, path) = rest.split_once('/').unwrap_or((rest, ""));
         if hosts.split(',').all(is_host) {
-            self.places.extend(hosts.split(','));
+            self.addresses.extend(hosts.split(','));
         }
         for part in path.split('/') {
             if is_number(part) {
@@ -151,20 +151,20 @@ impl<'a> LikelyAddress<'a> {
     /// Interprets an address without a scheme: `host:port`, a socket's path, or a connection string of
     /// StackExchange.Redis.
     fn from_bare(text: &'a str) -> Self {
-        let mut meant = Self::default();
+        let mut guess = Self::default();
         let path = text.strip_prefix("unix:").unwrap_or(text);
         if path.starts_with('/') {
-            meant.kind = Kind::Socket;
-            meant.read(path);
+            guess.kind = Kind::Socket;
+            guess.read(path);
         } else if text.contains('=') && !text.contains('?') {
             let parts = || text.split(',').map(str::trim);
-            meant.places.extend(parts().take_while(|part| is_host(part)));
-            parts().for_each(|option| meant.option(option));
+            guess.addresses.extend(parts().take_while(|part| is_host(part)));
+            parts().for_each(|option| guess.option(option));
         } else if text.contains(':') {
             // Require a colon, because a single word could be anything, including a password.
-            meant.read(text);
+            guess.read(text);
         }
-        meant
+        guess
     }
 
     fn option(&mut self, option: &'a str) {
@@ -190,22 +190,23 @@ impl<'a> LikelyAddress<'a> {
             (false, true) => ":PASSWORD@",
             (false, false) => "",
         };
-        let places = |or: &str| if self.places.is_empty() { or.to_owned() } else { self.places.join(",") };
+        let addresses =
+            |or: &str| if self.addresses.is_empty() { or.to_owned() } else { self.addresses.join(",") };
         let database = |mark: &str| match self.database {
             None | Some("0") => String::new(),
             Some(number) => format!("{mark}{number}"),
         };
         match self.kind {
-            Kind::Server if self.places.len() < 2 => {
-                format!("{scheme}://{credentials}{}{}", places("HOST:PORT"), database("/"))
+            Kind::Server if self.addresses.len() < 2 => {
+                format!("{scheme}://{credentials}{}{}", addresses("HOST:PORT"), database("/"))
             }
-            Kind::Socket => format!("unix://{credentials}{}{}", places("/PATH"), database("?db=")),
+            Kind::Socket => format!("unix://{credentials}{}{}", addresses("/PATH"), database("?db=")),
             Kind::Server | Kind::Cluster => {
-                format!("{scheme}+cluster://{credentials}{}", places("HOST:PORT"))
+                format!("{scheme}+cluster://{credentials}{}", addresses("HOST:PORT"))
             }
             Kind::Sentinel => {
                 let name = self.name.unwrap_or("NAME");
-                format!("{scheme}+sentinel://{credentials}{}/{name}{}", places("HOST:PORT"), database("/"))
+                format!("{scheme}+sentinel://{credentials}{}/{name}{}", addresses("HOST:PORT"), database("/"))
             }
         }
     }

@@ -6,8 +6,8 @@ use std::fmt::Write;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use url::Url;
 
-use super::query::{Options, either, is_on};
-use super::{DEFAULT_PORT, bracketed, complaint, credentials, database, decoded, literal, network};
+use super::query::{Options, is_on, merge_option};
+use super::{DEFAULT_PORT, bracketed, credentials, database, decoded, invalid_url, literal, network};
 use crate::naming::InvalidText;
 use crate::settings::{Address, Credentials, Endpoint, Group};
 
@@ -15,7 +15,7 @@ const SENTINEL_PORT: u16 = 26379;
 /// The maximum number of hosts in a URL. Each host is queried at every renewal.
 const MAX_MEMBERS: usize = 15;
 const ENCODED_IN_NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
-const HOW: &str = "write redis+sentinel://s1:26379,s2:26379,s3:26379/NAME or redis+cluster://n1:6379,n2:6379,n3:6379, \
+const SYNTAX_ADVICE: &str = "write redis+sentinel://s1:26379,s2:26379,s3:26379/NAME or redis+cluster://n1:6379,n2:6379,n3:6379, \
                    and percent-encode `/`, `?`, `#` and `@` in a password";
 
 /// Parses a `+sentinel` or `+cluster` URL. Returns `None` for any other scheme.
@@ -51,7 +51,7 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
     // An `@` in the path means that a password has an unencoded `/`, so the apparent hosts are part of the
     // credentials.
     let Some(url) = url.filter(|url| url.fragment().is_none() && !url.path().contains('@')) else {
-        return complaint("is not a URL", HOW);
+        return invalid_url("is not a URL", SYNTAX_ADVICE);
     };
     let query = url.query().unwrap_or_default();
     let options = Options::parse(query, is_tls)
@@ -60,30 +60,30 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
     let (primary_name, in_path) = if are_sentinels {
         let (name, number) = path.split_once('/').unwrap_or((path, ""));
         if path.contains("password=") {
-            return complaint(
+            return invalid_url(
                 "has a password in the name of the primary",
                 "write a `?` before the first option",
             );
         }
         let Some(name) = decoded(name)?.filter(|name| !name.contains(char::is_control)) else {
-            return complaint(
+            return invalid_url(
                 "does not say which primary the Sentinels watch",
                 "add its name, as in `sentinel monitor NAME`: redis+sentinel://s1:26379,s2:26379,s3:26379/NAME",
             );
         };
         if !number.bytes().all(|byte| byte.is_ascii_digit()) {
-            return complaint(
+            return invalid_url(
                 "must have /NAME or /NAME/DB after its hosts",
                 "write the primary's name first, then the number",
             );
         }
         (Some(name), number)
     } else {
-        options.refuse_those_of_sentinels()?;
+        options.reject_sentinel_options()?;
         (None, path)
     };
     let in_path = (!in_path.is_empty()).then(|| database(in_path)).transpose()?;
-    let database = either("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
+    let database = merge_option("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
     let members_use_tls = options.get("sentinel_tls").map_or(is_tls, is_on);
     let group =
         Group { primary_name, members, members_use_tls, servers_use_tls: is_tls, tls: options.tls()? };
@@ -104,16 +104,19 @@ fn members(hosts: &str, default_port: u16) -> Result<Vec<(String, u16)>, Invalid
     let mut servers = BTreeSet::new();
     for text in hosts.split(',') {
         if members.len() == MAX_MEMBERS {
-            return complaint(&format!("names more than {MAX_MEMBERS} hosts"), "name three or five of them");
+            return invalid_url(
+                &format!("names more than {MAX_MEMBERS} hosts"),
+                "name three or five of them",
+            );
         }
         let url = Url::parse(&format!("redis://{text}")).ok();
         let address = url.as_ref().and_then(|url| network(url, None).ok());
         let (Some(url), Some((Address::Tcp { host, .. }, _))) = (url, address) else {
-            return complaint("has an entry among its hosts that is not HOST or HOST:PORT", HOW);
+            return invalid_url("has an entry among its hosts that is not HOST or HOST:PORT", SYNTAX_ADVICE);
         };
         let port = url.port().unwrap_or(default_port);
         if !servers.insert(Address::network(&host, port, None).server()) {
-            return complaint("names a host twice", "name each once");
+            return invalid_url("names a host twice", "name each once");
         }
         members.push((host, port));
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::{complaint, decoded};
+use super::{decoded, invalid_url};
 use crate::naming::InvalidText;
 use crate::settings::{TlsIdentity, TlsSettings};
 
@@ -52,7 +52,7 @@ const NAME_LIMIT_BYTES: usize = 40;
 pub(super) struct Options(BTreeMap<&'static str, String>);
 
 /// How Quorate treats an option in a URL's query.
-enum Verdict {
+enum OptionHandling {
     /// The option is used, under this canonical name.
     Used(&'static str),
     Ignored,
@@ -71,23 +71,23 @@ impl Options {
         for (pair, number) in query.split('&').filter(|pair| !pair.is_empty()).zip(1_usize..) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let value = decoded(&value.replace('+', " "))?;
-            match (verdict(name, value.as_deref().unwrap_or_default(), is_tls), value) {
-                (Verdict::Unknown, _) => {
+            match (classify_option(name, value.as_deref().unwrap_or_default(), is_tls), value) {
+                (OptionHandling::Unknown, _) => {
                     return unknown(name, number, may_be_password || !pair.contains('='));
                 }
-                (Verdict::Ignored, _) | (_, None) => {}
+                (OptionHandling::Ignored, _) | (_, None) => {}
                 _ if name.starts_with("ssl_") && !is_tls => {
-                    return complaint(
+                    return invalid_url(
                         &format!("has the option {name}, but does not begin with rediss://"),
                         "write rediss:// for TLS, or remove the option",
                     );
                 }
-                (Verdict::Refused(instead, remedy), _) => {
-                    return complaint(&format!("has the option {name}, but {instead}"), remedy);
+                (OptionHandling::Refused(instead, remedy), _) => {
+                    return invalid_url(&format!("has the option {name}, but {instead}"), remedy);
                 }
-                (Verdict::Used(name), Some(value)) => {
+                (OptionHandling::Used(name), Some(value)) => {
                     if *used.entry(name).or_insert_with(|| value.clone()) != value {
-                        return twice(name);
+                        return conflicting_values_error(name);
                     }
                 }
             }
@@ -100,9 +100,9 @@ impl Options {
         self.0.get(name).map(String::as_str)
     }
 
-    pub(super) fn refuse_those_of_sentinels(&self) -> Result<(), InvalidText> {
+    pub(super) fn reject_sentinel_options(&self) -> Result<(), InvalidText> {
         self.0.keys().find(|name| name.starts_with("sentinel_")).map_or(Ok(()), |name| {
-            complaint(
+            invalid_url(
                 &format!("has the option {name}, but names no Sentinels"),
                 "write redis+sentinel://HOSTS/NAME, or remove the option",
             )
@@ -115,7 +115,7 @@ impl Options {
         let identity = match (file("ssl_certfile"), file("ssl_keyfile")) {
             (None, None) => None,
             (None, Some(_)) => {
-                return complaint("has ssl_keyfile without ssl_certfile", "give both, or neither");
+                return invalid_url("has ssl_keyfile without ssl_certfile", "give both, or neither");
             }
             (Some(cert_file), key) => {
                 Some(TlsIdentity { key_file: key.unwrap_or_else(|| cert_file.clone()), cert_file })
@@ -126,19 +126,19 @@ impl Options {
 }
 
 /// Merges a setting that a URL can give both before and in its query. Fails if the two values differ.
-pub(super) fn either<T: PartialEq>(
+pub(super) fn merge_option<T: PartialEq>(
     name: &str,
     before: Option<T>,
     in_query: Option<T>,
 ) -> Result<Option<T>, InvalidText> {
     match (before, in_query) {
-        (Some(one), Some(other)) if one != other => twice(name),
+        (Some(one), Some(other)) if one != other => conflicting_values_error(name),
         (before, in_query) => Ok(before.or(in_query)),
     }
 }
 
-fn twice<T>(name: &str) -> Result<T, InvalidText> {
-    complaint(&format!("has two different values for {name}"), "remove one of the two")
+fn conflicting_values_error<T>(name: &str) -> Result<T, InvalidText> {
+    invalid_url(&format!("has two different values for {name}"), "remove one of the two")
 }
 
 fn unknown<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, InvalidText> {
@@ -146,7 +146,7 @@ fn unknown<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, Inv
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     let which =
         if is_plain && !may_be_password { name.to_owned() } else { format!("number {number} in its query") };
-    complaint(
+    invalid_url(
         &format!("has an unknown option, {which}"),
         "correct or remove it, and percent-encode `?` and `&` in a password",
     )
@@ -157,8 +157,8 @@ pub(super) fn is_on(value: &str) -> bool {
     !matches!(value.to_ascii_lowercase().as_str(), "0" | "f" | "false" | "n" | "no")
 }
 
-fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
-    use Verdict::{Ignored, Refused, Unknown, Used};
+fn classify_option(name: &str, value: &str, is_tls: bool) -> OptionHandling {
+    use OptionHandling::{Ignored, Refused, Unknown, Used};
     let value = value.to_ascii_lowercase();
     let is_on = is_on(&value);
     match name {

@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use futures_util::future::OptionFuture;
 use futures_util::task::AtomicWaker;
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::stopwatch::Stopwatch;
 use quorate_host::{clock, task};
 use tokio::runtime::{self, Handle};
@@ -17,7 +17,7 @@ use tokio::task::AbortHandle;
 
 use super::Admission;
 use super::policy::QueueId;
-use super::renewal_queue::{Due, Position, Step};
+use super::renewal_queue::{Position, RenewalSchedule, Step};
 
 /// The dispatchers of one [`Admission`].
 #[derive(Default)]
@@ -30,7 +30,7 @@ pub(super) struct Dispatchers {
 pub(crate) struct Dispatcher {
     admission: Admission,
     queue: QueueId,
-    new_first: Arc<Notify>,
+    head_changed: Arc<Notify>,
     task: AbortHandle,
 }
 
@@ -38,13 +38,13 @@ pub(crate) struct Dispatcher {
 pub(crate) struct Ticket {
     dispatcher: Arc<Dispatcher>,
     position: Position,
-    verdict: Arc<Verdict>,
+    state: Arc<RenewalState>,
 }
 
 /// Whether a queued renewal may run, or was postponed because of overload. The leader reads this state without
 /// locking the policy.
 #[derive(Default)]
-pub(super) struct Verdict {
+pub(super) struct RenewalState {
     may_run: AtomicBool,
     was_shed: AtomicBool,
     leader: AtomicWaker,
@@ -65,12 +65,13 @@ impl Dispatchers {
         }
         self.last_queue += 1;
         let queue = self.last_queue;
-        let new_first = Arc::new(Notify::new());
-        let task = task::spawn(dispatch(admission.clone(), queue, Arc::clone(&new_first), Alarm::new()?));
+        let head_changed = Arc::new(Notify::new());
+        let task =
+            task::spawn(dispatch(admission.clone(), queue, Arc::clone(&head_changed), DeadlineTimer::new()?));
         let dispatcher = Arc::new(Dispatcher {
             admission: admission.clone(),
             queue,
-            new_first,
+            head_changed,
             task: task.abort_handle(),
         });
         self.by_runtime.push((runtime, queue, Arc::downgrade(&dispatcher)));
@@ -79,13 +80,13 @@ impl Dispatchers {
 }
 
 impl Dispatcher {
-    pub(crate) fn enqueue(self: &Arc<Self>, due: Due) -> Ticket {
-        let verdict = Arc::<Verdict>::default();
-        let (position, is_first) = self.admission.policy().add_renewal(self.queue, due, Arc::clone(&verdict));
+    pub(crate) fn enqueue(self: &Arc<Self>, due: RenewalSchedule) -> Ticket {
+        let state = Arc::<RenewalState>::default();
+        let (position, is_first) = self.admission.policy().add_renewal(self.queue, due, Arc::clone(&state));
         if is_first {
-            self.new_first.notify_one();
+            self.head_changed.notify_one();
         }
-        Ticket { dispatcher: Arc::clone(self), position, verdict }
+        Ticket { dispatcher: Arc::clone(self), position, state }
     }
 }
 
@@ -98,18 +99,18 @@ impl Drop for Dispatcher {
 
 impl Ticket {
     pub(crate) fn may_run(&self) -> bool {
-        self.verdict.may_run.load(Ordering::Acquire)
+        self.state.may_run.load(Ordering::Acquire)
     }
 
     /// Whether this renewal was shed (put behind all others because of overload). Stays true once the renewal may run.
     pub(crate) fn was_shed(&self) -> bool {
-        self.verdict.was_shed.load(Ordering::Acquire)
+        self.state.was_shed.load(Ordering::Acquire)
     }
 
     /// Returns when the renewal may run. Cancel safe.
     pub(crate) fn ready(&self) -> impl Future<Output = ()> {
         poll_fn(|context| {
-            self.verdict.leader.register(context.waker());
+            self.state.leader.register(context.waker());
             if self.may_run() { Poll::Ready(()) } else { Poll::Pending }
         })
     }
@@ -121,7 +122,7 @@ impl Drop for Ticket {
     }
 }
 
-async fn dispatch(admission: Admission, queue: QueueId, new_first: Arc<Notify>, mut alarm: Alarm) {
+async fn dispatch(admission: Admission, queue: QueueId, head_changed: Arc<Notify>, mut alarm: DeadlineTimer) {
     let mut cpu_time = Stopwatch::default();
     loop {
         let used = cpu_time.lap();
@@ -129,12 +130,12 @@ async fn dispatch(admission: Admission, queue: QueueId, new_first: Arc<Notify>, 
         let step = admission.policy().poll_renewals(queue, now, used);
         match step {
             Step::Run(batch) => {
-                for verdict in batch.shed {
-                    verdict.was_shed.store(true, Ordering::Release);
+                for state in batch.shed {
+                    state.was_shed.store(true, Ordering::Release);
                 }
-                for verdict in batch.run {
-                    verdict.may_run.store(true, Ordering::Release);
-                    verdict.leader.wake();
+                for state in batch.run {
+                    state.may_run.store(true, Ordering::Release);
+                    state.leader.wake();
                 }
                 tokio::task::yield_now().await;
             }
@@ -147,7 +148,7 @@ async fn dispatch(admission: Admission, queue: QueueId, new_first: Arc<Notify>, 
                 };
                 tokio::select! {
                     biased;
-                    () = new_first.notified() => {}
+                    () = head_changed.notified() => {}
                     Some(()) = OptionFuture::from(time.map(sleep)) => {}
                 }
             }

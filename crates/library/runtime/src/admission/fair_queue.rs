@@ -4,47 +4,47 @@ use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 
 /// An empty queue shrinks its allocations, but keeps room for this many lock names.
-const KEPT_NAMES: usize = 256;
+const MIN_CAPACITY: usize = 256;
 
-/// A round-robin queue. `line` has one item per name. When that item is popped, the name's next item joins
-/// the end of the line.
+/// A round-robin queue. `heads` has one item per name. When that item is popped, the name's next item is
+/// appended.
 pub(super) struct FairQueue<T> {
-    line: VecDeque<(u64, T)>,
-    /// The remaining items of each name that has an item in `line`.
-    further: HashMap<u64, VecDeque<T>>,
+    heads: VecDeque<(u64, T)>,
+    /// The remaining items of each name that has an item in `heads`.
+    tails: HashMap<u64, VecDeque<T>>,
 }
 
 impl<T> Default for FairQueue<T> {
     fn default() -> Self {
-        Self { line: VecDeque::new(), further: HashMap::new() }
+        Self { heads: VecDeque::new(), tails: HashMap::new() }
     }
 }
 
 impl<T> FairQueue<T> {
     pub(super) fn is_empty(&self) -> bool {
-        self.line.is_empty()
+        self.heads.is_empty()
     }
 
     /// Appends an item. `name` is the hash of the lock's name.
     pub(super) fn push(&mut self, name: u64, item: T) {
-        match self.further.entry(name) {
-            Entry::Occupied(further) => further.into_mut().push_back(item),
-            Entry::Vacant(further) => {
-                further.insert(VecDeque::new());
-                self.line.push_back((name, item));
+        match self.tails.entry(name) {
+            Entry::Occupied(tails) => tails.into_mut().push_back(item),
+            Entry::Vacant(tails) => {
+                tails.insert(VecDeque::new());
+                self.heads.push_back((name, item));
             }
         }
     }
 
     pub(super) fn pop(&mut self) -> Option<T> {
-        let (name, item) = self.line.pop_front()?;
-        match self.further.get_mut(&name).and_then(VecDeque::pop_front) {
-            Some(next) => self.line.push_back((name, next)),
-            None => drop(self.further.remove(&name)),
+        let (name, item) = self.heads.pop_front()?;
+        match self.tails.get_mut(&name).and_then(VecDeque::pop_front) {
+            Some(next) => self.heads.push_back((name, next)),
+            None => drop(self.tails.remove(&name)),
         }
-        if self.line.is_empty() {
-            self.line.shrink_to(KEPT_NAMES);
-            self.further.shrink_to(KEPT_NAMES);
+        if self.heads.is_empty() {
+            self.heads.shrink_to(MIN_CAPACITY);
+            self.tails.shrink_to(MIN_CAPACITY);
         }
         Some(item)
     }

@@ -10,13 +10,13 @@ use std::time::Duration;
 use quorate_proto::Moment;
 
 use super::fair_queue::FairQueue;
-use super::renewal_queue::{Due, Position, RenewalQueue, Step};
-use super::window::{Sample, Window};
+use super::renewal_queue::{Position, RenewalQueue, RenewalSchedule, Step};
+use super::window::{LatencySample, Window};
 
 /// The scheduling state of all candidates that share connections. `P` wakes a waiter for a permit, and `R` wakes a leader.
 pub(super) struct Policy<P, R> {
     window: Window,
-    permits_out: usize,
+    permits_in_use: usize,
     candidates: VecDeque<P>,
     nested_locks: FairQueue<P>,
     new_locks: FairQueue<P>,
@@ -32,7 +32,7 @@ pub(super) struct Policy<P, R> {
 #[derive(Default)]
 pub(super) struct Counts {
     pub(super) queued: usize,
-    pub(super) ever_queued: u64,
+    pub(super) total_queued: u64,
     pub(super) refused: u64,
 }
 
@@ -59,7 +59,7 @@ pub struct Load {
     pub refused: u64,
     /// How late renewals begin on the current tokio runtime, if it is short of CPU time. A single stall does not count.
     pub renewal_delay: Option<Duration>,
-    ever_queued: u64,
+    total_queued: u64,
     /// When a batch of renewals last left out leaders because of overload.
     last_shedding: Option<Moment>,
 }
@@ -68,7 +68,7 @@ impl Load {
     /// Whether any candidate or lock has waited for a permit since the `earlier` snapshot.
     #[must_use]
     pub fn has_queued_since(&self, earlier: &Self) -> bool {
-        earlier.queued > 0 || self.ever_queued != earlier.ever_queued
+        earlier.queued > 0 || self.total_queued != earlier.total_queued
     }
 
     /// Whether the process was shedding leaders (leaving out their renewals because of overload) at any time
@@ -82,7 +82,7 @@ impl<P, R> Default for Policy<P, R> {
     fn default() -> Self {
         Self {
             window: Window::default(),
-            permits_out: 0,
+            permits_in_use: 0,
             candidates: VecDeque::new(),
             nested_locks: FairQueue::default(),
             new_locks: FairQueue::default(),
@@ -97,13 +97,13 @@ impl<P, R> Default for Policy<P, R> {
 impl<P, R: Clone> Policy<P, R> {
     /// The process's load, with the renewal delay of the tokio runtime that owns `queue`.
     pub(super) fn load(&self, queue: Option<QueueId>) -> Load {
-        let Counts { queued, ever_queued, refused } = self.counts;
+        let Counts { queued, total_queued, refused } = self.counts;
         Load {
             queued,
             window: self.window.size(),
             refused,
             renewal_delay: queue.and_then(|queue| self.renewals.get(&queue)?.delay()),
-            ever_queued,
+            total_queued,
             last_shedding: self.last_shedding,
         }
     }
@@ -136,17 +136,22 @@ impl<P, R: Clone> Policy<P, R> {
     }
 
     /// Adapts the number of permits to a response time that was measured under a permit issued in `period`.
-    pub(super) fn record_response(&mut self, now: Moment, period: u64, sample: Sample) {
+    pub(super) fn record_response(&mut self, now: Moment, period: u64, sample: LatencySample) {
         self.window.adapt(now, period, sample, self.has_waiters());
     }
 
     pub(super) fn return_permit(&mut self) {
-        self.permits_out -= 1;
+        self.permits_in_use -= 1;
     }
 
     /// Queues a leader's renewal. Also returns whether the renewal is first in its queue, in which case
     /// [`Self::poll_renewals`] has to be called again.
-    pub(super) fn add_renewal(&mut self, queue: QueueId, due: Due, leader: R) -> (Position, bool) {
+    pub(super) fn add_renewal(
+        &mut self,
+        queue: QueueId,
+        due: RenewalSchedule,
+        leader: R,
+    ) -> (Position, bool) {
         self.renewals.entry(queue).or_default().add(due, leader)
     }
 
@@ -168,7 +173,7 @@ impl<P, R: Clone> Policy<P, R> {
         let step = queue.poll(now, cpu_time);
         if let Step::Run(batch) = &step {
             // Reduce the number of permits: late renewals need the CPU time that standbys and new locks would take.
-            (0..batch.late).for_each(|_| self.window.make_way());
+            (0..batch.late).for_each(|_| self.window.shrink_for_late_renewal());
             if queue.is_shedding() {
                 self.last_shedding = Some(now);
             }
@@ -177,12 +182,12 @@ impl<P, R: Clone> Policy<P, R> {
     }
 
     fn issue_permit(&mut self) -> u64 {
-        self.permits_out += 1;
+        self.permits_in_use += 1;
         self.window.period()
     }
 
     fn has_free_permit(&self) -> bool {
-        self.permits_out < self.window.size()
+        self.permits_in_use < self.window.size()
     }
 
     fn has_waiters(&self) -> bool {

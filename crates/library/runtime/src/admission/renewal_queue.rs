@@ -22,16 +22,15 @@ const MAX_CPU_TIME_PER_RENEWAL: Duration = Duration::from_micros(500);
 /// network and not for the CPU.
 const MAX_YIELDS: usize = 16;
 /// The process counts as short of CPU time if the first renewal in the queue is this late.
-const BEHIND_AFTER: Duration = Duration::from_millis(250);
+const BACKLOG_THRESHOLD: Duration = Duration::from_millis(250);
 /// At least one shed (postponed) leader is woken per this many renewals. The share is small because ending a
 /// leadership costs as much CPU time as several renewals.
 const RENEWALS_PER_SHED_LEADER: usize = 50;
 /// The last fifth of the time until a renewal's deadline is reserved for the responses.
-const RESPONSE_PART: u32 = 5;
+const RESPONSE_RESERVE_DIVISOR: u32 = 5;
 
-/// When a leader wants to renew.
 #[derive(Clone, Copy)]
-pub(crate) struct Due {
+pub(crate) struct RenewalSchedule {
     pub(crate) at: Moment,
     /// The leadership's next soft or hard deadline. A quorum has to acknowledge the renewal before then.
     pub(crate) deadline: Moment,
@@ -60,7 +59,7 @@ pub(super) struct Batch<R> {
 
 pub(super) struct RenewalQueue<R> {
     last_number: u64,
-    waiting: BTreeMap<Position, (Due, R)>,
+    waiting: BTreeMap<Position, (RenewalSchedule, R)>,
     shed: BTreeMap<Position, R>,
     /// How many renewals have been started and have not ended.
     running: usize,
@@ -69,22 +68,23 @@ pub(super) struct RenewalQueue<R> {
     cpu_time_since_batch: Duration,
     /// The renewals started so far, modulo `RENEWALS_PER_SHED_LEADER`. Decides when the next postponed leader is woken.
     started: usize,
-    behind: Option<Behind>,
+    backlog: Option<Backlog>,
 }
 
 /// Since when and by how much renewals are late. Exists while each batch leaves very late or postponed renewals behind.
 #[derive(Clone, Copy)]
-struct Behind {
+struct Backlog {
     since: Moment,
     delay: Duration,
 }
 
-impl Due {
+impl RenewalSchedule {
     /// Whether this renewal is too close to its deadline to succeed. Always false until the queue has been
     /// behind for a renew interval, which is enough to catch up after a single stall.
-    fn is_missed(&self, now: Moment, behind_for: Duration) -> bool {
+    fn is_too_late(&self, now: Moment, behind_for: Duration) -> bool {
         behind_for > self.renew_interval
-            && self.deadline.observer_elapsed(now) <= self.deadline.observer_elapsed(self.at) / RESPONSE_PART
+            && self.deadline.observer_elapsed(now)
+                <= self.deadline.observer_elapsed(self.at) / RESPONSE_RESERVE_DIVISOR
     }
 }
 
@@ -99,13 +99,13 @@ impl<R> Default for RenewalQueue<R> {
             yields_since_batch: 0,
             cpu_time_since_batch: Duration::ZERO,
             started: 0,
-            behind: None,
+            backlog: None,
         }
     }
 }
 
 impl<R: Clone> RenewalQueue<R> {
-    pub(super) fn add(&mut self, due: Due, leader: R) -> (Position, bool) {
+    pub(super) fn add(&mut self, due: RenewalSchedule, leader: R) -> (Position, bool) {
         self.last_number += 1;
         let position = (due.at.boot_ns(), self.last_number);
         self.waiting.insert(position, (due, leader));
@@ -120,7 +120,7 @@ impl<R: Clone> RenewalQueue<R> {
     }
 
     pub(super) fn delay(&self) -> Option<Duration> {
-        self.behind.map(|behind| behind.delay)
+        self.backlog.map(|backlog| backlog.delay)
     }
 
     pub(super) fn is_shedding(&self) -> bool {
@@ -131,7 +131,7 @@ impl<R: Clone> RenewalQueue<R> {
         self.cpu_time_since_batch += cpu_time;
         let left = self.first_due_ns().map(|due| Duration::from_nanos(due.saturating_sub(now.boot_ns())));
         if left != Some(Duration::ZERO) && !self.is_shedding() {
-            self.behind = None;
+            self.backlog = None;
             return Step::Sleep(left);
         }
         let mut batch = Batch { run: Vec::new(), shed: Vec::new(), late: 0 };
@@ -147,20 +147,21 @@ impl<R: Clone> RenewalQueue<R> {
     }
 
     fn next_batch_size(&mut self, now: Moment) -> usize {
-        let min_size = if self.lateness(now) > BEHIND_AFTER { BATCH_SIZE_WHILE_BEHIND } else { BATCH_SIZE };
+        let min_size =
+            if self.lateness(now) > BACKLOG_THRESHOLD { BATCH_SIZE_WHILE_BEHIND } else { BATCH_SIZE };
         let by_cpu_time =
             take(&mut self.cpu_time_since_batch).as_micros() / MAX_CPU_TIME_PER_RENEWAL.as_micros();
         usize::try_from(by_cpu_time).unwrap_or(usize::MAX).max(min_size)
     }
 
     fn fill(&mut self, batch: &mut Batch<R>, now: Moment) {
-        let since = self.behind.map_or(now, |behind| behind.since);
+        let since = self.backlog.map_or(now, |backlog| backlog.since);
         let behind_for = now.observer_elapsed(since);
         while batch.run.len() < self.last_batch_size
             && let Some(first) = self.waiting.first_entry().filter(|first| first.key().0 <= now.boot_ns())
         {
             let (position, (due, leader)) = first.remove_entry();
-            if due.is_missed(now, behind_for) {
+            if due.is_too_late(now, behind_for) {
                 self.shed.insert(position, leader.clone());
                 batch.shed.push(leader);
             } else {
@@ -180,8 +181,8 @@ impl<R: Clone> RenewalQueue<R> {
         self.running += batch.run.len();
 
         let lateness = self.lateness(now);
-        let is_behind = lateness > BEHIND_AFTER || self.is_shedding();
-        self.behind = is_behind.then_some(Behind { since, delay: lateness.min(behind_for) });
+        let is_behind = lateness > BACKLOG_THRESHOLD || self.is_shedding();
+        self.backlog = is_behind.then_some(Backlog { since, delay: lateness.min(behind_for) });
     }
 
     /// How overdue the first waiting renewal is. Ignores renewals that were postponed because of overload.

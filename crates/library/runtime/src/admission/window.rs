@@ -10,18 +10,18 @@ use quorate_proto::{Moment, VoterIndex};
 
 /// The initial number of permits, which keeps nearby voters busy. There are fewer permits only if requests
 /// would time out or renewals are late.
-const USUAL: f64 = 64.0;
-const MIN: f64 = 4.0;
+const DEFAULT_SIZE: f64 = 64.0;
+const MIN_SIZE: f64 = 4.0;
 /// The largest number of permits: enough for 10,000 locks a second at a round trip of 100 ms.
-const MAX: f64 = 2048.0;
-/// The number of permits grows beyond `USUAL` only while responses take at most 1.5 shortest round trips plus this delay.
-const HARMLESS_DELAY: Duration = Duration::from_millis(5);
-/// How often the shortest round trips are forgotten and the permits are cut back to `USUAL`, because a voter may have moved.
-const PERIOD: Duration = Duration::from_secs(10);
+const MAX_SIZE: f64 = 2048.0;
+/// The number of permits grows beyond `DEFAULT_SIZE` only while responses take at most 1.5 shortest round trips plus this delay.
+const TOLERATED_DELAY: Duration = Duration::from_millis(5);
+/// How often the shortest round trips are forgotten and the permits are cut back to `DEFAULT_SIZE`, because a voter may have moved.
+const MEASUREMENT_PERIOD: Duration = Duration::from_secs(10);
 
 /// The response time of one request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sample {
+pub(crate) struct LatencySample {
     pub(crate) voter: VoterIndex,
     /// The time from the request to its response. `None` if the voter did not respond.
     pub(crate) took: Option<Duration>,
@@ -31,14 +31,14 @@ pub(crate) struct Sample {
 pub(super) struct Window {
     size: f64,
     period: u64,
-    period_began: Option<Moment>,
+    period_start: Option<Moment>,
     /// The shortest round trip to each voter in the current measurement period.
-    shortest: Vec<Duration>,
+    min_round_trip: Vec<Duration>,
 }
 
 impl Default for Window {
     fn default() -> Self {
-        Self { size: USUAL, period: 0, period_began: None, shortest: Vec::new() }
+        Self { size: DEFAULT_SIZE, period: 0, period_start: None, min_round_trip: Vec::new() }
     }
 }
 
@@ -53,40 +53,40 @@ impl Window {
     }
 
     /// Adapts the number of permits to the last response time under a permit that was issued in `period`.
-    /// `is_wanted` is true if candidates are waiting for permits.
-    pub(super) fn adapt(&mut self, now: Moment, period: u64, sample: Sample, is_wanted: bool) {
-        if now.observer_elapsed(*self.period_began.get_or_insert(now)) >= PERIOD {
-            (self.period, self.period_began) = (self.period + 1, Some(now));
-            self.size = self.size.min(USUAL);
-            self.shortest.clear();
+    /// `has_waiters` is true if candidates are waiting for permits.
+    pub(super) fn adapt(&mut self, now: Moment, period: u64, sample: LatencySample, has_waiters: bool) {
+        if now.observer_elapsed(*self.period_start.get_or_insert(now)) >= MEASUREMENT_PERIOD {
+            (self.period, self.period_start) = (self.period + 1, Some(now));
+            self.size = self.size.min(DEFAULT_SIZE);
+            self.min_round_trip.clear();
         }
-        if self.size < MIN {
+        if self.size < MIN_SIZE {
             // Add permits even if the voter was silent: only late renewals may keep their number below the minimum.
-            self.size = (self.size + 0.125).min(MIN);
+            self.size = (self.size + 0.125).min(MIN_SIZE);
         }
         if period != self.period {
             return;
         }
         let Some(took) = sample.took else {
             // The voter did not respond. Do not go below the usual number of permits, which would not bring the voter back.
-            return self.shrink_to(USUAL);
+            return self.shrink_to(DEFAULT_SIZE);
         };
-        let shortest = self.shortest_after(sample.voter, took);
-        if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
-            self.shrink_to(MIN);
-        } else if self.size < USUAL {
+        let min_round_trip = self.update_min_round_trip(sample.voter, took);
+        if took > (min_round_trip + sample.timeout.saturating_sub(min_round_trip) / 4).min(sample.timeout) {
+            self.shrink_to(MIN_SIZE);
+        } else if self.size < DEFAULT_SIZE {
             // Add permits slowly, because there were too many not long ago.
-            self.size = (self.size + 0.125).min(USUAL);
-        } else if took > shortest + shortest / 2 + HARMLESS_DELAY {
-            self.shrink_to(USUAL);
-        } else if is_wanted {
-            self.size = (self.size + 1.0).min(MAX);
+            self.size = (self.size + 0.125).min(DEFAULT_SIZE);
+        } else if took > min_round_trip + min_round_trip / 2 + TOLERATED_DELAY {
+            self.shrink_to(DEFAULT_SIZE);
+        } else if has_waiters {
+            self.size = (self.size + 1.0).min(MAX_SIZE);
         }
     }
 
     /// Reduces the number of permits towards one. With four permits, polls would take a third of the CPU time
     /// that late renewals need.
-    pub(super) fn make_way(&mut self) {
+    pub(super) fn shrink_for_late_renewal(&mut self) {
         self.shrink_to(1.0);
     }
 
@@ -95,12 +95,12 @@ impl Window {
         self.size = (self.size - 0.5).max(min_size.min(self.size));
     }
 
-    fn shortest_after(&mut self, voter: VoterIndex, took: Duration) -> Duration {
-        if self.shortest.len() <= voter {
-            self.shortest.resize(voter + 1, Duration::MAX);
+    fn update_min_round_trip(&mut self, voter: VoterIndex, took: Duration) -> Duration {
+        if self.min_round_trip.len() <= voter {
+            self.min_round_trip.resize(voter + 1, Duration::MAX);
         }
-        self.shortest[voter] = self.shortest[voter].min(took);
-        self.shortest[voter]
+        self.min_round_trip[voter] = self.min_round_trip[voter].min(took);
+        self.min_round_trip[voter]
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
             let period = window.period();
             let took = distance.max(cost * u32::try_from(size).unwrap_or(u32::MAX));
             elapsed += took;
-            let sample = Sample { voter: 1, took: Some(took), timeout: TIMEOUT };
+            let sample = LatencySample { voter: 1, took: Some(took), timeout: TIMEOUT };
             (0..size).for_each(|_| window.adapt(Moment::default().plus(elapsed), period, sample, true));
             if elapsed > Duration::from_secs(30) {
                 sizes.push(size);
@@ -153,7 +153,7 @@ mod tests {
     #[test]
     fn silent_voters_leave_the_usual_window() {
         let mut window = Window { size: 1000.0, ..Window::default() };
-        let sample = Sample { voter: 0, took: None, timeout: TIMEOUT };
+        let sample = LatencySample { voter: 0, took: None, timeout: TIMEOUT };
         (0..5000).for_each(|_| window.adapt(Moment::default(), 0, sample, true));
         assert_eq!(window.size(), 64);
     }
@@ -162,7 +162,12 @@ mod tests {
     fn silent_voters_do_not_keep_it_at_a_single_permit() {
         let mut window = Window { size: 1.0, ..Window::default() };
         for _ in 0..100 {
-            window.adapt(Moment::default(), 0, Sample { voter: 0, took: None, timeout: PERIOD }, true);
+            window.adapt(
+                Moment::default(),
+                0,
+                LatencySample { voter: 0, took: None, timeout: MEASUREMENT_PERIOD },
+                true,
+            );
         }
         assert_eq!(window.size(), 4);
     }

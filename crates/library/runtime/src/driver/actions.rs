@@ -6,25 +6,25 @@ use quorate_proto::{
 };
 
 use super::follow_ups::FollowUp;
-use super::leadership::Victory;
-use super::{Driver, Releasing, inertness};
-use crate::in_flight::{Handling, SentRequest};
+use super::leadership::ElectionWin;
+use super::{Driver, PendingRelease, inertness};
+use crate::in_flight::{SendMode, SentRequest};
 use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind};
 use crate::observed::CandidateActivity;
-use crate::pauses::CopyPlan;
+use crate::pauses::PauseCopyPlan;
 use crate::port::Work;
 
 impl<W: Work> Driver<W> {
-    /// Executes an action of the core. If a confirm request is sent, adds the voter to `asked_to_confirm`.
-    pub(super) fn act(&mut self, now: Now, action: &Action, asked_to_confirm: &mut VoterSet) {
+    /// Executes an action of the core. If a confirm request is sent, adds the voter to `confirms_sent_to`.
+    pub(super) fn execute_action(&mut self, now: Now, action: &Action, confirms_sent_to: &mut VoterSet) {
         match *action {
             // While the work is stuck, the lease has to expire (protocol.md rule 10). Drop confirms and
             // grants, which the core treats as lost requests.
-            Action::Ask {
+            Action::SendRequest {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
             } if self.reporter.handle.work().is_stuck() => {}
-            Action::Ask { id, voter, ref request } => {
+            Action::SendRequest { id, voter, ref request } => {
                 if matches!(request.operation, Operation::Observe { .. }) {
                     self.poll_duty.record_poll();
                 }
@@ -32,14 +32,14 @@ impl<W: Work> Driver<W> {
                     return self.follow_ups.push(result);
                 }
                 if matches!(request.operation, Operation::Confirm { .. }) {
-                    asked_to_confirm.insert(voter);
+                    confirms_sent_to.insert(voter);
                 }
                 self.send(now, id, voter, request);
             }
             Action::Elected { term, until, took } => {
                 self.reporter.handle.record_succession(term, self.predecessor.succession(now.at));
-                let (reason, gap) = self.predecessor.succeeded(now.at);
-                self.leadership.begin(now, Victory { term, until, took, reason, gap }, &self.reporter);
+                let (reason, gap) = self.predecessor.take_outcome(now.at);
+                self.leadership.begin(now, ElectionWin { term, until, took, reason, gap }, &self.reporter);
             }
             Action::Extended { until } => {
                 if let Some(follow_up) = self.leadership.extend(now, until, &self.reporter) {
@@ -61,14 +61,14 @@ impl<W: Work> Driver<W> {
                 self.reporter.handle.set_activity(CandidateActivity::Observing);
                 tracing::debug!(election = %self.reporter.election(), "attempt failed");
             }
-            Action::Verified { request, term } => self.verified(now.at, request, term),
+            Action::Verified { request, term } => self.on_verified(now.at, request, term),
             Action::EpochReset { kind, floor } => {
                 inertness::report_epoch_reset(now, kind, floor, &self.core, &self.reporter);
             }
             Action::Halted { kind } => self.inertness.halt(now, kind, &self.reporter),
             Action::Inert(mismatch) => self.inertness.set_mismatch(now, mismatch, &self.core, &self.reporter),
             Action::TtlsApart { theirs } => {
-                inertness::report_ttls_apart(now, theirs, self.timing().ttl, &self.reporter);
+                inertness::report_ttl_mismatch(now, theirs, self.timing().ttl, &self.reporter);
             }
         }
     }
@@ -91,7 +91,7 @@ impl<W: Work> Driver<W> {
                     // This poll became due together with a renewal or release, and would overtake candidates
                     // that wait for admission permits. Reuse the last reading instead. The core learns
                     // nothing new from that reading, and polls again once this candidate has a permit.
-                    None if self.leadership.has_lease() && self.admitted.would_pass_others() => {
+                    None if self.leadership.has_lease() && self.admitted.would_overtake_waiters() => {
                         self.in_flight
                             .known(voter)
                             .filter(|known| !self.core.needs_own_poll(voter, known))?
@@ -117,16 +117,16 @@ impl<W: Work> Driver<W> {
             && self.attempts.ballot() != Some(ballot)
         {
             self.attempts.begin(now, ballot, self.reporter.handle.candidate_info());
-            self.predecessor.attempted(ballot);
+            self.predecessor.record_attempt(ballot);
             if !self.leadership.is_leading() {
                 self.reporter.handle.set_activity(CandidateActivity::Electing);
             }
         }
-        let over = match request.operation {
+        let released_predecessor = match request.operation {
             Operation::Grant { seen: RecordVersion { holder, released: true, .. }, .. } => holder,
             _ => None,
         };
-        let releases = match request.operation {
+        let ballot_to_release = match request.operation {
             Operation::Release { ballot } => Some(ballot),
             _ => None,
         };
@@ -139,27 +139,35 @@ impl<W: Work> Driver<W> {
             voter,
             operation: OperationKind::from(&request.operation),
             at,
-            over,
-            releases,
-            gives_floor: matches!(request.operation, Operation::Join { floor: Some(_), .. }),
+            released_predecessor,
+            ballot_to_release,
+            sets_floor: matches!(request.operation, Operation::Join { floor: Some(_), .. }),
         };
         self.debug_log.request(&sent, &self.reporter);
-        let handling = match request.operation {
-            Operation::Confirm { .. } if self.leadership.is_leading() => Handling::Renewal,
-            Operation::Confirm { .. } => Handling::Confirmation,
+        let send_mode = match request.operation {
+            Operation::Confirm { .. } if self.leadership.is_leading() => SendMode::Renewal,
+            Operation::Confirm { .. } => SendMode::Confirmation,
             Operation::Join { instance, floor: Some(_), .. } => {
-                Handling::Floor(CopyPlan::new(&self.core, voter, instance))
+                SendMode::Floor(PauseCopyPlan::new(&self.core, voter, instance))
             }
-            _ => delay.map_or(Handling::Plain, Handling::Delayed),
+            _ => delay.map_or(SendMode::Plain, SendMode::Delayed),
         };
-        let who = matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
-        self.in_flight.send(sent, *request, who.unwrap_or_default(), handling, self.core.voter_timeout());
+        let holder_json =
+            matches!(request.operation, Operation::Grant { .. }).then(|| self.attempts.holder_info());
+        self.in_flight.send(
+            sent,
+            *request,
+            holder_json.unwrap_or_default(),
+            send_mode,
+            self.core.voter_timeout(),
+        );
     }
 
-    fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {
+    fn on_verified(&mut self, now: Moment, request: u64, term: Option<Term>) {
         let margin = self.reporter.handle.candidate_info().margins.fence_margin;
-        self.rounds.on_response(request, term, |term, at_most| self.core.promise(now, term, at_most, margin));
-        if let Some(request) = self.rounds.begin(now, self.timing().voter_timeout * 2) {
+        self.verify_rounds
+            .on_response(request, term, |term, at_most| self.core.promise(now, term, at_most, margin));
+        if let Some(request) = self.verify_rounds.begin(now, self.timing().voter_timeout * 2) {
             self.follow_ups.push(FollowUp::Verify { request });
         }
     }
@@ -174,12 +182,12 @@ impl<W: Work> Driver<W> {
         let reason = self.leadership.end(now, term, reason, &self.reporter);
         if let Some(ballot) = self.attempts.ballot() {
             let is_released = reason == EndReason::Resigned;
-            self.predecessor.was_ourselves(ballot, now.at, is_released);
+            self.predecessor.record_own_end(ballot, now.at, is_released);
             if is_released {
-                self.releasing = Some(Box::new(Releasing::new(term, ballot)));
+                self.releasing = Some(Box::new(PendingRelease::new(term, ballot)));
             }
         }
         self.stop_work(now, reason);
-        self.leadership.show_cooldown(&self.reporter);
+        self.leadership.publish_cooldown(&self.reporter);
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct Attempts {
 
 struct Attempt {
     ballot: Ballot,
-    begun: Moment,
+    started_at: Moment,
     holder_info: Arc<str>,
     granted: VoterSet,
 }
@@ -42,7 +42,7 @@ impl Attempts {
     }
 
     pub(super) fn has_begun_within(&self, limit: Duration, now: Moment) -> bool {
-        self.latest.as_ref().is_some_and(|attempt| now.leader_elapsed(attempt.begun) < limit)
+        self.latest.as_ref().is_some_and(|attempt| now.leader_elapsed(attempt.started_at) < limit)
     }
 
     pub(super) fn begin(&mut self, now: Now, ballot: Ballot, info: &CandidateInfo) {
@@ -58,12 +58,12 @@ impl Attempts {
             lists: is_changing_voters.then(|| info.voters.text().to_owned()),
         };
         let holder_info = serde_json::to_string(&holder).map_or_else(|_| Arc::from("{}"), Arc::from);
-        self.latest = Some(Attempt { ballot, begun: now.at, holder_info, granted: VoterSet::EMPTY });
+        self.latest = Some(Attempt { ballot, started_at: now.at, holder_info, granted: VoterSet::EMPTY });
     }
 
     pub(super) fn record_response(&mut self, CompletedRequest { sent, reply }: &CompletedRequest) {
         if let (Some(attempt), VoterResponse::Granted { .. }) = (&mut self.latest, &reply.response)
-            && !sent.at.is_before(attempt.begun)
+            && !sent.at.is_before(attempt.started_at)
         {
             attempt.granted.insert(sent.voter);
         }

@@ -23,18 +23,18 @@ use crate::metrics_sink::OperationKind;
 
 /// Logs at `debug` if the first argument is true, else at `trace`.
 macro_rules! debug_if {
-    ($is_news:expr, $($line:tt)+) => {
-        if $is_news { debug!($($line)+) } else { trace!($($line)+) }
+    ($is_change:expr, $($line:tt)+) => {
+        if $is_change { debug!($($line)+) } else { trace!($($line)+) }
     };
 }
 
 /// The debug log of one candidate. Allocates nothing until the first line is logged.
 #[derive(Default)]
-pub(super) struct DebugLog(Option<Box<History>>);
+pub(super) struct DebugLog(Option<Box<LastLogged>>);
 
 /// The most recently logged values, used to distinguish changes from repetitions.
 #[derive(Default)]
-struct History {
+struct LastLogged {
     /// The highest term that a voter has shown.
     term: Option<Term>,
     /// The last logged outcome for each voter and operation.
@@ -60,7 +60,7 @@ impl DebugLog {
             Event::ReleaseNotification { voter, .. } => {
                 debug!(parent: span, voter = reporter.voters.name(voter), "release notification received");
             }
-            Event::Resign { cooldown: Cooldown::ForGood } => {
+            Event::Resign { cooldown: Cooldown::Indefinite } => {
                 debug!(parent: span, "asked to stop campaigning");
             }
             Event::Resign { cooldown: Cooldown::For(cooldown) } => {
@@ -86,24 +86,24 @@ impl DebugLog {
 
     /// Logs a decision of the core. Consecutive decisions to wait for the same reason are logged once.
     pub(super) fn decision(&mut self, decision: Decision, reporter: &Reporter) {
-        self.log(reporter, |history, span| {
+        self.log(reporter, |last_logged, span| {
             if let Decision::Wait(reason) = decision {
-                if history.wait_reason.replace(reason) == Some(reason) {
+                if last_logged.wait_reason.replace(reason) == Some(reason) {
                     return;
                 }
             } else {
-                history.wait_reason = None;
-                history.timed_wait = None;
+                last_logged.wait_reason = None;
+                last_logged.timed_wait = None;
             }
             let names = reporter.handle.candidate_info().voters.names();
-            debug!(parent: span, "{}", with_names(&decision.to_string(), names));
+            debug!(parent: span, "{}", with_voter_names(&decision.to_string(), names));
         });
     }
 
     /// Logs why and how long the candidate has to wait. Logs nothing while the holder keeps renewing its
     /// lease, because that wait has no known end.
     pub(super) fn wait(&mut self, wait_estimate: &WaitEstimate, reporter: &Reporter) {
-        self.log(reporter, |history, span| {
+        self.log(reporter, |last_logged, span| {
             let message = match wait_estimate {
                 WaitEstimate { is_held: false, .. } => {
                     Some("waiting for voters to become old enough to vote")
@@ -116,7 +116,7 @@ impl DebugLog {
                 }
                 WaitEstimate { .. } => None,
             };
-            if std::mem::replace(&mut history.timed_wait, message) != message
+            if std::mem::replace(&mut last_logged.timed_wait, message) != message
                 && let Some(message) = message
             {
                 let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
@@ -127,7 +127,7 @@ impl DebugLog {
 
     /// Logs that the candidate starts waiting for an admission permit. A leader logs at `trace`, because only
     /// its polls are delayed.
-    pub(super) fn held_back(&mut self, admission: &Admission, is_leading: bool, reporter: &Reporter) {
+    pub(super) fn permit_wait(&mut self, admission: &Admission, is_leading: bool, reporter: &Reporter) {
         self.log(reporter, |_, span| {
             let Load { queued, window, .. } = admission.load();
             debug_if!(!is_leading, parent: span, queued, window,
@@ -152,7 +152,7 @@ impl DebugLog {
     /// Other requests use `trace` unless their outcome has changed.
     pub(super) fn response(&mut self, completed: &CompletedRequest, is_electing: bool, reporter: &Reporter) {
         let CompletedRequest { sent, reply } = completed;
-        self.log(reporter, |history, span| {
+        self.log(reporter, |last_logged, span| {
             let voter = reporter.voters.name(sent.voter);
             let operation = sent.operation.word();
             let took_ms = milliseconds(reply.received.leader_elapsed(sent.at));
@@ -160,34 +160,34 @@ impl DebugLog {
                 .error
                 .as_ref()
                 .map_or_else(|| outcome(&reply.response), |error| error.kind.word().to_owned());
-            let has_changed =
-                history.outcomes.insert((sent.voter, operation), outcome.clone()).as_ref() != Some(&outcome);
-            let is_news = match sent.operation {
+            let has_changed = last_logged.outcomes.insert((sent.voter, operation), outcome.clone()).as_ref()
+                != Some(&outcome);
+            let is_change = match sent.operation {
                 OperationKind::Grant | OperationKind::Release => true,
                 OperationKind::Confirm => has_changed || is_electing,
                 OperationKind::Observe | OperationKind::Join => has_changed,
             };
-            history.term = history.term.max(term_of(&reply.response));
+            last_logged.term = last_logged.term.max(term_of(&reply.response));
             let error = reply.error.as_ref().map(display);
             let message = if error.is_some() { "request failed" } else { "request ended" };
-            debug_if!(is_news, parent: span, voter, operation, outcome, took_ms, error, "{message}");
+            debug_if!(is_change, parent: span, voter, operation, outcome, took_ms, error, "{message}");
         });
     }
 
     /// Calls `write` if the debug log is enabled.
-    fn log(&mut self, reporter: &Reporter, write: impl FnOnce(&mut History, &Span)) {
+    fn log(&mut self, reporter: &Reporter, write: impl FnOnce(&mut LastLogged, &Span)) {
         if !reporter.is_debug_enabled() {
             return;
         }
-        let history = self.0.get_or_insert_default();
-        let term = reporter.handle.claim().map(|claim| claim.term).or(history.term);
-        reporter.log_to_caller(|| write(history, &candidate_span(reporter.election(), term)));
+        let last_logged = self.0.get_or_insert_default();
+        let term = reporter.handle.claim().map(|claim| claim.term).or(last_logged.term);
+        reporter.log_to_caller(|| write(last_logged, &candidate_span(reporter.election(), term)));
     }
 }
 
 /// Replaces voter indexes with names in a message of the core. Indexes appear as `voter 1`, or in lists such
 /// as `[0, 2]`.
-fn with_names(message: &str, names: &[impl AsRef<str>]) -> String {
+fn with_voter_names(message: &str, names: &[impl AsRef<str>]) -> String {
     let mut words = Vec::new();
     let mut is_in_list = false;
     let mut previous = "";
@@ -218,7 +218,7 @@ fn term_of(response: &VoterResponse) -> Option<Term> {
 /// changes.
 fn outcome(response: &VoterResponse) -> String {
     let text = match *response {
-        VoterResponse::Observed(ref observation) => return observed(observation),
+        VoterResponse::Observed(ref observation) => return describe_observation(observation),
         VoterResponse::Granted { term, .. } => return format!("granted term {term}"),
         VoterResponse::Confirmed { term } => return format!("confirmed term {term}"),
         VoterResponse::Refused(Refusal::Joining) => "refused: it may not vote yet",
@@ -239,7 +239,7 @@ fn outcome(response: &VoterResponse) -> String {
     text.to_owned()
 }
 
-fn observed(Observation { standing, memory, seen, key, term, .. }: &Observation) -> String {
+fn describe_observation(Observation { standing, memory, seen, key, term, .. }: &Observation) -> String {
     match (standing, key) {
         (Standing::Joining, _) if !memory.has_floor => "joining: it is new or lost its data".to_owned(),
         (Standing::Joining, _) => "joining: too young to vote".to_owned(),
@@ -266,9 +266,9 @@ mod tests {
             let listed = members().map(|voter| names[voter]).collect::<Vec<_>>().join(", ");
             let decision = Decision::Granted { voters, term: 1, needs_raise: false };
             let expected = format!("voters [{listed}] granted term 1; verifying");
-            assert_eq!(with_names(&decision.to_string(), &names), expected);
+            assert_eq!(with_voter_names(&decision.to_string(), &names), expected);
         }
         let failure = AttemptFailure::NotConfirmed { voter: 1 }.to_string();
-        assert_eq!(with_names(&failure, &names), "voter b did not confirm the term");
+        assert_eq!(with_voter_names(&failure, &names), "voter b did not confirm the term");
     }
 }

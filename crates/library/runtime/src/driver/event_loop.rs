@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::process_local::ProcessLocal;
 use quorate_host::{clock, task};
 use quorate_proto::Candidate;
@@ -26,9 +26,9 @@ use crate::wake_filter::WakeFilter;
 use crate::{Dependencies, ElectionError, ElectionSettings};
 
 /// The election's task, and its sources of events.
-pub(crate) struct Running<W> {
+pub(crate) struct EventLoop<W> {
     driver: Driver<W>,
-    alarm: Alarm,
+    alarm: DeadlineTimer,
     inbox: InboxReader,
     notifications: Notifications,
     shutdown: CancellationToken,
@@ -52,7 +52,7 @@ impl Notifications {
     }
 }
 
-impl<W: Work> Running<W> {
+impl<W: Work> EventLoop<W> {
     pub(crate) fn new(
         core: Candidate,
         settings: &ElectionSettings,
@@ -65,7 +65,7 @@ impl<W: Work> Running<W> {
         let filter = driver.poll_duty.filter.sibling();
         Ok(Box::new(Self {
             driver,
-            alarm: Alarm::new().map_err(ElectionError::Timer)?,
+            alarm: DeadlineTimer::new().map_err(ElectionError::Timer)?,
             inbox,
             notifications: Notifications { queue: notifications, filter },
             shutdown,
@@ -73,8 +73,8 @@ impl<W: Work> Running<W> {
     }
 }
 
-pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), ElectionError> {
-    let Running { driver, alarm, inbox, notifications, shutdown } = &mut *running;
+pub(crate) async fn run<W: Work>(mut event_loop: Box<EventLoop<W>>) -> Result<(), ElectionError> {
+    let EventLoop { driver, alarm, inbox, notifications, shutdown } = &mut *event_loop;
     // The desired state is applied before the first turn, so that a candidate that should only watch never campaigns.
     driver.begin(inbox.take_desired());
     driver.handle_resignations(inbox.take_resignations());
@@ -83,34 +83,34 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
     let mut cancelled = poll_fn(|context| filter.poll(context, |context| cancelled.as_mut().poll(context)));
     let mut before_confirm = None;
     while let Some(next) = driver.next_wait(before_confirm.take()) {
-        let NextWait { from, until, is_urgent } = next;
-        let takes_notifications = driver.admitted.takes_notifications();
-        let takes_shutdown = driver.shutdown.is_none() && driver.admitted.takes_shutdown();
-        let awake = is_urgent.then(SpinPermit::new).flatten();
+        let NextWait { from, until, should_spin } = next;
+        let accepts_notifications = driver.admitted.accepts_notifications();
+        let accepts_shutdown = driver.shutdown.is_none() && driver.admitted.accepts_shutdown();
+        let spin_permit = should_spin.then(SpinPermit::new).flatten();
         let woken = tokio::select! {
             biased;
             completed = driver.in_flight.next() => WakeReason::Responded(completed),
             desired = inbox.changed() => WakeReason::Desired(desired),
             reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
-            () = &mut cancelled, if takes_shutdown => WakeReason::Shutdown,
-            () = driver.poll_duty.alerted() => WakeReason::Recheck,
-            due = driver.admitted.wait(alarm, &next), if awake.is_none() => due.map_err(ElectionError::Timer)?,
-            event = driver.queueing.next(), if takes_notifications => WakeReason::Turn(event),
-            notification = notifications.next(), if takes_notifications => WakeReason::Notified(notification),
+            () = &mut cancelled, if accepts_shutdown => WakeReason::Shutdown,
+            () = driver.poll_duty.poll_needed() => WakeReason::Recheck,
+            due = driver.admitted.wait(alarm, &next), if spin_permit.is_none() => due.map_err(ElectionError::Timer)?,
+            event = driver.queueing.next(), if accepts_notifications => WakeReason::Turn(event),
+            notification = notifications.next(), if accepts_notifications => WakeReason::Notified(notification),
             // A task that spins needs no timer. Setting the kernel's timer takes as long as sending a request.
-            () = task::yield_to_others(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Timer },
+            () = task::yield_to_others(), if spin_permit.is_some() => if from.is_before(until) { continue } else { WakeReason::Timer },
         };
-        drop(awake);
+        drop(spin_permit);
         let Some(woken) = driver.admit(woken, &next, inbox) else { continue };
         // The campaign delay (`defer`) can change without waking the task, so check it now. Skip the check if a
         // desired state woke the task: that state may be older, and would overwrite the new delay.
         if !matches!(woken, WakeReason::Desired(_))
-            && let Some(by) = inbox.take_quiet_defer()
+            && let Some(by) = inbox.take_defer_update()
         {
             driver.apply_defer(by);
         }
         if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
-            driver.handle_owner(woken, inbox.take_resignations());
+            driver.handle_owner_request(woken, inbox.take_resignations());
             continue;
         }
         let now = clock::now();
@@ -118,10 +118,10 @@ pub(crate) async fn run<W: Work>(mut running: Box<Running<W>>) -> Result<(), Ele
             driver.reporter.count(MetricEvent::LoopDelay(now.at.observer_elapsed(until.latest(from))));
         }
         before_confirm = woken.is_confirm().then_some(next);
-        driver.handle_or_keep(now, woken);
+        driver.handle_or_postpone(now, woken);
     }
     if let Some(releasing) = driver.releasing.take() {
-        Box::pin(releasing.outlast_outage(&driver.core)).await;
+        Box::pin(releasing.wait_for_release_quorum(&driver.core)).await;
     }
     Ok(())
 }

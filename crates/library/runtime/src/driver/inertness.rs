@@ -11,7 +11,7 @@ use quorate_proto::{
 use super::observations;
 use super::reporter::{ACTIONS_TARGET, Reporter};
 use crate::control::ForeignRecord;
-use crate::metrics_sink::{MetricEvent, reset_word};
+use crate::metrics_sink::{MetricEvent, reset_kind_str};
 use crate::status::InertReason;
 
 /// The last reported reasons why this candidate cannot be elected until an operator intervenes.
@@ -47,15 +47,15 @@ impl Inertness {
     pub(super) fn halt(&mut self, now: Now, kind: ResetKind, reporter: &Reporter) {
         self.is_halted = true;
         reporter.handle.set_inert_reason(Some(InertReason::Halted));
-        reporter.handle.remember(now, "halted", None, reset_word(kind));
-        tracing::error!(target: ACTIONS_TARGET, election = %reporter.election(), kind = reset_word(kind),
+        reporter.handle.record_transition(now, "halted", None, reset_kind_str(kind));
+        tracing::error!(target: ACTIONS_TARGET, election = %reporter.election(), kind = reset_kind_str(kind),
             "halted: a majority of voters lost their data, and onEpochReset is halt; \
              to begin a new epoch stop all candidates, run `quorate reset`, and start them");
     }
 
     /// Clears the halted state once this candidate leads, or every voter's last response had a floor (a bound
     /// on all earlier terms).
-    pub(super) fn end_halt_if_over(&mut self, is_leading: bool, core: &Candidate, reporter: &Reporter) {
+    pub(super) fn clear_halt_if_resolved(&mut self, is_leading: bool, core: &Candidate, reporter: &Reporter) {
         let has_all_floors = || observations(core).all(|seen| seen.memory.has_floor);
         if self.is_halted && !core.is_halted() && (is_leading || has_all_floors()) {
             self.is_halted = false;
@@ -77,7 +77,7 @@ impl Inertness {
         }
         self.mismatch = setting;
         let election = reporter.election();
-        reporter.publish_foreign(None);
+        reporter.publish_foreign_record(None);
         match mismatch {
             None => tracing::info!(target: ACTIONS_TARGET, %election, "no longer inert"),
             Some(Mismatch::Electorate { voter }) => report_foreign_record(now, voter, core, reporter),
@@ -95,7 +95,7 @@ impl Inertness {
             Mismatch::Ttl { .. } => InertReason::Ttl,
         });
         reporter.handle.set_inert_reason(reason.or_else(|| self.is_halted.then_some(InertReason::Halted)));
-        reporter.handle.remember(now, "inert", None, reason.map_or("ended", InertReason::word));
+        reporter.handle.record_transition(now, "inert", None, reason.map_or("ended", InertReason::word));
     }
 }
 
@@ -106,7 +106,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     let format = reporter.voters.foreign_format(voter);
     let ours = core.trust_servers();
     if let Some(theirs) = format.and_then(trust_of_format).filter(|&theirs| theirs != ours) {
-        reporter.publish_foreign(Some(ForeignRecord::Trust { theirs, ours }));
+        reporter.publish_foreign_record(Some(ForeignRecord::Trust { theirs, ours }));
         reporter.log_rate_limited(("lock", "format"), now.at, || {
             tracing::error!(target: ACTIONS_TARGET, %election, voter = name,
                 "inert: this voter's data was written with trustServers: {theirs}, and this candidate has {ours}; {TRUST_REMEDY}");
@@ -114,7 +114,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
         return;
     }
     if let Some(theirs) = format {
-        reporter.publish_foreign(Some(ForeignRecord::Format(theirs.to_owned())));
+        reporter.publish_foreign_record(Some(ForeignRecord::Format(theirs.to_owned())));
         reporter.log_rate_limited(("lock", "format"), now.at, || {
             tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours = FORMAT,
                 "inert: this voter's record has the format of another version of Quorate; run one version everywhere");
@@ -123,7 +123,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     }
     let theirs = reporter.voters.electorate(voter).unwrap_or("unreadable");
     let ours = reporter.handle.candidate_info().voters.electorate();
-    reporter.publish_foreign(Some(ForeignRecord::Voters(theirs.to_owned())));
+    reporter.publish_foreign_record(Some(ForeignRecord::Voters(theirs.to_owned())));
     reporter.log_rate_limited(("lock", "electorate"), now.at, || {
         tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours, error = reporter.voters.error(voter),
             "inert: this voter's record belongs to another list of voters; `quorate status` with this \
@@ -132,7 +132,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
 }
 
 /// Warns that the previous holder's TTL differs from this candidate's TTL by more than a factor of two.
-pub(super) fn report_ttls_apart(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
+pub(super) fn report_ttl_mismatch(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
     reporter.log_rate_limited(("lock", "former ttl"), now.at, || {
         tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), theirs_ms = whole_ms(theirs),
             ours_ms = whole_ms(ours),
@@ -149,23 +149,25 @@ pub(super) fn report_epoch_reset(
     reporter: &Reporter,
 ) {
     let election = reporter.election();
-    if kind == ResetKind::First && observations(core).any(|shown| shown.location == RecordLocation::Memory) {
+    if kind == ResetKind::First
+        && observations(core).any(|observed| observed.location == RecordLocation::Memory)
+    {
         tracing::info!(target: ACTIONS_TARGET, %election, floor,
             "upgrade: the voters begin to store format 2; their data is kept");
         return;
     }
     reporter.count(MetricEvent::EpochReset(kind));
-    reporter.handle.remember(now, "epoch-reset", None, reset_word(kind));
+    reporter.handle.record_transition(now, "epoch-reset", None, reset_kind_str(kind));
     match kind {
         ResetKind::First => {
             tracing::info!(target: ACTIONS_TARGET, %election, floor, "first epoch: the voters had no data");
         }
         ResetKind::Forgotten => {
-            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
+            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_kind_str(kind), floor,
                 "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term");
         }
         ResetKind::Unreadable => {
-            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
+            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_kind_str(kind), floor,
                 "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
                  epoch above the highest known one");
         }

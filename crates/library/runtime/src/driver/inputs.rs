@@ -46,11 +46,11 @@ impl<W: Work> Driver<W> {
             WakeReason::Responded(completed) => self.on_response(now, &completed),
             WakeReason::WorkStopped(reason) => {
                 self.leadership.record_work_stopped(now, reason, &self.core, &self.reporter);
-                self.turn(Event::WorkStopped);
+                self.handle_event(Event::WorkStopped);
             }
             WakeReason::Shutdown => self.shut_down(now),
             WakeReason::Notified(notification) => self.on_notification(now, &notification),
-            WakeReason::Turn(event) => self.turn_at(now, *event),
+            WakeReason::Turn(event) => self.handle_event_at(now, *event),
             WakeReason::Desired(desired) => {
                 self.apply_desired(desired);
                 self.verify();
@@ -59,32 +59,33 @@ impl<W: Work> Driver<W> {
             WakeReason::Recheck => {}
             WakeReason::Timer | WakeReason::Permitted => {
                 if self.poll_duty.is_asleep() {
-                    self.core.share_round(now.at, |voter| self.in_flight.known(voter));
+                    self.core.reuse_shared_polls(now.at, |voter| self.in_flight.known(voter));
                 }
-                self.turn_at(now, Event::Wake);
+                self.handle_event_at(now, Event::Wake);
             }
         }
     }
 
     /// Handles a request of the code that started the candidate, together with the queued resignations.
-    pub(super) fn handle_owner(&mut self, woken: WakeReason, queued: Vec<Resignation>) {
+    pub(super) fn handle_owner_request(&mut self, woken: WakeReason, queued: Vec<Resignation>) {
         // The application may be giving up because its work ran out of time. That has to count as a loss, and
         // not as a handover.
-        let (ran_out, asked) = queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
+        let (ran_out, requested) =
+            queued.into_iter().partition(|resignation| matches!(resignation, Resignation::RanOut(_)));
         self.handle_resignations(ran_out);
-        self.handle_or_keep(clock::now(), woken);
-        self.handle_resignations(asked);
+        self.handle_or_postpone(clock::now(), woken);
+        self.handle_resignations(requested);
     }
 
     pub(super) fn handle_resignations(&mut self, resignations: Vec<Resignation>) {
         for resignation in resignations {
-            self.handle_or_keep(clock::now(), WakeReason::Resign(resignation));
+            self.handle_or_postpone(clock::now(), WakeReason::Resign(resignation));
         }
     }
 
     fn on_response(&mut self, now: Now, completed: &CompletedRequest) {
         // Only the first poll after a loss of data shows the uptime.
-        if matches!(&completed.reply.response, VoterResponse::Observed(shown) if shown.uptime.is_some())
+        if matches!(&completed.reply.response, VoterResponse::Observed(observed) if observed.uptime.is_some())
             && let Some(known) = self.in_flight.known(completed.sent.voter)
         {
             self.core.share_outage(&known);
@@ -92,7 +93,7 @@ impl<W: Work> Driver<W> {
         let CompletedRequest { sent, reply: Reply { response, received, .. } } = completed;
         self.debug_log.response(completed, self.core.is_electing(), &self.reporter);
         if let (Some(repeated), Some(releasing)) =
-            (self.in_flight.repeat_if_missed(completed), &mut self.releasing)
+            (self.in_flight.retry_missed_release(completed), &mut self.releasing)
         {
             releasing.record_missed(&completed.sent, repeated);
         }
@@ -103,7 +104,7 @@ impl<W: Work> Driver<W> {
         if matches!(response, VoterResponse::LaterList(_))
             || self.reporter.voters.may_be_retired(completed, list)
         {
-            return self.turn(event);
+            return self.handle_event(event);
         }
         if self.poll_duty.is_asleep()
             && matches!(response, VoterResponse::Confirmed { .. })
@@ -119,11 +120,11 @@ impl<W: Work> Driver<W> {
         if let Some(releasing) = &mut self.releasing {
             releasing.record_response(completed, self.attempts.granted(), &self.core, &self.reporter);
         }
-        if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
-            self.predecessor.taken_over(holder, sent.voter, *received);
+        if let (Some(holder), VoterResponse::Granted { .. }) = (sent.released_predecessor, response) {
+            self.predecessor.record_grant_after_release(holder, sent.voter, *received);
         }
-        // `turn` reads the clocks again, because the tracing subscriber may have blocked on a log line above.
-        self.turn(event);
+        // `handle_event` reads the clocks again, because the tracing subscriber may have blocked on a log line above.
+        self.handle_event(event);
         // Publish the wait estimate before the holder. A job on another thread gives up as soon as it sees a
         // holder, and needs the estimate to say when to retry.
         if !(is_same_holder && self.waits.is_for_holder()) {
@@ -150,8 +151,8 @@ impl<W: Work> Driver<W> {
         // Read the clocks again if the response was logged, because the tracing subscriber may have blocked.
         let now = if self.reporter.is_debug_enabled() { clock::now() } else { now };
         // In an overloaded process, a round of polls may have become due since the request was sent.
-        self.core.share_round(now.at, |voter| self.in_flight.known(voter));
-        self.turn_at(now, event);
+        self.core.reuse_shared_polls(now.at, |voter| self.in_flight.known(voter));
+        self.handle_event_at(now, event);
         self.reporter.record_response(now, completed, self.in_flight.warnings(voter));
         if self.leadership.is_leading() {
             self.reporter.handle.set_held_until(voter, self.core.held_until(voter));
@@ -171,8 +172,8 @@ impl<W: Work> Driver<W> {
             self.reporter.count(MetricEvent::VoterError { voter, kind: VoterErrorKind::Duplicate });
         }
         let is_quorate = self.reporter.handle.set_voter(voter, state);
-        self.inertness.end_halt_if_over(self.leadership.is_leading(), &self.core, &self.reporter);
-        self.quorum_log.report(now, is_quorate, self.core.list().asked(), &self.reporter);
+        self.inertness.clear_halt_if_resolved(self.leadership.is_leading(), &self.core, &self.reporter);
+        self.quorum_log.report(now, is_quorate, self.core.list().active_voters(), &self.reporter);
     }
 
     fn on_notification(&mut self, now: Now, notification: &Notification) {
@@ -184,7 +185,7 @@ impl<W: Work> Driver<W> {
         let voters = &self.reporter.handle.candidate_info().voters;
         let Some(voter) = voters.index_of(&notification.voter) else { return };
         self.predecessor.notified(now.at);
-        self.turn_at(now, Event::ReleaseNotification { voter, released: notification.released });
+        self.handle_event_at(now, Event::ReleaseNotification { voter, released: notification.released });
     }
 
     /// Passes changes of the desired state to the core. Applying the same state again has no effect.
@@ -192,14 +193,14 @@ impl<W: Work> Driver<W> {
         if self.shutdown.is_some() {
             return;
         }
-        let DesiredState { campaign, over, defer } = desired;
+        let DesiredState { campaign, resign_through_term, defer } = desired;
         let before = std::mem::replace(&mut self.desired, desired);
         // A lock must check the queue of waiters before the core starts campaigning.
         if campaign && let Some(event) = self.queueing.begin(self.reporter.election()) {
-            self.turn(event);
+            self.handle_event(event);
         }
         if defer != before.defer {
-            self.turn(Event::Defer { by: defer });
+            self.handle_event(Event::Defer { by: defer });
         }
         if campaign && !before.campaign {
             if self.leadership.is_leading() {
@@ -207,14 +208,14 @@ impl<W: Work> Driver<W> {
             } else {
                 self.reporter.handle.set_activity(CandidateActivity::Observing);
             }
-            self.turn(Event::Campaign);
+            self.handle_event(Event::Campaign);
         }
         if !campaign && before.campaign {
             self.linger.begin(clock::now().at, &self.core, &self.in_flight);
         }
-        let is_over = self.leadership.term().is_some_and(|term| term <= over);
+        let is_over = self.leadership.term().is_some_and(|term| term <= resign_through_term);
         if !campaign {
-            self.resign(Cooldown::ForGood);
+            self.resign(Cooldown::Indefinite);
         } else if is_over && !self.leadership.is_resigning() {
             // The check of `is_resigning` prevents a second resignation if the desired state changes again
             // during the handover.
@@ -226,14 +227,14 @@ impl<W: Work> Driver<W> {
     /// task.
     pub(super) fn apply_defer(&mut self, by: Duration) {
         if std::mem::replace(&mut self.desired.defer, by) != by {
-            self.turn(Event::Defer { by });
+            self.handle_event(Event::Defer { by });
         }
     }
 
     /// Starts a round of leadership verification if a caller is waiting and no round is in flight.
     pub(super) fn verify(&mut self) {
-        if let Some(request) = self.rounds.begin(clock::now().at, self.timing().voter_timeout * 2) {
-            self.turn(Event::Verify { request });
+        if let Some(request) = self.verify_rounds.begin(clock::now().at, self.timing().voter_timeout * 2) {
+            self.handle_event(Event::Verify { request });
         }
     }
 
@@ -242,17 +243,17 @@ impl<W: Work> Driver<W> {
     fn on_resignation(&mut self, resignation: Resignation) {
         match resignation {
             _ if self.shutdown.is_some() => {}
-            Resignation::Asked(cooldown) => {
+            Resignation::Requested(cooldown) => {
                 self.leadership.record_own_cooldown(cooldown);
                 self.resign(cooldown);
             }
             Resignation::ByOperator(cooldown) => self.resign(Cooldown::For(cooldown)),
             Resignation::Cancelled => {
                 let to = self.leadership.keep_only_own_cooldown(&self.reporter);
-                self.turn(Event::LimitCooldown { to });
+                self.handle_event(Event::LimitCooldown { to });
             }
             Resignation::RanOut(term) if self.leadership.term() == Some(term) => {
-                self.leadership.record_ran_out();
+                self.leadership.record_soft_deadline_missed();
                 self.resign(NO_COOLDOWN);
             }
             Resignation::RanOut(_) => {}
@@ -267,13 +268,13 @@ impl<W: Work> Driver<W> {
             self.linger.begin(now.at, &self.core, &self.in_flight);
         }
         self.reporter.handle.for_work().drain();
-        self.resign(Cooldown::ForGood);
+        self.resign(Cooldown::Indefinite);
     }
 
     fn resign(&mut self, cooldown: Cooldown) {
         self.poll_duty.record_resignation();
         self.leadership.begin_resigning(cooldown);
-        self.turn(Event::Resign { cooldown });
-        self.leadership.show_cooldown(&self.reporter);
+        self.handle_event(Event::Resign { cooldown });
+        self.leadership.publish_cooldown(&self.reporter);
     }
 }

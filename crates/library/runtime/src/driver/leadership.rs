@@ -9,7 +9,7 @@ use quorate_proto::{Candidate, Cooldown, EndReason, Moment, Now, Term, whole_ms}
 
 use super::follow_ups::FollowUp;
 use super::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
-use crate::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_word};
+use crate::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_reason_str};
 use crate::observed::CandidateActivity;
 use crate::port::{BoxFuture, Work};
 use crate::renewals::Renewals;
@@ -25,13 +25,13 @@ pub(super) struct Leadership<W> {
     /// The current term, set from `Action::Elected` until `Action::Ended`.
     term: Option<Term>,
     /// The term of an ended leadership whose release has yet to be reported as acknowledged or timed out at every voter.
-    unsettled: Option<Term>,
+    releasing_term: Option<Term>,
     /// The cooldown of a requested resignation, until the leadership has ended.
     resigning: Option<Cooldown>,
     /// The end of the cooldowns that no operator has requested, as after failed work.
     own_cooldown_ends: Moment,
     /// Whether the leadership is ending because its soft deadline has passed, instead of on request.
-    ran_out: bool,
+    missed_soft_deadline: bool,
     renewals: Renewals,
 }
 
@@ -44,9 +44,8 @@ enum WorkState {
     Stopping(BoxFuture<()>, EndReason),
 }
 
-/// How a leadership began.
 #[derive(Clone, Copy)]
-pub(super) struct Victory {
+pub(super) struct ElectionWin {
     pub(super) term: Term,
     /// When the leadership's validity ends unless the lease is renewed.
     pub(super) until: Moment,
@@ -64,10 +63,10 @@ impl<W: Work> Leadership<W> {
             work_state: WorkState::Idle,
             drain_timeout,
             term: None,
-            unsettled: None,
+            releasing_term: None,
             resigning: None,
             own_cooldown_ends: Moment::default(),
-            ran_out: false,
+            missed_soft_deadline: false,
             renewals: Renewals::new(ttl),
         }
     }
@@ -82,7 +81,7 @@ impl<W: Work> Leadership<W> {
 
     /// Whether this candidate leads, or is still releasing the lease of its last leadership.
     pub(super) fn has_lease(&self) -> bool {
-        self.term.is_some() || self.unsettled.is_some()
+        self.term.is_some() || self.releasing_term.is_some()
     }
 
     pub(super) fn is_resigning(&self) -> bool {
@@ -103,21 +102,21 @@ impl<W: Work> Leadership<W> {
     }
 
     /// Whether the release has to wait, for the work to stop or for the time that `/verify` has promised.
-    pub(super) fn holds_release_back(&self, core: &Candidate) -> bool {
+    pub(super) fn delays_release(&self, core: &Candidate) -> bool {
         !self.is_work_idle() || core.awaits_release()
     }
 
     /// Takes the term of the last ended leadership, once nothing delays its release. Each term is returned
     /// once, even if the next leadership has already begun.
-    pub(super) fn take_unsettled(&mut self, core: &Candidate) -> Option<Term> {
-        let is_over = self.is_leading() || !self.holds_release_back(core);
-        self.unsettled.take_if(|_| is_over)
+    pub(super) fn take_releasing_term(&mut self, core: &Candidate) -> Option<Term> {
+        let is_over = self.is_leading() || !self.delays_release(core);
+        self.releasing_term.take_if(|_| is_over)
     }
 
-    pub(super) fn begin(&mut self, now: Now, victory: Victory, reporter: &Reporter) {
-        let Victory { term, until, took, reason, gap } = victory;
+    pub(super) fn begin(&mut self, now: Now, win: ElectionWin, reporter: &Reporter) {
+        let ElectionWin { term, until, took, reason, gap } = win;
         self.term = Some(term);
-        self.ran_out = false;
+        self.missed_soft_deadline = false;
         self.work_state = WorkState::Running;
         if let Some(gap) = gap {
             reporter.handle.record_gap(term, gap);
@@ -155,7 +154,7 @@ impl<W: Work> Leadership<W> {
             self.resigning.get_or_insert(NO_COOLDOWN);
             return Some(FollowUp::HandOver);
         }
-        if !before.leads_before_soft(now.at) && !claim.sealed {
+        if !before.is_before_soft_deadline(now.at) && !claim.sealed {
             tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
                 "no longer in jeopardy: a renewal was acknowledged");
         }
@@ -190,17 +189,17 @@ impl<W: Work> Leadership<W> {
     }
 
     /// Records that the soft deadline forces the next resignation, which is therefore reported as a loss.
-    pub(super) fn record_ran_out(&mut self) {
-        self.ran_out = true;
+    pub(super) fn record_soft_deadline_missed(&mut self) {
+        self.missed_soft_deadline = true;
     }
 
     /// Publishes the cooldown of a requested resignation in the status, once the leadership has ended.
-    pub(super) fn show_cooldown(&mut self, reporter: &Reporter) {
+    pub(super) fn publish_cooldown(&mut self, reporter: &Reporter) {
         if self.is_leading() {
             return;
         }
         let end = match self.resigning.take() {
-            Some(Cooldown::ForGood) => None,
+            Some(Cooldown::Indefinite) => None,
             Some(Cooldown::For(pause)) if !pause.is_zero() => Some(clock::now().at.plus(pause)),
             Some(Cooldown::For(_)) | None => return,
         };
@@ -248,12 +247,12 @@ impl<W: Work> Leadership<W> {
         reporter: &Reporter,
     ) {
         self.work_state = WorkState::Idle;
-        let Some(left) = core.promise_left(now.at) else {
+        let Some(left) = core.promised_time_remaining(now.at) else {
             reporter.handle.withdraw(now, reason);
             return;
         };
         reporter.handle.give_up(now, reason);
-        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = self.term.or(self.unsettled),
+        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = self.term.or(self.releasing_term),
             left_ms = whole_ms(left),
             "keeping the lease for the time that /verify has promised; callers can ask for less with forMs");
     }
@@ -263,7 +262,7 @@ impl<W: Work> Leadership<W> {
         let reason = self.reported_reason(reason);
         reporter.handle.withdraw(now, reason);
         self.term = None;
-        self.unsettled = Some(term);
+        self.releasing_term = Some(term);
         if self.renewals.ended() && reason != EndReason::Resigned {
             reporter.count(MetricEvent::RenewalFailed);
         }
@@ -273,7 +272,7 @@ impl<W: Work> Leadership<W> {
             tracing::info!(target: ACTIONS_TARGET, %election, term, "releasing");
         } else {
             let (cause, next) = explain_loss(reason, reporter);
-            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_word(reason), cause, next,
+            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_reason_str(reason), cause, next,
                 hint = quorate_host::cpu::throttling(), "lost");
         }
         reason
@@ -282,7 +281,7 @@ impl<W: Work> Leadership<W> {
     /// The end reason for logs and metrics. A missed deadline is a resignation to the core, but is reported
     /// as a lapsed lease.
     fn reported_reason(&self, reason: EndReason) -> EndReason {
-        if self.ran_out && reason == EndReason::Resigned { EndReason::Lapsed } else { reason }
+        if self.missed_soft_deadline && reason == EndReason::Resigned { EndReason::Lapsed } else { reason }
     }
 }
 

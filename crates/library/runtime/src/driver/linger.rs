@@ -25,12 +25,12 @@ impl Linger {
     /// Starts the wait for a lock's last requests when it stops campaigning. The wait is needed because the
     /// process may exit as soon as the caller gets the result.
     pub(super) fn begin(&mut self, now: Moment, core: &Candidate, in_flight: &InFlight) {
-        if !core.settings().policy.hands_on_waiting() {
+        if !core.settings().policy.persists_wait_time() {
             return;
         }
         let slowest =
             voter_views(core).filter(|voter| voter.reachable).filter_map(|voter| voter.round_trip).max();
-        let round_trips = if in_flight.is_giving_floor() { FLOOR_ROUND_TRIPS } else { 2 };
+        let round_trips = if in_flight.is_setting_floor() { FLOOR_ROUND_TRIPS } else { 2 };
         let limit = (LINGER_TIMEOUT + round_trips * slowest.unwrap_or_default())
             .min(core.settings().timing.voter_timeout);
         self.deadline = Some(now.plus(limit));
@@ -42,8 +42,8 @@ impl Linger {
 
     pub(super) fn is_waiting(&self, now: Moment, core: &Candidate, in_flight: &InFlight) -> bool {
         self.deadline.is_some_and(|deadline| now.is_before(deadline))
-            && (core.is_leaving_marks()
-                || in_flight.is_giving_floor()
+            && (core.is_persisting_wait_time()
+                || in_flight.is_setting_floor()
                 || in_flight.open(OperationKind::Release) > 0)
     }
 }

@@ -4,10 +4,10 @@ use quorate_proto::{Candidate, Event};
 
 use super::observations;
 use super::reporter::Reporter;
-use crate::turns::Turns;
+use crate::turns::LockQueueClient;
 
 /// A candidate's use of the queue of waiters. Does nothing unless the candidate is a lock that waits.
-pub(super) struct Queueing(Option<Box<Turns>>);
+pub(super) struct LockQueueing(Option<Box<LockQueueClient>>);
 
 /// Whether a candidate holds the lease, wants it, or neither.
 #[derive(Clone, Copy)]
@@ -17,14 +17,13 @@ pub(super) enum Interest {
     None,
 }
 
-impl Queueing {
-    pub(super) fn new(turns: Option<Box<Turns>>) -> Self {
-        Self(turns)
+impl LockQueueing {
+    pub(super) fn new(queue_client: Option<Box<LockQueueClient>>) -> Self {
+        Self(queue_client)
     }
 
-    /// Whether other waiters are or were ahead of this candidate in the queue.
-    pub(super) fn has_met_others(&self) -> bool {
-        self.0.as_ref().is_some_and(|turns| turns.has_met_others)
+    pub(super) fn has_queued_behind_others(&self) -> bool {
+        self.0.as_ref().is_some_and(|queue_client| queue_client.has_queued_behind_others)
     }
 
     /// Checks the queue first if this process has recently held `name`. Call this method before the core
@@ -36,34 +35,34 @@ impl Queueing {
     /// Enters or leaves the queue according to `interest`, and returns any event for the core. A candidate
     /// enters when it sees another holder. It leaves when it gives up or gets the lease, so that the next
     /// waiter can prepare while the holder works.
-    pub(super) fn keep_place(
+    pub(super) fn update_membership(
         &mut self,
         interest: Interest,
         core: &Candidate,
         reporter: &Reporter,
     ) -> Option<Event> {
-        let turns = self.0.as_mut()?;
+        let queue_client = self.0.as_mut()?;
         match interest {
             Interest::Holds => {
-                turns.record_held(reporter.election());
-                turns.leave()
+                queue_client.record_held(reporter.election());
+                queue_client.leave()
             }
-            Interest::None => turns.leave(),
-            Interest::Wants if turns.is_awaited() => {
+            Interest::None => queue_client.leave(),
+            Interest::Wants if queue_client.is_waiting_for_turn() => {
                 let term = if reporter.handle.is_taken() {
                     None
                 } else {
-                    observations(core).map(|shown| shown.term).max()
+                    observations(core).map(|observed| observed.term).max()
                 };
-                turns.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
+                queue_client.record_other_holder(reporter.handle.is_taken() && !core.has_notified_release());
                 // Wait 1.5 poll intervals, so that a second poll confirms that the lease is free.
-                turns.record_free(term, core.settings().timing.standby_interval * 3 / 2);
+                queue_client.record_free(term, core.settings().timing.standby_interval * 3 / 2);
                 None
             }
             Interest::Wants
-                if !reporter.is_one_try() && !core.is_electing() && reporter.handle.is_taken() =>
+                if !reporter.is_try_lock() && !core.is_electing() && reporter.handle.is_taken() =>
             {
-                turns.wait()
+                queue_client.wait()
             }
             Interest::Wants => None,
         }
@@ -74,7 +73,9 @@ impl Queueing {
     pub(super) async fn next(&mut self) -> Box<Event> {
         match &mut self.0 {
             // Box the future, so that it does not enlarge the tasks of elections, which never queue.
-            Some(turns) if turns.is_awaited() => Box::new(Box::pin(turns.next()).await),
+            Some(queue_client) if queue_client.is_waiting_for_turn() => {
+                Box::new(Box::pin(queue_client.next()).await)
+            }
             _ => std::future::pending().await,
         }
     }

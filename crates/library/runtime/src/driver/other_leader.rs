@@ -11,7 +11,7 @@ use crate::predecessor::{ObservedRecord, Predecessor};
 
 /// A leader as the voters show it.
 #[derive(Clone, Copy)]
-pub(super) struct Sighting {
+pub(super) struct LeaderSighting {
     ballot: Ballot,
     term: Term,
     /// A voter that stores the leader's identity.
@@ -27,7 +27,7 @@ pub(super) fn find(
     renewed: bool,
     predecessor: &mut Predecessor,
     core: &Candidate,
-) -> Option<Sighting> {
+) -> Option<LeaderSighting> {
     let leader = core.observed_leader(now.at).filter(|&(ballot, ..)| !predecessor.is_own(ballot));
     if let VoterResponse::Observed(observation) = &completed.reply.response {
         let record = ObservedRecord {
@@ -41,13 +41,13 @@ pub(super) fn find(
     let (ballot, term, voter) = leader?;
     predecessor.set_term(term);
     if let Some(renewal) = core.last_renewal(ballot) {
-        predecessor.renewed_by(ballot, renewal);
+        predecessor.cap_last_renewal(ballot, renewal);
     }
-    Some(Sighting { ballot, term, voter, last_seen_alive: predecessor.last_seen_alive(ballot)? })
+    Some(LeaderSighting { ballot, term, voter, last_seen_alive: predecessor.last_seen_alive(ballot)? })
 }
 
-fn describe(sighting: Sighting, core: &Candidate, reporter: &Reporter) -> ObservedLeader {
-    let Sighting { ballot, term, voter, last_seen_alive } = sighting;
+fn describe(sighting: LeaderSighting, core: &Candidate, reporter: &Reporter) -> ObservedLeader {
+    let LeaderSighting { ballot, term, voter, last_seen_alive } = sighting;
     let who = reporter.voters.who(voter).map(HolderInfo::parse).unwrap_or_default();
     let ttl = core.voter(voter).observation.and_then(|seen| seen.ttl).unwrap_or(core.settings().timing.ttl);
     let member = who.member;
@@ -58,14 +58,15 @@ fn describe(sighting: Sighting, core: &Candidate, reporter: &Reporter) -> Observ
 /// description of the holder is unchanged.
 pub(super) fn report(
     now: Now,
-    sighting: Option<Sighting>,
+    sighting: Option<LeaderSighting>,
     is_same_holder: bool,
     predecessor: &mut Predecessor,
     core: &Candidate,
     reporter: &Reporter,
 ) {
-    let is_known = |one: &Sighting| {
-        is_same_holder && reporter.handle.observe_again(now.at, one.ballot, one.term, one.last_seen_alive)
+    let is_known = |one: &LeaderSighting| {
+        is_same_holder
+            && reporter.handle.refresh_observed_leader(now.at, one.ballot, one.term, one.last_seen_alive)
     };
     let (ballot, change) = if let Some(known) = sighting.filter(is_known) {
         (Some(known.ballot), LeaderChange::None)
@@ -89,7 +90,7 @@ pub(super) fn report(
     }
     // For a lock with a waiting caller, `WaitReport` already warns about a holder that stops renewing.
     if !core.settings().policy.has_waiting_caller()
-        && ballot.is_some_and(|ballot| predecessor.becomes_silent(ballot, now.at))
+        && ballot.is_some_and(|ballot| predecessor.should_log_silence(ballot, now.at))
         && let Some(leader) = reporter.handle.leader(now.at)
     {
         let name = leader.identity.as_deref().unwrap_or("unknown");

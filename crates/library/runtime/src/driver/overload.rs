@@ -12,23 +12,23 @@ use quorate_proto::{Cooldown, EndReason, Event, Moment, Now};
 
 use super::Driver;
 use super::inputs::WakeReason;
-use super::permits::Shed;
+use super::permits::ShedState;
 use super::schedule::NextWait;
-use crate::REQUESTS_OF_ONE_TRY;
-use crate::admission::Due;
+use crate::TRY_LOCK_ROUND_TRIPS;
+use crate::admission::RenewalSchedule;
 use crate::control::DesiredState;
 use crate::inbox::InboxReader;
 use crate::metrics_sink::MetricEvent;
 use crate::port::Work;
 
 /// The longest time, in TTLs, for which overload may postpone a leader's events, such as a request to release the lease.
-const MAX_TTLS_SHED: u32 = 6;
+const MAX_SHED_TTLS: u32 = 6;
 
 impl<W: Work> Driver<W> {
     /// Starts the protocol core, or postpones the start until the candidate has an admission permit.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {
-            return self.admitted.keep(WakeReason::Desired(desired));
+            return self.admitted.postpone(WakeReason::Desired(desired));
         }
         self.apply_desired(desired);
         self.handle_wake(clock::now(), WakeReason::Timer);
@@ -36,45 +36,47 @@ impl<W: Work> Driver<W> {
     }
 
     /// Handles an event, or keeps it until the candidate has an admission permit.
-    pub(super) fn handle_or_keep(&mut self, mut now: Now, woken: WakeReason) {
+    pub(super) fn handle_or_postpone(&mut self, mut now: Now, woken: WakeReason) {
         if let WakeReason::Responded(completed) = &woken {
             self.admitted.record_sample(completed, self.core.settings().timing.voter_timeout);
         }
         if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
-            self.admitted.keep(woken);
-            return self.reporter.handle.stepped(now.at);
+            self.admitted.postpone(woken);
+            return self.reporter.handle.record_heartbeat(now.at);
         }
         if self.admitted.was_shed {
             self.cool_down_after_shedding(now.at);
             now = clock::now();
         }
-        let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
+        let Some(permit_wait) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
         if matches!(woken, WakeReason::Permitted) {
-            let waited = now.at.leader_elapsed(held_back.since);
+            let waited = now.at.leader_elapsed(permit_wait.since);
             self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
         }
-        for woken in held_back.into_events(woken) {
+        for woken in permit_wait.into_events(woken) {
             self.handle_wake(clock::now(), woken);
         }
     }
 
     /// Asks for an admission permit. Returns `false` if the candidate has to wait for it.
     fn take_permit(&mut self, now: Moment) -> bool {
-        if let Some(admission) = self.admitted.ask_for_permit(now) {
-            self.debug_log.held_back(admission, self.leadership.is_leading(), &self.reporter);
+        if let Some(admission) = self.admitted.request_permit(now) {
+            self.debug_log.permit_wait(admission, self.leadership.is_leading(), &self.reporter);
         }
-        !self.admitted.is_held_back()
+        !self.admitted.is_waiting_for_permit()
     }
 
     fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
             // The leader that polls for all leaders (the lookout) also checks the clocks for them, so its polls
             // must not wait.
-            WakeReason::Timer => !self.poll_duty.is_lookout() && self.polls_can_wait_until(now).is_some(),
-            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
-                self.is_plain_standby(now)
+            WakeReason::Timer => {
+                !self.poll_duty.is_shared_poller() && self.polls_can_wait_until(now).is_some()
             }
-            WakeReason::Desired(desired) => desired.campaign && self.is_plain_standby(now),
+            WakeReason::Responded(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
+                self.is_idle_standby(now)
+            }
+            WakeReason::Desired(desired) => desired.campaign && self.is_idle_standby(now),
             WakeReason::Permitted
             | WakeReason::Recheck
             | WakeReason::WorkStopped(_)
@@ -84,10 +86,10 @@ impl<W: Work> Driver<W> {
     }
 
     /// Whether the candidate only watches: it is not leading, in an attempt, finishing its last requests, or shutting down.
-    fn is_plain_standby(&self, now: Moment) -> bool {
+    fn is_idle_standby(&self, now: Moment) -> bool {
         !self.leadership.has_lease()
             && !self.core.is_electing()
-            && !self.leadership.holds_release_back(&self.core)
+            && !self.leadership.delays_release(&self.core)
             && self.shutdown.is_none()
             && !self.is_lingering(now)
     }
@@ -95,10 +97,10 @@ impl<W: Work> Driver<W> {
     /// Until when polls may wait for an admission permit. For a leader with running work, that is its next
     /// renewal. `None` if the candidate has to act on time.
     pub(super) fn polls_can_wait_until(&self, now: Moment) -> Option<Moment> {
-        if self.is_plain_standby(now) {
+        if self.is_idle_standby(now) {
             return Some(now.plus(self.timing().ttl));
         }
-        if !self.leadership.is_steady() || !self.rounds.is_idle() {
+        if !self.leadership.is_steady() || !self.verify_rounds.is_idle() {
             return None;
         }
         let soft = self.reporter.handle.claim()?.soft;
@@ -110,32 +112,35 @@ impl<W: Work> Driver<W> {
     /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
     /// own load, and polls without a limit would keep that load up.
     pub(super) fn return_permit(&mut self) {
-        if !self.admitted.has_permit() || self.core.is_electing() || self.is_in_single_try() {
+        if !self.admitted.has_permit() || self.core.is_electing() || self.is_fresh_try_lock() {
             return;
         }
-        if !self.core.list().for_leases().blocks(self.in_flight.asked()) {
+        if !self.core.list().for_leases().can_block_quorum(self.in_flight.pending_voters()) {
             self.admitted.return_permit();
         }
     }
 
     /// Whether the candidate is a try-lock that has just started. It keeps its admission permit between
     /// attempts, or it would spend its short time limit waiting for the next permit.
-    fn is_in_single_try(&self) -> bool {
+    fn is_fresh_try_lock(&self) -> bool {
         let is_recent = |started| {
-            clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * REQUESTS_OF_ONE_TRY
+            clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * TRY_LOCK_ROUND_TRIPS
         };
-        self.reporter.is_one_try()
+        self.reporter.is_try_lock()
             && !self.leadership.is_leading()
             && self.is_campaigning()
             && self.admitted.started().is_some_and(is_recent)
     }
 
     /// Lets a leader with running work wait for `until` in the renewal queue. Any other candidate waits on its own timer.
-    pub(super) fn pace(&mut self, until: Moment, now: Moment) {
-        self.admitted.pacing.finish_if(|| !self.core.list().for_leases().blocks(self.in_flight.asked()));
+    pub(super) fn schedule_renewal(&mut self, until: Moment, now: Moment) {
+        self.admitted
+            .pacing
+            .finish_if(|| !self.core.list().for_leases().can_block_quorum(self.in_flight.pending_voters()));
         match self.renewal_deadline(now) {
             Some(deadline) if until.is_before(deadline) => {
-                let due = Due { at: until, deadline, renew_interval: self.timing().renew_interval };
+                let due =
+                    RenewalSchedule { at: until, deadline, renew_interval: self.timing().renew_interval };
                 self.admitted.queue_renewal(due, now);
                 self.admitted.recheck_at = self.watched_deadline(now);
             }
@@ -146,7 +151,8 @@ impl<W: Work> Driver<W> {
     /// The next soft or hard deadline, if this candidate is a leader that may wait in the renewal queue behind
     /// other leaders.
     fn renewal_deadline(&self, now: Moment) -> Option<Moment> {
-        if !self.leadership.is_steady() || !self.rounds.is_idle() || self.poll_duty.is_lookout() {
+        if !self.leadership.is_steady() || !self.verify_rounds.is_idle() || self.poll_duty.is_shared_poller()
+        {
             return None;
         }
         // Most locks end before their first poll, so putting that poll in the renewal queue would be wasted.
@@ -166,13 +172,13 @@ impl<W: Work> Driver<W> {
             return None;
         }
         let claim = self.reporter.handle.claim()?;
-        Some(if claim.leads_before_soft(now) { claim.soft } else { claim.until })
+        Some(if claim.is_before_soft_deadline(now) { claim.soft } else { claim.until })
     }
 
     /// Returns the event to handle now, or `None` if the candidate only goes on waiting.
     ///
     /// A leader that is postponed because of overload loses no event: the inbox keeps the application's
-    /// requests, and [`Shed`] keeps any other event.
+    /// requests, and [`ShedState`] keeps any other event.
     pub(super) fn admit(
         &mut self,
         woken: WakeReason,
@@ -181,24 +187,24 @@ impl<W: Work> Driver<W> {
     ) -> Option<WakeReason> {
         let is_shed = self.admitted.pacing.is_shed();
         let is_only_signal = matches!(woken, WakeReason::Desired(_) | WakeReason::Recheck);
-        if is_shed && self.stays_shed(&woken, wait) {
+        if is_shed && self.postpones_while_shed(&woken, wait) {
             if !is_only_signal && let Some(shed) = &mut self.admitted.shed {
-                shed.kept.push(woken);
+                shed.postponed.push(woken);
             }
             return None;
         }
         if let Some(shed) = self.admitted.shed.take() {
             // Apply the desired state and resignations first, so that the candidate does not lead a paused election.
-            self.handle_owner(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
-            for kept in shed.kept {
-                self.handle_or_keep(clock::now(), kept);
+            self.handle_owner_request(WakeReason::Desired(inbox.take_desired()), inbox.take_resignations());
+            for postponed in shed.postponed {
+                self.handle_or_postpone(clock::now(), postponed);
             }
             return Some(if is_only_signal { WakeReason::Timer } else { woken });
         }
         match woken {
             WakeReason::Recheck if is_shed => Some(WakeReason::Timer),
             WakeReason::Recheck => {
-                self.report_claim();
+                self.report_passed_deadline();
                 None
             }
             woken => Some(woken),
@@ -207,7 +213,7 @@ impl<W: Work> Driver<W> {
 
     /// Whether a leader whose renewal was postponed because of overload also postpones this event. A handover
     /// would take CPU time from renewals that can still succeed.
-    fn stays_shed(&mut self, woken: &WakeReason, wait: &NextWait) -> bool {
+    fn postpones_while_shed(&mut self, woken: &WakeReason, wait: &NextWait) -> bool {
         // Only locks postpone a shutdown, which they get whenever their work has had to stop. An election is
         // shut down only when it is removed or the process exits.
         let defers_shutdown = self.reporter.is_library_lock();
@@ -216,15 +222,21 @@ impl<W: Work> Driver<W> {
             // Handle the response to a renewal at once, because it may still extend the lease.
             _ => !woken.is_confirm(),
         };
-        let blocks_others =
-            !self.in_flight.asked().is_empty() || self.admitted.has_permit() || self.admitted.is_held_back();
+        let blocks_others = !self.in_flight.pending_voters().is_empty()
+            || self.admitted.has_permit()
+            || self.admitted.is_waiting_for_permit();
         if !can_wait || blocks_others {
             return false;
         }
-        let now = self.report_claim();
+        let now = self.report_passed_deadline();
         let ttl = self.timing().ttl;
         let begin = || {
-            Box::new(Shed { wait: *wait, limit: shed_limit(now.at, ttl), defers_shutdown, kept: Vec::new() })
+            Box::new(ShedState {
+                wait: *wait,
+                limit: shed_limit(now.at, ttl),
+                defers_shutdown,
+                postponed: Vec::new(),
+            })
         };
         let limit = self.admitted.shed.get_or_insert_with(begin).limit;
         self.admitted.was_shed = true;
@@ -246,9 +258,9 @@ impl<W: Work> Driver<W> {
 
     /// Reports a passed soft deadline without running the core, which would renew ahead of other leaders.
     /// Returns the current time.
-    fn report_claim(&self) -> Now {
+    fn report_passed_deadline(&self) -> Now {
         let now = clock::now();
-        self.reporter.handle.stepped(now.at);
+        self.reporter.handle.record_heartbeat(now.at);
         self.reporter.handle.report_jeopardy(now);
         now
     }
@@ -263,11 +275,11 @@ impl<W: Work> Driver<W> {
         }
         self.admitted.was_shed = load.renewal_delay.is_some();
         if load.renewal_delay > Some(renew_interval / 2)
-            && self.reporter.handle.claim().is_none_or(|claim| claim.is_past_hard(now))
+            && self.reporter.handle.claim().is_none_or(|claim| claim.is_past_hard_deadline(now))
             && !self.core.is_electing()
         {
-            self.leadership.record_ran_out();
-            self.turn(Event::Resign { cooldown: Cooldown::For(renew_interval) });
+            self.leadership.record_soft_deadline_missed();
+            self.handle_event(Event::Resign { cooldown: Cooldown::For(renew_interval) });
         }
     }
 
@@ -286,6 +298,6 @@ impl<W: Work> Driver<W> {
 /// Until when overload may postpone a leader's events. The time is random, because hundreds of leaders are
 /// postponed together.
 fn shed_limit(now: Moment, ttl: Duration) -> Moment {
-    let spread = ttl * (MAX_TTLS_SHED - 1);
-    now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_or_weaker()) % spread.as_nanos()))
+    let spread = ttl * (MAX_SHED_TTLS - 1);
+    now.plus(ttl + Duration::from_nanos_u128(u128::from(random::u64_with_fallback()) % spread.as_nanos()))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use quorate_host::alarm;
 use quorate_proto::Moment;
 
-use crate::admission::{Admission, Dispatcher, Due, Ticket};
+use crate::admission::{Admission, Dispatcher, RenewalSchedule, Ticket};
 
 #[derive(Default)]
 pub(super) struct Pacing {
@@ -18,32 +18,33 @@ pub(super) struct Pacing {
 
 struct Queued {
     ticket: Ticket,
-    wanted: Due,
+    requested: RenewalSchedule,
     /// The time by which the queue orders the renewal.
     at: Moment,
 }
 
 impl Pacing {
     /// Queues the next renewal in place of the previous one. If no dispatcher can start, the leader stays on its own timer.
-    pub(super) fn schedule(&mut self, admission: &Admission, wanted: Due, now: Moment) {
+    pub(super) fn schedule(&mut self, admission: &Admission, requested: RenewalSchedule, now: Moment) {
         let at = match &self.next {
             // An overdue renewal keeps its place in the queue, because losing a lease costs as much CPU time as
             // many renewals.
             Some(next)
-                if next.wanted.at == wanted.at || next.wanted.at.latest(wanted.at).is_at_or_before(now) =>
+                if next.requested.at == requested.at
+                    || next.requested.at.latest(requested.at).is_at_or_before(now) =>
             {
-                if next.wanted.deadline == wanted.deadline || next.ticket.may_run() {
+                if next.requested.deadline == requested.deadline || next.ticket.may_run() {
                     return;
                 }
                 next.at
             }
-            _ => alarm::wake_time(wanted.at, now),
+            _ => alarm::wake_time(requested.at, now),
         };
         if self.dispatcher.is_none() {
             self.dispatcher = admission.dispatcher().ok();
         }
-        let enqueue = |dispatcher: &Arc<Dispatcher>| dispatcher.enqueue(Due { at, ..wanted });
-        self.next = self.dispatcher.as_ref().map(enqueue).map(|ticket| Queued { ticket, wanted, at });
+        let enqueue = |dispatcher: &Arc<Dispatcher>| dispatcher.enqueue(RenewalSchedule { at, ..requested });
+        self.next = self.dispatcher.as_ref().map(enqueue).map(|ticket| Queued { ticket, requested, at });
     }
 
     pub(super) fn cancel(&mut self) {
@@ -65,9 +66,9 @@ impl Pacing {
         self.running.as_ref().is_some_and(Ticket::was_shed)
     }
 
-    /// Ends the running renewal, if there is one and `is_answered` returns true.
-    pub(super) fn finish_if(&mut self, is_answered: impl FnOnce() -> bool) {
-        self.running.take_if(|_| is_answered());
+    /// Ends the running renewal, if there is one and `has_quorum_responded` returns true.
+    pub(super) fn finish_if(&mut self, has_quorum_responded: impl FnOnce() -> bool) {
+        self.running.take_if(|_| has_quorum_responded());
     }
 }
 
@@ -85,7 +86,7 @@ mod tests {
         let admission = Admission::default();
         let now = clock::now().at;
         let from = now.minus(Duration::from_secs(1));
-        let due = |number: u64, deadline| Due {
+        let due = |number: u64, deadline| RenewalSchedule {
             at: from.plus(Duration::from_micros(100 + number)),
             deadline,
             renew_interval: Duration::from_hours(1),

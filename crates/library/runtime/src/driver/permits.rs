@@ -5,53 +5,53 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
 use super::inputs::WakeReason;
 use super::pacing::Pacing;
 use super::schedule::NextWait;
-use crate::admission::{Admission, Due, Load, Permit, QueuedPermit, Sample, Ticket};
+use crate::admission::{Admission, LatencySample, Load, Permit, QueuedPermit, RenewalSchedule, Ticket};
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
 
 /// One candidate's state in the admission control of its process. Without admission control, the candidate
 /// never has to wait.
 #[derive(Default)]
-pub(crate) struct Admitted {
+pub(crate) struct AdmissionState {
     admission: Option<Admission>,
     permit: Option<Permit>,
     /// When the lock request got its first permit. `None` for an election, and once that permit has been returned.
     started: Option<Moment>,
-    held_back: Option<Box<HeldBack>>,
+    permit_wait: Option<Box<PermitWait>>,
     pub(super) pacing: Pacing,
     /// When a leader in the renewal queue has to wake without losing its place.
     pub(super) recheck_at: Option<Moment>,
-    pub(super) shed: Option<Box<Shed>>,
+    pub(super) shed: Option<Box<ShedState>>,
     /// Whether overload has postponed this candidate's renewal, and the process has not caught up since.
     pub(super) was_shed: bool,
 }
 
 /// The state of a leader that postpones its events, because the overloaded process has put its renewal last.
-pub(super) struct Shed {
+pub(super) struct ShedState {
     pub(super) wait: NextWait,
     /// When the leader handles its events even if its turn to renew has not come.
     pub(super) limit: Moment,
     pub(super) defers_shutdown: bool,
     /// The postponed events. They are stored here because their sources will not deliver them again.
-    pub(super) kept: Vec<WakeReason>,
+    pub(super) postponed: Vec<WakeReason>,
 }
 
 /// A candidate that waits for a permit, and the events that its core has not seen yet.
-pub(super) struct HeldBack {
+pub(super) struct PermitWait {
     pub(super) since: Moment,
     permit: QueuedPermit,
     desired: Option<DesiredState>,
     others: Vec<WakeReason>,
 }
 
-impl Admitted {
+impl AdmissionState {
     pub(crate) fn new(admission: Admission) -> Self {
         Self { admission: Some(admission), ..Self::default() }
     }
@@ -70,8 +70,8 @@ impl Admitted {
         self.permit.is_some()
     }
 
-    pub(super) fn is_held_back(&self) -> bool {
-        self.held_back.is_some()
+    pub(super) fn is_waiting_for_permit(&self) -> bool {
+        self.permit_wait.is_some()
     }
 
     /// Whether anybody in this process waits for a permit.
@@ -85,11 +85,11 @@ impl Admitted {
 
     /// Whether the task reads release notifications now. They stay in their channels while overload makes the
     /// candidate wait.
-    pub(super) fn takes_notifications(&self) -> bool {
-        self.held_back.is_none() && self.shed.is_none()
+    pub(super) fn accepts_notifications(&self) -> bool {
+        self.permit_wait.is_none() && self.shed.is_none()
     }
 
-    pub(super) fn takes_shutdown(&self) -> bool {
+    pub(super) fn accepts_shutdown(&self) -> bool {
         self.shed.as_ref().is_none_or(|shed| !shed.defers_shutdown)
     }
 
@@ -98,40 +98,45 @@ impl Admitted {
     }
 
     /// Whether a request would be sent without a permit while others wait for one.
-    pub(super) fn would_pass_others(&self) -> bool {
+    pub(super) fn would_overtake_waiters(&self) -> bool {
         !self.has_permit() && self.is_process_busy()
     }
 
     /// Takes a permit unless the candidate has or awaits one. If none is free, queues the candidate, and
     /// returns the admission control.
-    pub(super) fn ask_for_permit(&mut self, now: Moment) -> Option<&Admission> {
-        let (Some(admission), None, None) = (&self.admission, &self.permit, &self.held_back) else {
+    pub(super) fn request_permit(&mut self, now: Moment) -> Option<&Admission> {
+        let (Some(admission), None, None) = (&self.admission, &self.permit, &self.permit_wait) else {
             return None;
         };
         self.permit = admission.try_permit();
         if self.permit.is_some() {
             return None;
         }
-        let permit = admission.permit_to_go_on();
-        self.held_back = Some(Box::new(HeldBack { since: now, permit, desired: None, others: Vec::new() }));
+        let permit = admission.queue_for_permit();
+        self.permit_wait =
+            Some(Box::new(PermitWait { since: now, permit, desired: None, others: Vec::new() }));
         Some(admission)
     }
 
     /// Stores an event until the candidate gets the admission permit that it is waiting for.
-    pub(super) fn keep(&mut self, woken: WakeReason) {
-        let Some(held_back) = &mut self.held_back else { return };
+    pub(super) fn postpone(&mut self, woken: WakeReason) {
+        let Some(permit_wait) = &mut self.permit_wait else { return };
         match woken {
-            WakeReason::Desired(desired) => held_back.desired = Some(desired),
+            WakeReason::Desired(desired) => permit_wait.desired = Some(desired),
             // Drop the timer event: the core runs anyway when the permit arrives.
             WakeReason::Timer => {}
-            other => held_back.others.push(other),
+            other => permit_wait.others.push(other),
         }
     }
 
     /// Waits until the core needs its next step. Under load, waits for the candidate's admission permit or its
     /// turn to renew as well. Cancel safe.
-    pub(super) async fn wait(&mut self, alarm: &mut Alarm, next: &NextWait) -> io::Result<WakeReason> {
-        let permit = OptionFuture::from(self.held_back.as_mut().map(|held_back| &mut held_back.permit));
+    pub(super) async fn wait(
+        &mut self,
+        alarm: &mut DeadlineTimer,
+        next: &NextWait,
+    ) -> io::Result<WakeReason> {
+        let permit = OptionFuture::from(self.permit_wait.as_mut().map(|permit_wait| &mut permit_wait.permit));
         let ticket = self.pacing.ticket();
         let is_paced = ticket.is_some();
         let timer = if is_paced {
@@ -156,8 +161,8 @@ impl Admitted {
     }
 
     /// Stops waiting for an admission permit, because it has come or an event is urgent. Returns the postponed events.
-    pub(super) fn stop_waiting(&mut self) -> Option<Box<HeldBack>> {
-        self.held_back.take()
+    pub(super) fn stop_waiting(&mut self) -> Option<Box<PermitWait>> {
+        self.permit_wait.take()
     }
 
     /// Lets the admission control learn how fast the voters respond.
@@ -169,11 +174,11 @@ impl Admitted {
         if let Some(permit) = &mut self.permit {
             let took =
                 (reply.response != VoterResponse::Silent).then(|| reply.received.leader_elapsed(sent.at));
-            permit.sample = Some(Sample { voter: sent.voter, took, timeout });
+            permit.sample = Some(LatencySample { voter: sent.voter, took, timeout });
         }
     }
 
-    pub(super) fn queue_renewal(&mut self, due: Due, now: Moment) {
+    pub(super) fn queue_renewal(&mut self, due: RenewalSchedule, now: Moment) {
         if let Some(admission) = &self.admission {
             self.pacing.schedule(admission, due, now);
         }
@@ -185,7 +190,7 @@ impl Admitted {
     }
 }
 
-impl HeldBack {
+impl PermitWait {
     /// The postponed events, and `last`, which ended the wait for a permit, in the order in which to handle them.
     ///
     /// The desired state comes first, so that the candidate does not lead during a pause. Responses come before the next polls.

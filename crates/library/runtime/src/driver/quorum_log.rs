@@ -16,7 +16,7 @@ const MAX_BURST: usize = 4;
 pub(super) struct QuorumLog {
     logged: Option<bool>,
     /// The times of the lines that were logged within the last [`MIN_LOG_INTERVAL`].
-    lines: VecDeque<Moment>,
+    recent_log_times: VecDeque<Moment>,
 }
 
 impl QuorumLog {
@@ -27,7 +27,7 @@ impl QuorumLog {
 
     /// Reports whether a quorum of the `asked` voters responds, if the state has changed.
     pub(super) fn report(&mut self, now: Now, is_quorate: bool, asked: VoterSet, reporter: &Reporter) {
-        if !self.is_due(now.at, is_quorate, reporter.voters.is_complete(asked)) {
+        if !self.is_due(now.at, is_quorate, reporter.voters.all_responded_or_failed(asked)) {
             return;
         }
         let election = reporter.election();
@@ -38,29 +38,34 @@ impl QuorumLog {
                 tracing::info!(%election, quorum, voters, "a quorum of voters answers");
             }
             false if reporter.voters.is_first(("quorum", "missing"), now.at) => {
-                let reason = reporter.handle.new_list_obstacle();
+                let reason = reporter.handle.new_voters_problem();
                 tracing::warn!(%election, quorum, voters, reason, hint = cpu::throttling(),
                     "fewer than a quorum of voters answer");
             }
             _ => {}
         }
         reporter.count(MetricEvent::Quorum(is_quorate));
-        reporter.handle.remember(now, if is_quorate { "quorum" } else { "no-quorum" }, None, "voters");
+        reporter.handle.record_transition(
+            now,
+            if is_quorate { "quorum" } else { "no-quorum" },
+            None,
+            "voters",
+        );
     }
 
     /// Whether to log the quorum's state now. After too many changes, a state is logged only if it outlasts
-    /// the rate limit. At startup a missing quorum is not logged until all voters have been `asked` once.
-    fn is_due(&mut self, now: Moment, is_quorate: bool, asked: bool) -> bool {
-        let is_too_early = self.logged.is_none() && !is_quorate && !asked;
+    /// the rate limit. At startup a missing quorum is not logged until all voters have been `all_polled` once.
+    fn is_due(&mut self, now: Moment, is_quorate: bool, all_polled: bool) -> bool {
+        let is_too_early = self.logged.is_none() && !is_quorate && !all_polled;
         if self.logged == Some(is_quorate) || is_too_early {
             return false;
         }
-        self.lines.retain(|&logged| now.leader_elapsed(logged) < MIN_LOG_INTERVAL);
-        if self.lines.len() >= MAX_BURST {
+        self.recent_log_times.retain(|&logged| now.leader_elapsed(logged) < MIN_LOG_INTERVAL);
+        if self.recent_log_times.len() >= MAX_BURST {
             return false;
         }
-        self.lines.reserve_exact(1);
-        self.lines.push_back(now);
+        self.recent_log_times.reserve_exact(1);
+        self.recent_log_times.push_back(now);
         self.logged = Some(is_quorate);
         true
     }

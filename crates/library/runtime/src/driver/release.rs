@@ -27,12 +27,11 @@ const MAX_NEAR_ROUND_TRIP: Duration = Duration::from_millis(2);
 /// pod's grace period.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A leadership whose lease is being released.
-pub(super) struct Releasing {
+pub(super) struct PendingRelease {
     term: Term,
     ballot: Ballot,
     asked: VoterSet,
-    heard: VoterSet,
+    acknowledged_by: VoterSet,
     is_logged: bool,
     missed: Vec<MissedRelease>,
 }
@@ -44,13 +43,13 @@ struct MissedRelease {
     acknowledgement: oneshot::Receiver<()>,
 }
 
-impl Releasing {
+impl PendingRelease {
     pub(super) fn new(term: Term, ballot: Ballot) -> Self {
         Self {
             term,
             ballot,
             asked: VoterSet::EMPTY,
-            heard: VoterSet::EMPTY,
+            acknowledged_by: VoterSet::EMPTY,
             is_logged: false,
             missed: Vec::new(),
         }
@@ -77,12 +76,13 @@ impl Releasing {
             let VoterView { reachable, observation, .. } = core.voter(other);
             other != voter
                 && reachable
-                && observation.is_some_and(|shown| self.frees(&shown, granted.contains(other)))
+                && observation
+                    .is_some_and(|shown| self.can_grant_after_release(&shown, granted.contains(other)))
         };
         let others: VoterSet = self.asked.iter().filter(can_elect).collect();
         core.list()
             .for_leases()
-            .is_quorum(others.among(in_flight.voters_within(MAX_NEAR_ROUND_TRIP)))
+            .is_quorum(others.intersection(in_flight.voters_within(MAX_NEAR_ROUND_TRIP)))
             .then_some(REMAINING_RELEASES_DELAY)
     }
 
@@ -100,32 +100,33 @@ impl Releasing {
         reporter: &Reporter,
     ) {
         // A voter that lost its data holds no lease, so it counts as released. A voter may be asked twice.
-        let is_heard = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
-        if is_heard && sent.releases == Some(self.ballot) && self.asked.contains(sent.voter) {
-            self.heard.insert(sent.voter);
+        let is_acknowledged = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
+        if is_acknowledged && sent.ballot_to_release == Some(self.ballot) && self.asked.contains(sent.voter) {
+            self.acknowledged_by.insert(sent.voter);
         }
-        if core.list().for_leases().is_quorum(self.heard.among(granted)) {
+        if core.list().for_leases().is_quorum(self.acknowledged_by.intersection(granted)) {
             reporter.publish_released(self.term);
         }
     }
 
     pub(super) fn record_missed(&mut self, request: &SentRequest, acknowledgement: oneshot::Receiver<()>) {
-        let SentRequest { voter, at: sent, releases, .. } = *request;
-        if releases == Some(self.ballot) && self.missed.iter().all(|missed| missed.voter != voter) {
+        let SentRequest { voter, at: sent, ballot_to_release, .. } = *request;
+        if ballot_to_release == Some(self.ballot) && self.missed.iter().all(|missed| missed.voter != voter) {
             self.missed.push(MissedRelease { voter, sent, acknowledgement });
         }
     }
 
-    pub(super) fn is_repeated(&self) -> bool {
+    pub(super) fn is_retrying(&self) -> bool {
         !self.missed.is_empty()
     }
 
     /// Waits until a quorum of voters no longer holds the ballot, for at most [`EXIT_TIMEOUT`].
-    pub(super) fn outlast_outage(self, core: &Candidate) -> impl Future<Output = ()> + use<> {
+    pub(super) fn wait_for_release_quorum(self, core: &Candidate) -> impl Future<Output = ()> + use<> {
         let list = core.list().for_leases();
-        let never_held = list.asked().without(self.asked);
-        let mut free =
-            self.heard.with(never_held.iter().filter(|&voter| core.voter(voter).reachable).collect());
+        let never_held = list.active_voters().without(self.asked);
+        let mut free = self
+            .acknowledged_by
+            .with(never_held.iter().filter(|&voter| core.voter(voter).reachable).collect());
         let waited =
             self.missed.first().map_or(EXIT_TIMEOUT, |first| clock::now().at.leader_elapsed(first.sent));
         let acknowledged = |MissedRelease { voter, acknowledgement, .. }| {
@@ -147,10 +148,10 @@ impl Releasing {
         if std::mem::replace(&mut self.is_logged, true) {
             return;
         }
-        let Self { term, asked, heard, .. } = *self;
+        let Self { term, asked, acknowledged_by, .. } = *self;
         let election = reporter.election();
-        let silent = asked.without(heard);
-        if heard.is_empty() {
+        let silent = asked.without(acknowledged_by);
+        if acknowledged_by.is_empty() {
             tracing::warn!(%election, term,
                 "no voter acknowledged the release: nobody can lead until the lease expires, or a repeat of the release succeeds");
         } else if silent.is_empty() {
@@ -159,30 +160,33 @@ impl Releasing {
             let silent: Vec<_> = silent.iter().map(|voter| reporter.voters.name(voter)).collect();
             tracing::warn!(%election, term, silent = silent.join(","),
                 "released at {} of {} voters: at the others the lease has to expire, unless a repeat of the release succeeds",
-                heard.len(), asked.len());
+                acknowledged_by.len(), asked.len());
         }
     }
 
     /// Whether a voter can grant the lease as soon as this ballot is released, according to its last observation. If
     /// the voter `has_granted` this ballot, an observation of an earlier term is out of date.
-    fn frees(&self, shown: &Observation, has_granted: bool) -> bool {
-        let RecordVersion { holder, released, .. } = shown.seen;
-        let is_outdated = has_granted && shown.term < self.term;
-        let is_anothers = !is_outdated && !released && holder.is_some_and(|holder| holder != self.ballot);
-        shown.standing == Standing::Member && !is_anothers && !matches!(shown.key, LeaseKey::Foreign { .. })
+    fn can_grant_after_release(&self, observed: &Observation, has_granted: bool) -> bool {
+        let RecordVersion { holder, released, .. } = observed.seen;
+        let is_outdated = has_granted && observed.term < self.term;
+        let is_held_by_other =
+            !is_outdated && !released && holder.is_some_and(|holder| holder != self.ballot);
+        observed.standing == Standing::Member
+            && !is_held_by_other
+            && !matches!(observed.key, LeaseKey::Foreign { .. })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_proto::{Instance, Memory, RecordLocation, ServerLife};
+    use quorate_proto::{Instance, Memory, RecordLocation, ServerRunId};
 
     #[test]
     fn only_a_voter_that_can_elect_the_next_leader_lets_others_wait() {
-        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
-        let shown = |standing, key, holder, released| {
+        let observed = |standing, key, holder, released| {
             let seen = RecordVersion { instance, version: 1, holder, released };
             let blank = Observation::without_record(Memory::new(instance), run);
             Observation { standing, location: RecordLocation::Memory, seen, key, ..blank }
@@ -191,18 +195,24 @@ mod tests {
         let another = Some(Ballot(2));
         let foreign = LeaseKey::Foreign { left: None };
         for (observation, can) in [
-            (shown(Standing::Member, LeaseKey::Free, Some(ours), false), true),
+            (observed(Standing::Member, LeaseKey::Free, Some(ours), false), true),
             // The voter was observed before it granted this candidate's ballot.
-            (shown(Standing::Member, LeaseKey::Free, another, true), true),
-            (shown(Standing::Member, LeaseKey::Free, another, false), false),
-            (shown(Standing::Member, foreign, Some(ours), false), false),
-            (shown(Standing::Joining, LeaseKey::Free, None, false), false),
+            (observed(Standing::Member, LeaseKey::Free, another, true), true),
+            (observed(Standing::Member, LeaseKey::Free, another, false), false),
+            (observed(Standing::Member, foreign, Some(ours), false), false),
+            (observed(Standing::Joining, LeaseKey::Free, None, false), false),
         ] {
-            assert_eq!(Releasing::new(7, ours).frees(&observation, false), can, "{observation:?}");
+            assert_eq!(
+                PendingRelease::new(7, ours).can_grant_after_release(&observation, false),
+                can,
+                "{observation:?}"
+            );
         }
         // A leader that a release notification has elected may not have polled since.
-        let held = shown(Standing::Member, LeaseKey::Free, another, false);
-        assert!(Releasing::new(7, ours).frees(&Observation { term: 6, ..held }, true));
-        assert!(!Releasing::new(7, ours).frees(&Observation { term: 8, ..held }, true));
+        let held = observed(Standing::Member, LeaseKey::Free, another, false);
+        assert!(PendingRelease::new(7, ours).can_grant_after_release(&Observation { term: 6, ..held }, true));
+        assert!(
+            !PendingRelease::new(7, ours).can_grant_after_release(&Observation { term: 8, ..held }, true)
+        );
     }
 }

@@ -39,7 +39,7 @@ pub(super) struct Obstacles {
     pub(super) is_taken: bool,
     pub(super) is_queued: bool,
     pub(super) cannot_succeed: bool,
-    pub(super) is_outvoted: bool,
+    pub(super) lacks_usable_quorum: bool,
     pub(super) is_trying: bool,
 }
 
@@ -48,13 +48,13 @@ pub(super) struct Obstacles {
 struct LockCaller {
     subscriber: Dispatch,
     is_debug_enabled: bool,
-    is_one_try: bool,
+    is_try_lock: bool,
 }
 
 impl From<LockLog> for LockCaller {
-    fn from(LockLog { dispatch, is_one_try }: LockLog) -> Self {
+    fn from(LockLog { dispatch, is_try_lock }: LockLog) -> Self {
         let is_debug_enabled = tracing::dispatcher::with_default(&dispatch, is_debug_enabled);
-        Self { subscriber: dispatch, is_debug_enabled, is_one_try }
+        Self { subscriber: dispatch, is_debug_enabled, is_try_lock }
     }
 }
 
@@ -83,8 +83,8 @@ impl Reporter {
     }
 
     /// Whether the candidate is a try-lock, which gives up if the lock is held.
-    pub(super) fn is_one_try(&self) -> bool {
-        self.caller.as_ref().is_some_and(|caller| caller.is_one_try)
+    pub(super) fn is_try_lock(&self) -> bool {
+        self.caller.as_ref().is_some_and(|caller| caller.is_try_lock)
     }
 
     pub(super) fn count(&self, event: MetricEvent) {
@@ -95,18 +95,18 @@ impl Reporter {
         if std::mem::replace(&mut self.obstacles, obstacles) == obstacles {
             return;
         }
-        let Obstacles { is_taken, is_queued, cannot_succeed, is_outvoted, is_trying } = obstacles;
+        let Obstacles { is_taken, is_queued, cannot_succeed, lacks_usable_quorum, is_trying } = obstacles;
         self.progress.send_modify(|progress| {
             progress.is_taken = is_taken;
             progress.is_queued = is_queued;
             progress.cannot_succeed = cannot_succeed;
-            progress.is_outvoted = is_outvoted;
+            progress.lacks_usable_quorum = lacks_usable_quorum;
             progress.is_trying = is_trying;
         });
     }
 
     /// Sets [`ElectionProgress::foreign`], and notifies the subscribers.
-    pub(super) fn publish_foreign(&self, foreign: Option<ForeignRecord>) {
+    pub(super) fn publish_foreign_record(&self, foreign: Option<ForeignRecord>) {
         self.progress.send_modify(|progress| progress.foreign = foreign);
     }
 

@@ -13,7 +13,7 @@ use crate::metrics_sink::OperationKind;
 use crate::port::Work;
 
 /// The election's task wakes at least this often per TTL, so that the liveness check sees it running.
-const TURNS_PER_TTL: u32 = 4;
+const HEARTBEATS_PER_TTL: u32 = 4;
 
 /// How long an attempt to be elected waits for responses without sleeping: a sleeping CPU may take as long to
 /// wake up as the response took to arrive (ADR 0013). On a local network an election is over by then.
@@ -29,7 +29,7 @@ pub(super) struct NextWait {
     pub(super) from: Moment,
     pub(super) until: Moment,
     /// A response is expected so soon that sleeping would delay it.
-    pub(super) is_urgent: bool,
+    pub(super) should_spin: bool,
 }
 
 impl<W: Work> Driver<W> {
@@ -39,14 +39,14 @@ impl<W: Work> Driver<W> {
 
     /// Finishes the handling of the last event, and returns how to wait for the next. Returns `None` when the task is over.
     fn prepare_wait(&mut self) -> Option<NextWait> {
-        if !self.admitted.is_held_back() {
+        if !self.admitted.is_waiting_for_permit() {
             self.settle_release();
-            self.keep_place_in_queue();
+            self.update_lock_queue();
             self.return_permit();
         }
         let now = clock::now().at;
         self.report_obstacles(now);
-        if self.is_over(now) {
+        if self.is_finished(now) {
             return None;
         }
         let until = self.next_wake(now);
@@ -54,8 +54,8 @@ impl<W: Work> Driver<W> {
     }
 
     fn wait_until(&mut self, until: Moment, now: Moment) -> NextWait {
-        self.pace(until, now);
-        NextWait { from: now, until, is_urgent: self.is_racing(now) }
+        self.schedule_renewal(until, now);
+        NextWait { from: now, until, should_spin: self.expects_response_soon(now) }
     }
 
     /// Returns how to wait for the next event, or `None` when the task is over.
@@ -75,13 +75,13 @@ impl<W: Work> Driver<W> {
         if !is_unchanged {
             return self.prepare_wait();
         }
-        Some(self.wait_until(before.until, self.last_turn))
+        Some(self.wait_until(before.until, self.last_event_at))
     }
 
     /// Publishes that the last release is complete, once every voter has acknowledged it or timed out.
     fn settle_release(&mut self) {
         if self.in_flight.open(OperationKind::Release) == 0
-            && let Some(term) = self.leadership.take_unsettled(&self.core)
+            && let Some(term) = self.leadership.take_releasing_term(&self.core)
         {
             self.log_release();
             self.reporter.publish_settled(term);
@@ -92,10 +92,10 @@ impl<W: Work> Driver<W> {
         if let Some(releasing) = &mut self.releasing {
             releasing.log_result(&self.reporter);
         }
-        self.releasing.take_if(|releasing| !releasing.is_repeated());
+        self.releasing.take_if(|releasing| !releasing.is_retrying());
     }
 
-    fn keep_place_in_queue(&mut self) {
+    fn update_lock_queue(&mut self) {
         let interest = if self.leadership.is_leading() {
             Interest::Holds
         } else if self.is_campaigning() && self.leadership.is_work_idle() {
@@ -103,8 +103,8 @@ impl<W: Work> Driver<W> {
         } else {
             Interest::None
         };
-        if let Some(event) = self.queueing.keep_place(interest, &self.core, &self.reporter) {
-            self.turn(event);
+        if let Some(event) = self.queueing.update_membership(interest, &self.core, &self.reporter) {
+            self.handle_event(event);
         }
     }
 
@@ -121,28 +121,28 @@ impl<W: Work> Driver<W> {
                 self.debug_log.wait(wait_estimate, &self.reporter);
                 self.waits.log(now, wait_estimate, self.desired.campaign, &self.core, &self.reporter);
             }
-            None if is_leading => self.waits.forget_logged(),
+            None if is_leading => self.waits.reset_logged(),
             None => {}
         }
         let has_waiting_caller = self.core.settings().policy.has_waiting_caller();
         let obstacles = Obstacles {
             is_taken: !is_leading && self.reporter.handle.is_taken(),
-            is_queued: self.queueing.has_met_others(),
+            is_queued: self.queueing.has_queued_behind_others(),
             cannot_succeed: wait_estimate
                 .is_some_and(|wait_estimate| cannot_succeed(&wait_estimate, self.timing())),
-            is_outvoted: self.inertness.has_mismatch() && self.core.is_outvoted(),
+            lacks_usable_quorum: self.inertness.has_mismatch() && self.core.lacks_usable_quorum(),
             is_trying: has_waiting_caller && self.desired.campaign || self.is_lingering(now),
         };
         self.reporter.publish_obstacles(obstacles);
     }
 
     /// Whether the process is ending, and nothing is left to do or to wait for.
-    fn is_over(&mut self, now: Moment) -> bool {
+    fn is_finished(&mut self, now: Moment) -> bool {
         let Some(shutdown) = &mut self.shutdown else { return false };
-        if shutdown.gives_up(now, &self.reporter) {
+        if shutdown.check_timed_out(now, &self.reporter) {
             return true;
         }
-        if self.leadership.is_leading() || self.leadership.holds_release_back(&self.core) {
+        if self.leadership.is_leading() || self.leadership.delays_release(&self.core) {
             // Once the leadership has ended, the task ends even if stopping the work or its cleanup is stuck.
             return !self.leadership.is_leading() && self.reporter.handle.work().is_stuck();
         }
@@ -155,7 +155,7 @@ impl<W: Work> Driver<W> {
         let Some(deadline) = shutdown.release_deadline(now, &self.core.settings().timing) else {
             // A lock of the library may take a whole voter timeout to store at the voters how long it has
             // waited, because no caller waits for its task.
-            let is_marking = self.reporter.is_library_lock() && self.core.is_leaving_marks();
+            let is_marking = self.reporter.is_library_lock() && self.core.is_persisting_wait_time();
             return !self.is_lingering(now) && !is_marking;
         };
         let is_late = !now.is_before(deadline);
@@ -172,7 +172,7 @@ impl<W: Work> Driver<W> {
         let settled_until = may_sleep.then(|| self.core.settled_until()).flatten();
         // A throttled process reads responses late, so voters seem silent. Keep polling for the other leaders
         // without waking them: the extra load would make their leases expire.
-        if self.poll_duty.is_lookout()
+        if self.poll_duty.is_shared_poller()
             && may_sleep
             && settled_until.is_none()
             && self.admitted.load().renewal_delay.is_some()
@@ -188,19 +188,24 @@ impl<W: Work> Driver<W> {
 
     fn next_wake(&mut self, now: Moment) -> Moment {
         let next_step = self.next_step();
-        let heartbeat = now.plus(self.timing().ttl / TURNS_PER_TTL);
-        if self.admitted.is_held_back() {
+        let heartbeat = now.plus(self.timing().ttl / HEARTBEATS_PER_TTL);
+        if self.admitted.is_waiting_for_permit() {
             return self.polls_can_wait_until(now).map_or(now, |due| due.earliest(heartbeat));
         }
         let claim = self.reporter.handle.claim();
-        let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
-        let ending = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
+        let claim_deadlines =
+            claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
+        let shutdown_deadline = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
         let linger = if self.is_lingering(now) { self.linger.deadline() } else { None };
-        ours.chain(next_step).chain(ending).chain(linger).fold(heartbeat, Moment::earliest)
+        claim_deadlines
+            .chain(next_step)
+            .chain(shutdown_deadline)
+            .chain(linger)
+            .fold(heartbeat, Moment::earliest)
     }
 
     /// Whether an attempt to be elected has begun less than [`MAX_SPIN_TIME`] ago, and a quorum may respond in that time.
-    fn is_racing(&self, now: Moment) -> bool {
+    fn expects_response_soon(&self, now: Moment) -> bool {
         self.core.is_electing()
             && self.attempts.has_begun_within(MAX_SPIN_TIME, now)
             && self.core.list().for_leases().is_quorum(self.core.voters_within(MAX_SPIN_TIME))

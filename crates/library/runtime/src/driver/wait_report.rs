@@ -53,24 +53,24 @@ impl WaitReport {
         reporter: &Reporter,
     ) {
         let has_caller = core.settings().policy.has_waiting_caller();
-        if has_caller && (!is_campaigning || reporter.is_one_try()) {
+        if has_caller && (!is_campaigning || reporter.is_try_lock()) {
             return;
         }
         // While there is a leader, a recently started voter may be the last to become eligible, but that
         // voter delays no election.
         let is_young = !wait_estimate.is_held && !reporter.handle.has_leader(now);
-        let is_news = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
+        let is_change = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
         let election = reporter.election();
         let ttl_ms = whole_ms(core.settings().timing.ttl);
         let wait_ms = whole_ms(wait_estimate.wait);
-        if is_news && !has_caller {
+        if is_change && !has_caller {
             let hint = format!(
                 "the election begins in {}. New or restarted voters may have lost a lease whose holder still works",
                 seconds(wait_estimate.wait)
             );
             tracing::info!(target: WAITING_TARGET, %election, ttl_ms, wait_ms, hint,
                 "waiting: nobody can be elected before a quorum of voters has kept its data for a little more than one ttl");
-        } else if is_news {
+        } else if is_change {
             reporter.log_rate_limited(("wait", "young voters"), now, || {
                 tracing::warn!(target: WAITING_TARGET, %election, ttl_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
@@ -91,7 +91,7 @@ impl WaitReport {
     }
 
     /// Allows the next wait to be logged again. Called when the candidate leads.
-    pub(super) fn forget_logged(&mut self) {
+    pub(super) fn reset_logged(&mut self) {
         self.logged_young_voters = false;
         self.logged_silent_holder = false;
     }

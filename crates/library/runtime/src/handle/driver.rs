@@ -14,7 +14,7 @@ use crate::admission::Admission;
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEventKind, Leader};
 use crate::inbox::Inbox;
-use crate::metrics_sink::{ElectionReason, end_word};
+use crate::metrics_sink::{ElectionReason, end_reason_str};
 use crate::observed::{CandidateActivity, ObservedLeader, VoterState};
 use crate::predecessor::Succession;
 use crate::status::InertReason;
@@ -77,8 +77,8 @@ impl DriverHandle {
     }
 
     /// Records a heartbeat of the election's task, for [`is_alive`](ElectionHandle::is_alive).
-    pub(crate) fn stepped(&self, now: Moment) {
-        self.shared.stepped_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
+    pub(crate) fn record_heartbeat(&self, now: Moment) {
+        self.shared.heartbeat_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
     }
 
     /// Sets the activity that the status reports. A second resignation never shortens the reported cooldown.
@@ -113,7 +113,7 @@ impl DriverHandle {
     /// Begins a leadership that is valid until `until`.
     pub fn elected(&self, now: Now, term: Term, until: Moment, why: ElectionReason) {
         let mut observations = self.observations();
-        self.shared.remember_tried_work(&observations, now.at);
+        self.shared.latch_work_tried(&observations, now.at);
         let claim = Claim::new(term, now.at, now.wall_us, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
         observations.begin_role(now);
@@ -128,7 +128,7 @@ impl DriverHandle {
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn extended(&self, now: Now, until: Moment) -> Option<Claim> {
         let mut observations = self.observations();
-        self.shared.remember_tried_work(&observations, now.at);
+        self.shared.latch_work_tried(&observations, now.at);
         let before = self.claim()?;
         let claim = before.extended(now.at, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
@@ -162,12 +162,12 @@ impl DriverHandle {
     pub fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
         self.record_end(now, reason);
         let mut observations = self.observations();
-        self.shared.remember_tried_work(&observations, now.at);
+        self.shared.latch_work_tried(&observations, now.at);
         let claim = self.shared.claim.swap(None)?;
         observations.begin_role(now);
         let kind =
             if reason == EndReason::Resigned { ElectionEventKind::Released } else { ElectionEventKind::Lost };
-        self.shared.publish(&mut observations, now, kind, Some(claim.term), Some(end_word(reason)));
+        self.shared.publish(&mut observations, now, kind, Some(claim.term), Some(end_reason_str(reason)));
         drop(observations);
         self.shared.notify_deadlines();
         Some(claim)
@@ -182,7 +182,7 @@ impl DriverHandle {
         let term = claim.term;
         let from_us = claim.since_wall_us;
         let to_us = now.wall_us.saturating_sub(late_us);
-        self.observations().operator_state.note_lapse(&claim, now.at);
+        self.observations().operator_state.record_lapse(&claim, now.at);
         let (why, by) = self.cause_of_end(term, reason);
         let run = self.work().run_result(term);
         self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by, run });
@@ -196,7 +196,7 @@ impl DriverHandle {
             return (end.word(), None);
         }
         if reason != EndReason::Resigned {
-            return (end_word(reason), None);
+            return (end_reason_str(reason), None);
         }
         let cause = self.observations().operator_state.cause.clone().filter(|(of, ..)| *of == term);
         match cause {
@@ -206,7 +206,7 @@ impl DriverHandle {
             None if self.work().is_worker_unhealthy() || self.has_failed_work(clock::now().at) => {
                 ("failed", None)
             }
-            None => (end_word(reason), None),
+            None => (end_reason_str(reason), None),
         }
     }
 
@@ -216,13 +216,13 @@ impl DriverHandle {
         let list = self.list();
         let mut observations = self.observations();
         observations.set_voter(voter, state);
-        let is_quorate = list.is_quorum(observations.voters_answering());
-        if list.is_quorum(observations.voters_usable(self.candidate_info().voters.list())) {
-            self.shared.able.store(true, Ordering::Relaxed);
-        } else if !list.is_quorum(observations.voters_distinct()) {
+        let is_quorate = list.is_quorum(observations.responding_voters());
+        if list.is_quorum(observations.usable_voters(self.candidate_info().voters.list())) {
+            self.shared.has_reached_quorum.store(true, Ordering::Relaxed);
+        } else if !list.is_quorum(observations.distinct_voters()) {
             // Too many voters are the same server, so the earlier quorum was not real. A duplicate is
             // detected only after the server has responded under both names.
-            self.shared.able.store(false, Ordering::Relaxed);
+            self.shared.has_reached_quorum.store(false, Ordering::Relaxed);
         }
         is_quorate
     }
@@ -236,16 +236,16 @@ impl DriverHandle {
     /// Stores which other candidate leads, according to the voters.
     pub fn observe(&self, now: Now, observed: Option<ObservedLeader>) -> LeaderChange {
         let mut observations = self.observations();
-        let is_news = !observations.is_same_leader(observed.as_ref());
-        if is_news {
-            self.shared.remember_tried_work(&observations, now.at);
+        let is_change = !observations.is_same_leader(observed.as_ref());
+        if is_change {
+            self.shared.latch_work_tried(&observations, now.at);
             observations.leader_since = observed.as_ref().map(|_| now.at);
         }
         observations.observed = observed.map(Box::new);
-        if !is_news || self.holds(now.at) {
+        if !is_change || self.holds(now.at) {
             return LeaderChange::None;
         }
-        let leader = self.shared.leader_by(&observations, now.at);
+        let leader = self.shared.current_leader(&observations, now.at);
         let term = leader.as_ref().map(|leader| leader.term);
         self.shared.publish(&mut observations, now, ElectionEventKind::LeaderChanged, term, None);
         leader.map_or(LeaderChange::ToNobody, LeaderChange::To)
@@ -253,7 +253,7 @@ impl DriverHandle {
 
     /// Updates when the known leader last renewed. Returns `false` if the ballot or term differs from the
     /// known leader's, or the lease has ended. The caller must then use [`Self::observe`].
-    pub(crate) fn observe_again(
+    pub(crate) fn refresh_observed_leader(
         &self,
         now: Moment,
         ballot: Ballot,
@@ -273,7 +273,7 @@ impl DriverHandle {
 
     pub(crate) fn set_inert_reason(&self, inert_reason: Option<InertReason>) {
         let mut observations = self.observations();
-        self.shared.remember_tried_work(&observations, clock::now().at);
+        self.shared.latch_work_tried(&observations, clock::now().at);
         observations.inert_reason = inert_reason;
     }
 
@@ -282,8 +282,14 @@ impl DriverHandle {
     }
 
     /// Adds a transition to `/status` without publishing an event on `/watch`.
-    pub(crate) fn remember(&self, now: Now, event: &'static str, term: Option<Term>, reason: &'static str) {
-        self.observations().remember(now, event, term, Some(reason));
+    pub(crate) fn record_transition(
+        &self,
+        now: Now,
+        event: &'static str,
+        term: Option<Term>,
+        reason: &'static str,
+    ) {
+        self.observations().record_transition(now, event, term, Some(reason));
     }
 }
 
@@ -326,7 +332,7 @@ mod tests {
             let elected = Now { at: now.at.minus(crashes_after.unwrap_or_default()), ..now };
             let ended = Now { at: now.at.plus(ttl / 2), ..now };
             let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), elected);
-            handle.shared.able.store(true, Ordering::Relaxed);
+            handle.shared.has_reached_quorum.store(true, Ordering::Relaxed);
             handle.for_work().report(crate::WorkEvent::CommandExpected);
             handle.elected(elected, 7, now.at.plus(ttl), ElectionReason::Vacant);
             if crashes_after.is_some() {

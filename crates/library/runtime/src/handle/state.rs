@@ -14,7 +14,7 @@ use crate::admission::Admission;
 use crate::candidate_info::CandidateInfo;
 use crate::events::{ElectionEvent, ElectionEventKind, Leader};
 use crate::inbox::Inbox;
-use crate::metrics_sink::end_word;
+use crate::metrics_sink::end_reason_str;
 use crate::observed::{CandidateActivity, Observations};
 
 /// How long a leadership must last to show that the command does not crash at startup.
@@ -24,9 +24,8 @@ pub(super) struct SharedState {
     pub(super) candidate_info: CandidateInfo,
     pub(super) claim: ArcSwapOption<Claim>,
     /// `CLOCK_BOOTTIME` of the election's last step, in nanoseconds.
-    pub(super) stepped_boot_ns: AtomicU64,
-    /// Whether a quorum of voters has responded at least once.
-    pub(super) able: AtomicBool,
+    pub(super) heartbeat_boot_ns: AtomicU64,
+    pub(super) has_reached_quorum: AtomicBool,
     /// Whether the process is shutting down.
     pub(super) draining: AtomicBool,
     observed: Mutex<Observations>,
@@ -41,7 +40,7 @@ pub(super) struct SharedState {
     /// Forwards every event of this election to the steering crate.
     pub(super) steering: OnceLock<Box<dyn EventSink>>,
     /// Notifies subscribers when the soft or hard deadline changes. Created for the first subscriber.
-    pub(super) moved: OnceLock<watch::Sender<()>>,
+    pub(super) deadlines_changed: OnceLock<watch::Sender<()>>,
 }
 
 impl SharedState {
@@ -50,15 +49,15 @@ impl SharedState {
             observed: Mutex::new(Observations::new(info.voters.names().len(), now)),
             candidate_info: info,
             claim: ArcSwapOption::empty(),
-            stepped_boot_ns: AtomicU64::new(now.at.boot_ns()),
-            able: AtomicBool::new(false),
+            heartbeat_boot_ns: AtomicU64::new(now.at.boot_ns()),
+            has_reached_quorum: AtomicBool::new(false),
             draining: AtomicBool::new(false),
             work: Mutex::default(),
             events: OnceLock::new(),
             inbox: OnceLock::new(),
             admission: OnceLock::new(),
             steering: OnceLock::new(),
-            moved: OnceLock::new(),
+            deadlines_changed: OnceLock::new(),
         }
     }
 
@@ -75,7 +74,7 @@ impl SharedState {
         self.claim.load().as_ref().filter(|claim| claim.holds(now)).map(|claim| claim.term)
     }
 
-    pub(super) fn leader_by(&self, observations: &Observations, now: Moment) -> Option<Leader> {
+    pub(super) fn current_leader(&self, observations: &Observations, now: Moment) -> Option<Leader> {
         self.term(now).map(|term| self.candidate_info.leading(term)).or_else(|| {
             observations.observed.as_ref().filter(|observed| observed.is_live(now))?.leader.clone().into()
         })
@@ -88,7 +87,7 @@ impl SharedState {
         now: Now,
         reason: EndReason,
     ) {
-        observations.operator_state.note_lapse(&claim, now.at);
+        observations.operator_state.record_lapse(&claim, now.at);
         self.claim.store(Some(Arc::new(claim.given_up(now.at))));
         observations.activity = CandidateActivity::Stopping;
         if !observations.is_jeopardy_reported {
@@ -98,7 +97,7 @@ impl SharedState {
                 now,
                 ElectionEventKind::Jeopardy,
                 Some(claim.term),
-                Some(end_word(reason)),
+                Some(end_reason_str(reason)),
             );
             // Log here too, because the work's thread may notice the soft deadline before the election's
             // task.
@@ -112,11 +111,11 @@ impl SharedState {
     /// task at any time.
     pub(super) fn report_jeopardy(self: &Arc<Self>, now: Now) {
         // Check without the lock first: this function runs at every step, and rarely has anything to report.
-        if self.claim.load().as_ref().is_none_or(|claim| claim.leads_before_soft(now.at)) {
+        if self.claim.load().as_ref().is_none_or(|claim| claim.is_before_soft_deadline(now.at)) {
             return;
         }
         let mut observations = self.observations();
-        let claim = self.claim.load_full().filter(|claim| !claim.leads_before_soft(now.at));
+        let claim = self.claim.load_full().filter(|claim| !claim.is_before_soft_deadline(now.at));
         if let Some(claim) = claim
             && !observations.is_jeopardy_reported
         {
@@ -143,8 +142,8 @@ impl SharedState {
     }
 
     pub(super) fn notify_deadlines(&self) {
-        if let Some(moved) = self.moved.get() {
-            moved.send_replace(());
+        if let Some(deadlines_changed) = self.deadlines_changed.get() {
+            deadlines_changed.send_replace(());
         }
     }
 
@@ -156,14 +155,14 @@ impl SharedState {
         term: Option<Term>,
         reason: Option<&'static str>,
     ) {
-        observations.remember(now, kind.word(), term, reason);
+        observations.record_transition(now, kind.word(), term, reason);
         observations.event_id += 1;
         let watchers = self.events.get();
         let steering = self.steering.get();
         if watchers.is_none() && steering.is_none() {
             return;
         }
-        let leader = self.leader_by(observations, now.at);
+        let leader = self.current_leader(observations, now.at);
         let validity_remaining_ms =
             self.claim.load().as_ref().map_or(0, |claim| whole_ms(claim.remaining(now.at)));
         let events =
@@ -179,7 +178,7 @@ impl SharedState {
 
     /// Whether the command counts as tried: the current leader has lasted for `STEADY_AFTER`, or a pause or
     /// an inert state keeps this candidate from running the command.
-    pub(super) fn shows_tried_work(&self, observations: &Observations, now: Moment) -> bool {
+    pub(super) fn counts_work_as_tried(&self, observations: &Observations, now: Moment) -> bool {
         let steady = match self.claim.load().as_deref().filter(|claim| claim.holds(now)) {
             Some(claim) => now.observer_elapsed(claim.since),
             // Count only up to the last renewal, because a crashed leader stays visible until its lease ends.
@@ -194,14 +193,17 @@ impl SharedState {
             || observations.inert_reason.is_some()
     }
 
-    /// Permanently marks the command as tried if [`Self::shows_tried_work`] holds now. Call this method
+    /// Permanently marks the command as tried if [`Self::counts_work_as_tried`] holds now. Call this method
     /// before changing the claim, leader, pause, inert reason or work status, which may erase the evidence.
-    pub(super) fn remember_tried_work(&self, observations: &Observations, now: Moment) {
+    pub(super) fn latch_work_tried(&self, observations: &Observations, now: Moment) {
         let mut work = self.work();
         // A long leadership proves nothing if the lease is kept after the work has failed.
-        let could_work =
-            || self.able.load(Ordering::Relaxed) && work.can_begin() && !work.has_failed(self.term(now), now);
-        if work.is_untried() && could_work() && self.shows_tried_work(observations, now) {
+        let could_work = || {
+            self.has_reached_quorum.load(Ordering::Relaxed)
+                && work.can_begin()
+                && !work.has_failed(self.term(now), now)
+        };
+        if work.is_untried() && could_work() && self.counts_work_as_tried(observations, now) {
             work.apply(WorkEvent::Tried, now);
         }
     }

@@ -10,7 +10,7 @@ use quorate_work_contract::{Claim, RunResult, StopDecision, WorkEvent, WorkResul
 
 use super::ElectionHandle;
 use crate::events::ElectionEvent;
-use crate::metrics_sink::end_word;
+use crate::metrics_sink::end_reason_str;
 use crate::predecessor::Succession;
 use crate::status::{Pause, Tenure};
 
@@ -81,9 +81,9 @@ pub struct OtherClusters {
 impl OperatorState {
     /// Records a leadership as lapsed if it is given up after its soft deadline. A program of the library resigns when its
     /// lease runs out, which would otherwise look like a handover.
-    pub(super) fn note_lapse(&mut self, claim: &Claim, now: Moment) {
+    pub(super) fn record_lapse(&mut self, claim: &Claim, now: Moment) {
         if claim.stop_decision(now) == StopDecision::RanOut {
-            self.cause = Some((claim.term, end_word(EndReason::Lapsed), None));
+            self.cause = Some((claim.term, end_reason_str(EndReason::Lapsed), None));
         }
     }
 }
@@ -100,7 +100,7 @@ impl SteeringHandle {
         let mut observations = self.observations();
         let is_change = observations.operator_state.pause.as_ref() != pause;
         if is_change {
-            self.shared.remember_tried_work(&observations, clock::now().at);
+            self.shared.latch_work_tried(&observations, clock::now().at);
             observations.operator_state.pause = pause.cloned();
         }
         is_change
@@ -202,7 +202,7 @@ impl SteeringHandle {
 
     /// How long this candidate has been observing the current leader. Zero unless another candidate leads.
     #[must_use]
-    pub fn other_has_led_for(&self, now: Moment) -> Duration {
+    pub fn other_leader_observed_for(&self, now: Moment) -> Duration {
         let observations = self.observations();
         let is_led = observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
         if !is_led {
@@ -214,7 +214,7 @@ impl SteeringHandle {
     /// Whether another leader's lease has less than a third of its TTL left. A healthy leader stays above
     /// that threshold even if polls are infrequent.
     #[must_use]
-    pub fn is_other_expiring(&self, now: Moment) -> bool {
+    pub fn is_other_leader_expiring(&self, now: Moment) -> bool {
         self.observations()
             .observed
             .as_ref()
@@ -223,7 +223,7 @@ impl SteeringHandle {
 
     /// Whether another leader has missed a renewal, as far as this candidate has seen.
     #[must_use]
-    pub fn is_other_late(&self) -> bool {
+    pub fn is_other_leader_late(&self) -> bool {
         self.observations().is_leader_late()
     }
 
@@ -233,7 +233,7 @@ impl SteeringHandle {
         let observations = self.observations();
         let is_led =
             self.holds(now) || observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
-        !is_led && self.list().is_quorum(observations.voters_able())
+        !is_led && self.list().is_quorum(observations.eligible_voters())
     }
 }
 

@@ -11,7 +11,7 @@ use quorate_work_contract::{StopDecision, WorkEvent};
 
 use super::ElectionHandle;
 
-static HAS_ANY_BEEN_STUCK: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
+static ANY_WORK_STUCK: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::new(false));
 
 /// Reports the status of a leader's work. This handle can shorten a leadership, but never extend it.
 #[derive(Clone)]
@@ -21,12 +21,12 @@ impl WorkHandle {
     /// Applies the event to the status of the work.
     pub fn report(&self, event: WorkEvent) {
         if matches!(event, WorkEvent::Stuck(true)) {
-            HAS_ANY_BEEN_STUCK.with(|has| has.store(true, Ordering::Release));
+            ANY_WORK_STUCK.with(|has| has.store(true, Ordering::Release));
         }
         let now = clock::now().at;
-        self.shared.remember_tried_work(&self.observations(), now);
-        let is_news = self.shared.work().apply(event, now);
-        if is_news {
+        self.shared.latch_work_tried(&self.observations(), now);
+        let is_change = self.shared.work().apply(event, now);
+        if is_change {
             self.shared.notify_deadlines();
         }
     }
@@ -34,8 +34,8 @@ impl WorkHandle {
     /// Whether any work of this process has ever been stuck. If not, callers can skip checking thousands of
     /// elections.
     #[must_use]
-    pub fn has_any_been_stuck() -> bool {
-        HAS_ANY_BEEN_STUCK.with(|has| has.load(Ordering::Acquire))
+    pub fn was_any_work_stuck() -> bool {
+        ANY_WORK_STUCK.with(|has| has.load(Ordering::Acquire))
     }
 
     /// Decides whether work that cannot resume has to stop. If the soft deadline has passed, marks the

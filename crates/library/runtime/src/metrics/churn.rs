@@ -18,7 +18,7 @@ const MAX_AGE: Duration = Duration::from_hours(24);
 const MAX_IGNORED: usize = 20;
 /// How many changes are exported with the label `shard`: five for each election of the largest set that has series by name
 /// at the defaults. The series of the whole set still show any higher count.
-const MAX_OF_SHARDS: usize = 500;
+const MAX_SHARD_SERIES: usize = 500;
 
 /// Replaces the series of the set or single election `name`. With `is_named`, each election of a set gets its own, too.
 pub(super) fn read(
@@ -32,7 +32,7 @@ pub(super) fn read(
     let is_single = matches!(elections, [only] if only.candidate_info().election == name);
     let mut counted = vec![Duration::ZERO];
     let mut ignored = vec![Duration::ZERO];
-    let mut of_shards = Vec::new();
+    let mut shard_changes = Vec::new();
     let mut latest_term = 0;
     for handle in elections {
         let mut changes = handle.changes();
@@ -45,15 +45,17 @@ pub(super) fn read(
             latest_term = churn.first().map_or(0, |change| change.term);
         } else if is_named {
             let shard = handle.candidate_info().election.as_str();
-            of_shards.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
+            shard_changes.extend(churn.iter().zip(1_usize..).map(|(change, rank)| (shard, rank, change.at)));
         }
     }
     #[expect(clippy::cast_precision_loss, reason = "terms are below 2^53")]
     families.churn_term.get_metric_with_label_values(&[name])?.set(latest_term as f64);
-    of_shards.sort_by_key(|&(.., at)| Reverse(at));
-    of_shards.truncate(MAX_OF_SHARDS);
+    shard_changes.sort_by_key(|&(.., at)| Reverse(at));
+    shard_changes.truncate(MAX_SHARD_SERIES);
     families.churn.reset();
-    for (shard, rank, at) in counted.into_iter().zip(1..).map(|(at, rank)| ("", rank, at)).chain(of_shards) {
+    for (shard, rank, at) in
+        counted.into_iter().zip(1..).map(|(at, rank)| ("", rank, at)).chain(shard_changes)
+    {
         families
             .churn
             .get_metric_with_label_values(&[rank.to_string().as_str(), name, shard])?

@@ -28,18 +28,17 @@ pub(super) struct ElectionSeries {
     leaderless_time: Gauge,
     /// The size of the largest set whose elections have series under their own names.
     max_named: usize,
-    seen: BTreeMap<String, LastScrape>,
+    last_scrape: BTreeMap<String, LastScrape>,
 }
 
 /// The state of an election that is kept between two scrapes.
 #[derive(Default)]
 struct LastScrape {
-    named: Option<Named>,
+    named: Option<PerElectionSeries>,
     leaderless_since: Option<Moment>,
 }
 
-/// The series that an election has under its own name.
-struct Named {
+struct PerElectionSeries {
     is_leader: Gauge,
     master_status: Gauge,
     leader_tenure: Gauge,
@@ -63,7 +62,7 @@ impl ElectionSeries {
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
             max_named,
-            seen: BTreeMap::new(),
+            last_scrape: BTreeMap::new(),
         })
     }
 
@@ -75,38 +74,39 @@ impl ElectionSeries {
     ) -> MetricResult<()> {
         let is_named = elections.len() <= self.max_named;
         churn::read(families, &self.name, elections, is_named, now)?;
-        let mut before = std::mem::take(&mut self.seen);
+        let mut before = std::mem::take(&mut self.last_scrape);
         let led = elections.iter().filter(|handle| handle.holds(now.at)).count();
         // `exec --limit` is an upper bound, so a process that holds a slot does not count free slots as leaderless.
-        let has_slot = led > 0 && elections.iter().any(is_further_slot);
+        let has_slot = led > 0 && elections.iter().any(is_extra_slot);
         let mut leaderless = 0;
         let mut highest_term = None;
-        let mut longest = Duration::ZERO;
+        let mut longest_leaderless = Duration::ZERO;
         for handle in elections {
             let name = &handle.candidate_info().election;
-            let mut seen = before.remove(name).unwrap_or_default();
-            if is_named && seen.named.is_none() {
-                seen.named = Some(Named::new(families, name)?);
-            } else if !is_named && seen.named.take().is_some() {
-                Named::remove(families, name);
+            let mut last_scrape = before.remove(name).unwrap_or_default();
+            if is_named && last_scrape.named.is_none() {
+                last_scrape.named = Some(PerElectionSeries::new(families, name)?);
+            } else if !is_named && last_scrape.named.take().is_some() {
+                PerElectionSeries::remove(families, name);
             }
             let term = handle.leader(now.at).map(|leader| leader.term);
             highest_term = highest_term.max(term);
             let is_led = term.is_some() || handle.sees_renewals(now.at);
-            let is_missed = !is_led && handle.pause().is_none() && !has_slot;
-            seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
-            if let Some(since) = seen.leaderless_since {
+            let is_leaderless = !is_led && handle.pause().is_none() && !has_slot;
+            last_scrape.leaderless_since =
+                is_leaderless.then(|| last_scrape.leaderless_since.unwrap_or(now.at));
+            if let Some(since) = last_scrape.leaderless_since {
                 leaderless += 1;
-                longest = longest.max(now.at.observer_elapsed(since));
+                longest_leaderless = longest_leaderless.max(now.at.observer_elapsed(since));
             }
-            if let Some(named) = &seen.named {
+            if let Some(named) = &last_scrape.named {
                 named.read(handle, term, now.at);
                 named.observed_leader.set(bool_value(is_led));
             }
-            self.seen.insert(name.clone(), seen);
+            self.last_scrape.insert(name.clone(), last_scrape);
         }
-        for (name, _) in before.iter().filter(|(_, seen)| seen.named.is_some()) {
-            Named::remove(families, name);
+        for (name, _) in before.iter().filter(|(_, last_scrape)| last_scrape.named.is_some()) {
+            PerElectionSeries::remove(families, name);
         }
         self.size.set(count(elections.len()));
         self.led.set(count(led));
@@ -118,12 +118,12 @@ impl ElectionSeries {
         self.able_elsewhere.set(elsewhere.able.into());
         self.unable_elsewhere.set(elsewhere.unable.into());
         self.leaderless.set(count(leaderless));
-        self.leaderless_time.set(longest.as_secs_f64());
+        self.leaderless_time.set(longest_leaderless.as_secs_f64());
         Ok(())
     }
 }
 
-impl Named {
+impl PerElectionSeries {
     fn new(families: &Families, election: &str) -> MetricResult<Self> {
         let [is_leader, master_status, leader_tenure, term, observed_leader] =
             Self::families(families).map(|family| family.get_metric_with_label_values(&[election]));
@@ -163,7 +163,7 @@ fn term_value(term: Option<u64>) -> f64 {
     term.map_or(0.0, |term| term as f64)
 }
 
-fn is_further_slot(handle: &ElectionHandle) -> bool {
+fn is_extra_slot(handle: &ElectionHandle) -> bool {
     let name = handle.candidate_info().election.as_str();
     without_slot(name) != name
 }

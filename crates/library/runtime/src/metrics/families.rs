@@ -4,19 +4,19 @@ use prometheus::core::Collector;
 use prometheus::{GaugeVec, HistogramOpts, HistogramVec, IntCounterVec, Opts, Registry};
 
 /// Buckets for round trips: from 100 µs within a host to the longest voter timeout of a preset, 1.5 s.
-const ROUND_TRIP_SECONDS: &[f64] =
+const ROUND_TRIP_BUCKETS: &[f64] =
     &[0.0001, 0.000_25, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5];
 /// Buckets for failovers: from a handover by release notification to the expiry of the longest TTL.
-const FAILOVER_SECONDS: &[f64] =
+const FAILOVER_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 600.0];
 /// Buckets for the validity left, in TTLs. By default, work must be stopping at 0.35. `QuorateRenewHeadroomLow` reads 0.3.
-const HEADROOM: &[f64] = &[0.05, 0.1, 0.2, 0.3, 0.35, 0.4, 0.5, 0.6, 0.7, 0.75, 0.8, 0.9, 1.0];
+const HEADROOM_BUCKETS: &[f64] = &[0.05, 0.1, 0.2, 0.3, 0.35, 0.4, 0.5, 0.6, 0.7, 0.75, 0.8, 0.9, 1.0];
 /// Buckets for how late a task wakes up: from the timer's precision to the time between the hard deadline and
 /// the end of the validity.
-const DELAY_SECONDS: &[f64] =
+const DELAY_BUCKETS: &[f64] =
     &[0.000_05, 0.0001, 0.000_25, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0];
 
-/// `field: type = kind(name, meaning, labels, buckets)`, one line per family. docs/reference/metrics.md has the same meanings.
+/// `field: type = kind(name, help, labels, buckets)`, one line per family. docs/reference/metrics.md has the same meanings.
 macro_rules! families {
     ($($field:ident: $family:ty = $kind:ident($($argument:expr),*);)*) => {
         pub(super) struct Families {
@@ -61,17 +61,17 @@ families! {
     elections: IntCounterVec = counter("elections_total", "Attempts to be elected, by how they ended", &["result"]);
     transitions: IntCounterVec = counter("transitions_total", "Times that this candidate gained or lost leadership, by reason", &["reason"]);
     renewals: IntCounterVec = counter("renewals_total", "Renewal rounds, by how they ended", &["result"]);
-    renew_duration: HistogramVec = histogram("renew_duration_seconds", "Time from sending a renewal to the acknowledgement that completed its quorum", &[], ROUND_TRIP_SECONDS);
-    renew_headroom: HistogramVec = histogram("renew_headroom_ratio", "The remaining time of the lease when a renewal was acknowledged, divided by the TTL", &[], HEADROOM);
+    renew_duration: HistogramVec = histogram("renew_duration_seconds", "Time from sending a renewal to the acknowledgement that completed its quorum", &[], ROUND_TRIP_BUCKETS);
+    renew_headroom: HistogramVec = histogram("renew_headroom_ratio", "The remaining time of the lease when a renewal was acknowledged, divided by the TTL", &[], HEADROOM_BUCKETS);
     overruns: IntCounterVec = counter("overruns_total", "Times the leader was suspended or starved of CPU past the end of its lease", &[]);
-    failover: HistogramVec = histogram("failover_seconds", "Time from the release, or the last sign of life, of the former leader to the election of this candidate", &["kind"], FAILOVER_SECONDS);
+    failover: HistogramVec = histogram("failover_seconds", "Time from the release, or the last sign of life, of the former leader to the election of this candidate", &["kind"], FAILOVER_BUCKETS);
     voters: GaugeVec = gauge("voters", "The number of voters", &[]);
     quorum: GaugeVec = gauge("quorum", "The number of voters that a leader needs", &[]);
     voter_change: GaugeVec = gauge("voter_change", "1 while this candidate has formerVoters and the change of voters is at this stage, else 0", &["stage"]);
     voters_held: GaugeVec = gauge("voters_held", "The number of voters that count towards this candidate's lease; 0 on a standby", &[]);
     voters_share_node: GaugeVec = gauge("voters_share_node", "1 while so many bundled voters run on one node that its loss would end the quorum, else 0", &[]);
     voter_up: GaugeVec = gauge("voter_up", "1 if the voter responded to the last poll, and is not the same server as another voter; else 0", &["voter"]);
-    voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "Time from sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_SECONDS);
+    voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "Time from sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_BUCKETS);
     voter_errors: IntCounterVec = counter("voter_errors_total", "Requests to a voter that failed, by kind of error", &["voter", "kind"]);
     voter_clock_offset: GaugeVec = gauge("voter_clock_offset_seconds", "The voter's wall clock minus this host's", &["voter"]);
     voter_amnesia: IntCounterVec = counter("voter_amnesia_total", "Times that the voter was seen to have lost its data", &["voter"]);
@@ -96,34 +96,34 @@ families! {
     last_epoch_reset: GaugeVec = gauge("last_epoch_reset_timestamp_seconds", "When quorate_epoch_resets_total last grew; else 0", &["kind"]);
     last_recovery: GaugeVec = gauge("last_recovery_timestamp_seconds", "When quorate_recoveries_total last grew; else 0", &[]);
     last_clock_trip: GaugeVec = gauge("last_clock_trip_timestamp_seconds", "When quorate_clock_trips_total last grew; else 0", &["kind"]);
-    loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task woke up", &[], DELAY_SECONDS);
-    gate_writes: IntCounterVec = counter("gate_writes_total", "Write requests to the Kubernetes API server that publish the leader", &["gate"]);
-    gate_failures: IntCounterVec = counter("gate_failures_total", "Failed requests to the Kubernetes API server for publishing the leader, by kind", &["gate", "kind"]);
-    gate_failing: GaugeVec = gauge("gate_failing", "1 while the Kubernetes object that publishes the leader differs from its desired state, else 0", &["gate"]);
+    loop_delay: HistogramVec = histogram("loop_delay_seconds", "How late the election's task woke up", &[], DELAY_BUCKETS);
+    publisher_writes: IntCounterVec = counter("gate_writes_total", "Write requests to the Kubernetes API server that publish the leader", &["gate"]);
+    publisher_failures: IntCounterVec = counter("gate_failures_total", "Failed requests to the Kubernetes API server for publishing the leader, by kind", &["gate", "kind"]);
+    publisher_failing: GaugeVec = gauge("gate_failing", "1 while the Kubernetes object that publishes the leader differs from its desired state, else 0", &["gate"]);
 }
 
 type MetricResult<T> = Result<T, prometheus::Error>;
 
-fn gauge(name: &str, meaning: &str, labels: &[&str]) -> MetricResult<GaugeVec> {
-    GaugeVec::new(Opts::new(full(name), meaning), &with_election(labels))
+fn gauge(name: &str, help: &str, labels: &[&str]) -> MetricResult<GaugeVec> {
+    GaugeVec::new(Opts::new(prefixed_name(name), help), &with_election(labels))
 }
 
 /// The prometheus crate identifies a series by its concatenated label values. So the election stands between rank and shard,
 /// or `shard-1` with rank 11 would be the same series as `shard-11` with rank 1.
-fn ranked_gauge(name: &str, meaning: &str) -> MetricResult<GaugeVec> {
-    GaugeVec::new(Opts::new(full(name), meaning), &["rank", "election", "shard"])
+fn ranked_gauge(name: &str, help: &str) -> MetricResult<GaugeVec> {
+    GaugeVec::new(Opts::new(prefixed_name(name), help), &["rank", "election", "shard"])
 }
 
-fn counter(name: &str, meaning: &str, labels: &[&str]) -> MetricResult<IntCounterVec> {
-    IntCounterVec::new(Opts::new(full(name), meaning), &with_election(labels))
+fn counter(name: &str, help: &str, labels: &[&str]) -> MetricResult<IntCounterVec> {
+    IntCounterVec::new(Opts::new(prefixed_name(name), help), &with_election(labels))
 }
 
-fn histogram(name: &str, meaning: &str, labels: &[&str], buckets: &[f64]) -> MetricResult<HistogramVec> {
-    let options = HistogramOpts::new(full(name), meaning).buckets(buckets.to_vec());
+fn histogram(name: &str, help: &str, labels: &[&str], buckets: &[f64]) -> MetricResult<HistogramVec> {
+    let options = HistogramOpts::new(prefixed_name(name), help).buckets(buckets.to_vec());
     HistogramVec::new(options, &with_election(labels))
 }
 
-fn full(name: &str) -> String {
+fn prefixed_name(name: &str) -> String {
     format!("quorate_{name}")
 }
 

@@ -16,7 +16,7 @@ use crate::{ElectionHandle, Tenure};
 const RANKS: usize = 10;
 
 /// Times in seconds since 1970, latest first, padded with 0.
-type Times = [f64; RANKS];
+type RankedTimes = [f64; RANKS];
 
 pub(super) struct HistorySeries {
     unplanned_changes: Vec<Gauge>,
@@ -40,7 +40,7 @@ impl HistorySeries {
     /// recent change. The number of series within the alert's window is then the count of the election that
     /// changed most often, and a crash that moves many elections counts once.
     pub(super) fn read(&self, elections: &[ElectionHandle]) {
-        let mut latest = Times::default();
+        let mut latest = RankedTimes::default();
         for handle in elections {
             let times = handle.with_history(|history| unplanned_ends(history, handle.candidate_info().ttl));
             for (latest, time) in latest.iter_mut().zip(times) {
@@ -50,19 +50,19 @@ impl HistorySeries {
         set_ranks(&self.unplanned_changes, latest);
         let failures = match elections {
             [only] => only.with_history(|history| end_times(history.iter().filter(|led| led.has_failed()))),
-            _ => Times::default(),
+            _ => RankedTimes::default(),
         };
         set_ranks(&self.failures, failures);
     }
 }
 
-fn set_ranks(ranks: &[Gauge], times: Times) {
+fn set_ranks(ranks: &[Gauge], times: RankedTimes) {
     for (series, time) in ranks.iter().zip(times) {
         series.set(time);
     }
 }
 
-fn unplanned_ends(history: &[Tenure], ttl: Duration) -> Times {
+fn unplanned_ends(history: &[Tenure], ttl: Duration) -> RankedTimes {
     let unplanned = history.iter().enumerate().filter(|(index, tenure)| match tenure.ended.as_deref() {
         Some("failed" | "unready" | "lapsed" | "lost" | "clock_diverged" | "clock_stood") => true,
         // The history also says `expired` if a leader released its lease, but has not recorded why. In that case the
@@ -76,7 +76,7 @@ fn unplanned_ends(history: &[Tenure], ttl: Duration) -> Times {
     end_times(unplanned.map(|(_, tenure)| tenure))
 }
 
-fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> Times {
+fn end_times<'a>(oldest_first: impl DoubleEndedIterator<Item = &'a Tenure>) -> RankedTimes {
     let mut ends = oldest_first.rev().filter_map(|tenure| {
         tenure.to.as_ref().or(tenure.ended_before.as_ref())?.parse::<jiff::Timestamp>().ok()
     });

@@ -10,7 +10,8 @@ use super::families::register;
 use crate::{MetricEvent, MetricsSink};
 
 /// Buckets for wait and hold times: from acquiring a free lock within a host to a leadership of a day.
-const SECONDS: &[f64] = &[0.001, 0.005, 0.025, 0.1, 0.5, 1.0, 5.0, 15.0, 60.0, 300.0, 3600.0, 86_400.0];
+const DURATION_BUCKETS: &[f64] =
+    &[0.001, 0.005, 0.025, 0.1, 0.5, 1.0, 5.0, 15.0, 60.0, 300.0, 3600.0, 86_400.0];
 
 words! {
     /// How a lease was requested.
@@ -69,14 +70,13 @@ pub struct LeaseMetrics {
 }
 
 /// Forwards the metric events of locks, except for acquisitions and releases, which would look like a flapping leader.
-pub struct LockSink(pub Arc<dyn MetricsSink>);
+pub struct LockMetricsSink(pub Arc<dyn MetricsSink>);
 
 impl LeaseMetrics {
     pub(super) fn register(registry: &Registry) -> prometheus::Result<Self> {
-        let gauge =
-            |name, meaning| register(registry, IntGaugeVec::new(Opts::new(name, meaning), &["kind"])?);
-        let histogram = |name, meaning| {
-            let options = HistogramOpts::new(name, meaning).buckets(SECONDS.to_vec());
+        let gauge = |name, help| register(registry, IntGaugeVec::new(Opts::new(name, help), &["kind"])?);
+        let histogram = |name, help| {
+            let options = HistogramOpts::new(name, help).buckets(DURATION_BUCKETS.to_vec());
             register(registry, HistogramVec::new(options, &["kind"])?)
         };
         let failures = Opts::new(
@@ -131,16 +131,16 @@ impl LeaseMetrics {
     }
 }
 
-impl MetricsSink for LockSink {
+impl MetricsSink for LockMetricsSink {
     fn record(&self, event: MetricEvent) {
-        let is_of_election = matches!(
+        let is_leadership_event = matches!(
             event,
             MetricEvent::Attempt(_)
                 | MetricEvent::Elected(_)
                 | MetricEvent::Ended(_)
                 | MetricEvent::FailedOver { .. }
         );
-        if !is_of_election {
+        if !is_leadership_event {
             self.0.record(event);
         }
     }

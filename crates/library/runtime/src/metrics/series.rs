@@ -11,9 +11,9 @@ use super::history::HistorySeries;
 use super::timed_counter::TimedCounter;
 use super::work::WorkSeries;
 use crate::{
-    AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
-    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, VoterChangeStage, VoterErrorKind,
-    VoterStanding, WorkEnd, end_word, reset_word, shared_node, voter_change,
+    AttemptResult, CandidateInfo, END_REASONS, ElectionHandle, ElectionReason, ForeignKey, InertReason,
+    MetricEvent, MetricsSink, OperationKind, Pause, PublisherErrorKind, PublisherName, VoterChangeStage,
+    VoterErrorKind, VoterStanding, WorkEnd, end_reason_str, reset_kind_str, shared_node, voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
@@ -23,45 +23,45 @@ const STAGES: [VoterChangeStage; 3] =
 pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
 
 /// One series for each value of a label whose values are fixed.
-type Each<K, T> = Vec<(K, T)>;
+type SeriesByLabel<K, T> = Vec<(K, T)>;
 
 pub(super) struct Series {
     info: CandidateInfo,
     voter_count: Gauge,
     quorum: Gauge,
-    voter_change: Each<VoterChangeStage, Gauge>,
+    voter_change: SeriesByLabel<VoterChangeStage, Gauge>,
     validity_remaining: Gauge,
-    inert: Each<InertReason, Gauge>,
+    inert: SeriesByLabel<InertReason, Gauge>,
     paused: Gauge,
     paused_until: Gauge,
     voters_held: Gauge,
     voters_share_node: Gauge,
     won: IntCounter,
     failed: IntCounter,
-    elected: Each<ElectionReason, IntCounter>,
-    ended: Each<EndReason, IntCounter>,
+    elected: SeriesByLabel<ElectionReason, IntCounter>,
+    ended: SeriesByLabel<EndReason, IntCounter>,
     extended: IntCounter,
     renewal_failed: IntCounter,
     renew_duration: Histogram,
     renew_headroom: Histogram,
     overruns: TimedCounter,
-    failover: Each<ElectionReason, Histogram>,
+    failover: SeriesByLabel<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
     work: WorkSeries,
     history: HistorySeries,
     worker_failures: IntCounter,
-    worker_stops: Each<WorkEnd, IntCounter>,
-    epoch_resets: Each<ResetKind, TimedCounter>,
+    worker_stops: SeriesByLabel<WorkEnd, IntCounter>,
+    epoch_resets: SeriesByLabel<ResetKind, TimedCounter>,
     recoveries: TimedCounter,
     clock_diverged: TimedCounter,
     clock_stood: TimedCounter,
     loop_delay: Histogram,
-    gates: Each<GateName, GateSeries>,
+    publishers: SeriesByLabel<PublisherName, PublisherSeries>,
 }
 
-struct GateSeries {
+struct PublisherSeries {
     writes: IntCounter,
-    failures: Each<GateErrorKind, IntCounter>,
+    failures: SeriesByLabel<PublisherErrorKind, IntCounter>,
     failing: Gauge,
 }
 
@@ -72,8 +72,8 @@ struct VoterSeries {
     sentinels_hidden: Gauge,
     clock_offset: Gauge,
     amnesia: TimedCounter,
-    request_duration: Each<OperationKind, Histogram>,
-    errors: Each<VoterErrorKind, IntCounter>,
+    request_duration: SeriesByLabel<OperationKind, Histogram>,
+    errors: SeriesByLabel<VoterErrorKind, IntCounter>,
 }
 
 impl Series {
@@ -93,11 +93,11 @@ impl Series {
             info: info.clone(),
             voter_count: gauge(&families.voters)?,
             quorum: gauge(&families.quorum)?,
-            voter_change: each(&STAGES, |stage| {
+            voter_change: series_by_label(&STAGES, |stage| {
                 families.voter_change.get_metric_with_label_values(&[election, stage.word()])
             })?,
             validity_remaining: gauge(&families.validity_remaining)?,
-            inert: each(InertReason::ALL, |why| {
+            inert: series_by_label(InertReason::ALL, |why| {
                 families.inert.get_metric_with_label_values(&[election, why.word()])
             })?,
             paused: gauge(&families.paused)?,
@@ -106,16 +106,16 @@ impl Series {
             voters_share_node: gauge(&families.voters_share_node)?,
             won: by(&families.elections, "won")?,
             failed: by(&families.elections, "failed")?,
-            elected: each(ElectionReason::ALL, |why| {
+            elected: series_by_label(ElectionReason::ALL, |why| {
                 by(&families.transitions, &format!("elected_{}", why.word()))
             })?,
-            ended: each(&ENDS, |why| by(&families.transitions, end_word(why)))?,
+            ended: series_by_label(&END_REASONS, |why| by(&families.transitions, end_reason_str(why)))?,
             extended: by(&families.renewals, "extended")?,
             renewal_failed: by(&families.renewals, "failed")?,
             renew_duration: histogram(&families.renew_duration)?,
             renew_headroom: histogram(&families.renew_headroom)?,
             overruns: TimedCounter::new(&families.overruns, &families.last_overrun, &[election])?,
-            failover: each(&[ElectionReason::Released, ElectionReason::Expired], |kind| {
+            failover: series_by_label(&[ElectionReason::Released, ElectionReason::Expired], |kind| {
                 families.failover.get_metric_with_label_values(&[election, kind.word()])
             })?,
             voters: info
@@ -127,19 +127,21 @@ impl Series {
             work: WorkSeries::new(families, election)?,
             history: HistorySeries::new(families, election)?,
             worker_failures: counter(&families.worker_failures)?,
-            worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
-            epoch_resets: each(&RESETS, |kind| {
+            worker_stops: series_by_label(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
+            epoch_resets: series_by_label(&RESETS, |kind| {
                 TimedCounter::new(
                     &families.epoch_resets,
                     &families.last_epoch_reset,
-                    &[election, reset_word(kind)],
+                    &[election, reset_kind_str(kind)],
                 )
             })?,
             recoveries: TimedCounter::new(&families.recoveries, &families.last_recovery, &[election])?,
             clock_diverged: clock_trips("diverged")?,
             clock_stood: clock_trips("stood")?,
             loop_delay: histogram(&families.loop_delay)?,
-            gates: each(GateName::ALL, |gate| GateSeries::new(families, election, gate))?,
+            publishers: series_by_label(PublisherName::ALL, |publisher| {
+                PublisherSeries::new(families, election, publisher)
+            })?,
         })
     }
 
@@ -147,10 +149,12 @@ impl Series {
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         self.work.read(elections, now.at);
         self.history.read(elections);
-        self.voter_count.set(count_value(self.info.voters.list().asked().len()));
+        self.voter_count.set(count_value(self.info.voters.list().active_voters().len()));
         self.quorum.set(count_value(self.info.quorum()));
-        let present = voter_change(&self.info.voters).map(|change| change.stage);
-        self.voter_change.iter().for_each(|(stage, series)| series.set(bool_value(present == Some(*stage))));
+        let current_stage = voter_change(&self.info.voters).map(|change| change.stage);
+        self.voter_change
+            .iter()
+            .for_each(|(stage, series)| series.set(bool_value(current_stage == Some(*stage))));
         let led = || elections.iter().filter(|handle| handle.holds(now.at));
         let validity = led().map(|handle| handle.remaining(now.at)).min();
         self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
@@ -165,11 +169,11 @@ impl Series {
 
     /// Updates the voters' gauges from one election, because all elections share the voters.
     pub(super) fn read_voters(&self, families: &Families, handle: &ElectionHandle, now: Now) {
-        let shown = handle.snapshot(now).voter;
-        let shared = shared_node(self.info.voters.list(), |voter| shown.get(voter)?.node.as_deref());
+        let statuses = handle.snapshot(now).voter;
+        let shared = shared_node(self.info.voters.list(), |voter| statuses.get(voter)?.node.as_deref());
         self.voters_share_node.set(bool_value(shared.is_some()));
         // Retired voters come last in the list, and are not polled. Remove their series, or alerts would report them as down.
-        for retired in self.info.voters.names().iter().skip(shown.len()) {
+        for retired in self.info.voters.names().iter().skip(statuses.len()) {
             let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
             let hidden = &families.voter_sentinels_hidden;
             for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset, hidden] {
@@ -177,7 +181,7 @@ impl Series {
                 let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
             }
         }
-        for (series, voter) in self.voters.iter().zip(&shown) {
+        for (series, voter) in self.voters.iter().zip(&statuses) {
             series.up.set(bool_value(voter.reachable));
             series.joining.set(bool_value(voter.standing == Some(VoterStanding::Joining)));
             series.foreign_key.set(bool_value(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
@@ -185,9 +189,9 @@ impl Series {
         }
     }
 
-    fn voter(&self, voter: VoterIndex, note: impl FnOnce(&VoterSeries)) {
+    fn voter(&self, voter: VoterIndex, update: impl FnOnce(&VoterSeries)) {
         if let Some(series) = self.voters.get(voter) {
-            note(series);
+            update(series);
         }
     }
 }
@@ -202,29 +206,33 @@ impl VoterSeries {
             sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
             clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
             amnesia: TimedCounter::new(&families.voter_amnesia, &families.last_voter_amnesia, &labels)?,
-            request_duration: each(OperationKind::ALL, |operation| {
+            request_duration: series_by_label(OperationKind::ALL, |operation| {
                 families.voter_request_duration.get_metric_with_label_values(&[
                     election,
                     voter,
                     operation.word(),
                 ])
             })?,
-            errors: each(VoterErrorKind::ALL, |kind| {
+            errors: series_by_label(VoterErrorKind::ALL, |kind| {
                 families.voter_errors.get_metric_with_label_values(&[election, voter, kind.word()])
             })?,
         })
     }
 }
 
-impl GateSeries {
-    fn new(families: &Families, election: &str, gate: GateName) -> MetricResult<Self> {
-        let labels = [election, gate.word()];
+impl PublisherSeries {
+    fn new(families: &Families, election: &str, publisher: PublisherName) -> MetricResult<Self> {
+        let labels = [election, publisher.word()];
         Ok(Self {
-            writes: families.gate_writes.get_metric_with_label_values(&labels)?,
-            failures: each(GateErrorKind::ALL, |kind| {
-                families.gate_failures.get_metric_with_label_values(&[election, gate.word(), kind.word()])
+            writes: families.publisher_writes.get_metric_with_label_values(&labels)?,
+            failures: series_by_label(PublisherErrorKind::ALL, |kind| {
+                families.publisher_failures.get_metric_with_label_values(&[
+                    election,
+                    publisher.word(),
+                    kind.word(),
+                ])
             })?,
-            failing: families.gate_failing.get_metric_with_label_values(&labels)?,
+            failing: families.publisher_failing.get_metric_with_label_values(&labels)?,
         })
     }
 }
@@ -234,9 +242,9 @@ impl MetricsSink for Series {
         match event {
             MetricEvent::Attempt(AttemptResult::Won) => self.won.inc(),
             MetricEvent::Attempt(AttemptResult::Failed) => self.failed.inc(),
-            MetricEvent::Elected(why) => of(&self.elected, why, IntCounter::inc),
+            MetricEvent::Elected(why) => update_series(&self.elected, why, IntCounter::inc),
             MetricEvent::Ended(why) => {
-                of(&self.ended, why, IntCounter::inc);
+                update_series(&self.ended, why, IntCounter::inc);
                 match why {
                     EndReason::ClockDiverged => self.clock_diverged.inc(),
                     EndReason::ClockStood => self.clock_stood.inc(),
@@ -244,7 +252,7 @@ impl MetricsSink for Series {
                 }
             }
             MetricEvent::FailedOver { kind, took } => {
-                of(&self.failover, kind, |series| series.observe(took.as_secs_f64()));
+                update_series(&self.failover, kind, |series| series.observe(took.as_secs_f64()));
             }
             MetricEvent::Renewed { took, headroom } => {
                 self.extended.inc();
@@ -254,40 +262,51 @@ impl MetricsSink for Series {
             MetricEvent::RenewalFailed => self.renewal_failed.inc(),
             MetricEvent::Overrun => self.overruns.inc(),
             MetricEvent::VoterResponse { voter, operation, took } => self.voter(voter, |series| {
-                of(&series.request_duration, operation, |series| series.observe(took.as_secs_f64()));
+                update_series(&series.request_duration, operation, |series| {
+                    series.observe(took.as_secs_f64());
+                });
             }),
             MetricEvent::VoterError { voter, kind } => {
-                self.voter(voter, |series| of(&series.errors, kind, IntCounter::inc));
+                self.voter(voter, |series| update_series(&series.errors, kind, IntCounter::inc));
             }
             MetricEvent::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
             MetricEvent::HiddenSentinels { voter, are_hidden } => {
                 self.voter(voter, |series| series.sentinels_hidden.set(bool_value(are_hidden)));
             }
-            MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
-            MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, TimedCounter::inc),
+            MetricEvent::WorkEnded(how) => update_series(&self.worker_stops, how, IntCounter::inc),
+            MetricEvent::EpochReset(kind) => update_series(&self.epoch_resets, kind, TimedCounter::inc),
             MetricEvent::Recovered => self.recoveries.inc(),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
             MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),
             // `voter_up` already shows at each scrape whether a quorum responds.
             MetricEvent::Quorum(_) => {}
-            MetricEvent::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
-            MetricEvent::GateFailed { gate, kind } => {
-                of(&self.gates, gate, |series| of(&series.failures, kind, IntCounter::inc));
+            MetricEvent::PublisherWrote(publisher) => {
+                update_series(&self.publishers, publisher, |series| series.writes.inc());
             }
-            MetricEvent::GateFailing { gate, is_failing } => {
-                of(&self.gates, gate, |series| series.failing.set(bool_value(is_failing)));
+            MetricEvent::PublisherFailed { publisher, kind } => {
+                update_series(&self.publishers, publisher, |series| {
+                    update_series(&series.failures, kind, IntCounter::inc);
+                });
+            }
+            MetricEvent::PublisherFailing { publisher, is_failing } => {
+                update_series(&self.publishers, publisher, |series| {
+                    series.failing.set(bool_value(is_failing));
+                });
             }
         }
     }
 }
 
-fn each<K: Copy, T>(keys: &[K], make: impl Fn(K) -> MetricResult<T>) -> MetricResult<Each<K, T>> {
+fn series_by_label<K: Copy, T>(
+    keys: &[K],
+    make: impl Fn(K) -> MetricResult<T>,
+) -> MetricResult<SeriesByLabel<K, T>> {
     keys.iter().map(|&key| Ok((key, make(key)?))).collect()
 }
 
-fn of<K: Copy + PartialEq, T>(series: &Each<K, T>, key: K, note: impl Fn(&T)) {
-    series.iter().filter(|(known, _)| *known == key).for_each(|(_, series)| note(series));
+fn update_series<K: Copy + PartialEq, T>(series: &SeriesByLabel<K, T>, key: K, update: impl Fn(&T)) {
+    series.iter().filter(|(known, _)| *known == key).for_each(|(_, series)| update(series));
 }
 
 pub(super) fn bool_value(value: bool) -> f64 {

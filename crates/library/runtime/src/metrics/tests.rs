@@ -25,13 +25,13 @@ fn handle(election: &str) -> DriverHandle {
 }
 
 /// The metrics of one election, and the election.
-fn one() -> (Metrics, [ElectionHandle; 1]) {
+fn single_election() -> (Metrics, [ElectionHandle; 1]) {
     let handle = handle("orders");
     (Metrics::new(handle.candidate_info(), 1).unwrap(), [handle.for_reading()])
 }
 
 /// The row of a family in docs/reference/metrics.md: name, type, labels with the values of the closed ones, meaning.
-fn row(family: &MetricFamily) -> String {
+fn docs_row(family: &MetricFamily) -> String {
     let mut labels: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for label in family.get_metric().iter().flat_map(Metric::get_label) {
         let is_closed = !["election", "name", "shard", "voter", "version"].contains(&label.name());
@@ -53,12 +53,12 @@ fn row(family: &MetricFamily) -> String {
 }
 
 /// The page with the families that a standby exports from the start, in the order of the page. New ones come last.
-fn page() -> String {
-    let (metrics, elections) = one();
+fn docs_page() -> String {
+    let (metrics, elections) = single_election();
     metrics.render(&elections).unwrap();
     let families = metrics.registry.gather();
     let mut rows: BTreeMap<&str, String> =
-        families.iter().map(|family| (family.name(), row(family))).collect();
+        families.iter().map(|family| (family.name(), docs_row(family))).collect();
     let (start, rest) = PAGE.split_once("|---|---|---|---|\n").unwrap();
     let (table, end) = rest.split_once("\n\n").unwrap();
     let known: String = table.lines().filter_map(|line| rows.remove(line.split('`').nth(1)?)).collect();
@@ -68,24 +68,24 @@ fn page() -> String {
 
 #[test]
 fn the_documented_families_are_those_that_a_standby_exports_from_the_start() {
-    sync_page("reference/metrics.md", &page());
+    sync_page("reference/metrics.md", &docs_page());
 }
 
 #[test]
 fn every_series_but_the_facts_of_configuration_begins_at_zero() {
-    let (metrics, elections) = one();
+    let (metrics, elections) = single_election();
     let text = metrics.render(&elections).unwrap();
-    let facts =
+    let nonzero_series =
         ["ttl_seconds", "start_timestamp", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
     for line in text.lines().filter(|line| !line.starts_with('#')) {
-        let is_fact = facts.iter().any(|event| line.starts_with(&format!("quorate_{event}")));
-        assert!(is_fact || line.ends_with(" 0"), "{line}");
+        let may_be_nonzero = nonzero_series.iter().any(|event| line.starts_with(&format!("quorate_{event}")));
+        assert!(may_be_nonzero || line.ends_with(" 0"), "{line}");
     }
 }
 
 #[test]
 fn facts_are_counted_under_their_own_label() {
-    let (metrics, elections) = one();
+    let (metrics, elections) = single_election();
     let series = metrics.metrics_sink();
     series.record(MetricEvent::Attempt(AttemptResult::Won));
     series.record(MetricEvent::Elected(ElectionReason::Expired));
@@ -126,7 +126,8 @@ fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_sa
 
 #[test]
 fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
-    let of = |names: &[&str]| names.iter().map(|name| handle(name).for_reading()).collect::<Vec<_>>();
+    let handles_for =
+        |names: &[&str]| names.iter().map(|name| handle(name).for_reading()).collect::<Vec<_>>();
     let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
     let now = clock::now();
     let elections = ["a", "b"].map(handle);
@@ -147,7 +148,7 @@ fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_
     let of_a = text.lines().filter(|line| line.contains(r#"election="a""#)).count();
     assert_eq!(of_a, 4, "{text}");
     for (names, expected) in [(&["a", "b", "c"][..], ""), (&["c"], "c")] {
-        let text = metrics.render(&of(names)).unwrap();
+        let text = metrics.render(&handles_for(names)).unwrap();
         let has = |name: &str| text.contains(&format!("{{election=\"{name}\""));
         let own: String = ["a", "b", "c"].into_iter().filter(|name| has(name)).collect();
         assert_eq!(own, expected, "{text}");
@@ -234,7 +235,7 @@ fn the_first_scrape_shows_when_each_rare_event_last_happened() {
         (MetricEvent::EpochReset(quorate_proto::ResetKind::Forgotten), "epoch_reset", r#",kind="forgotten""#),
     ] {
         let now = || Duration::from_micros(clock::now().wall_us).as_secs_f64();
-        let (metrics, elections) = one();
+        let (metrics, elections) = single_election();
         let before = now();
         metrics.metrics_sink().record(event);
         let text = metrics.render(&elections).unwrap();

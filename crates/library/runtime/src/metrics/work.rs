@@ -35,7 +35,7 @@ impl WorkSeries {
         for (state, series) in &self.states {
             series.set(count(states.iter().filter(|one| *one == state).count()));
         }
-        let not_ready = elections.iter().filter_map(|handle| match handle.work_state_for(now)? {
+        let not_ready = elections.iter().filter_map(|handle| match handle.work_state_and_duration(now)? {
             (WorkState::Ready, _) => None,
             // An alert pages for this series, and a start that the health check allows is no fault.
             (WorkState::Starting, lasted) if lasted < handle.work().start_allowance() => None,

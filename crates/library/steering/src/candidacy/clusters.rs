@@ -1,4 +1,4 @@
-//! Refreshes this candidate's [`ClusterMark`], and counts the candidates of other clusters. Sends no request.
+//! Refreshes this candidate's [`ClusterFingerprint`], and counts the candidates of other clusters. Sends no request.
 
 use quorate_proto::Moment;
 use quorate_runtime::{ElectionHandle, OtherClusters};
@@ -6,7 +6,7 @@ use quorate_runtime::{ElectionHandle, OtherClusters};
 use crate::directory::Directory;
 use crate::pacing::interval;
 use crate::placement::SteeringEntries;
-use crate::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterMark};
+use crate::roster::cluster_mark::{AMBIGUOUS_CLUSTERS, ClusterFingerprint};
 use crate::roster::{CandidateStatus, Roster};
 
 #[derive(Default)]
@@ -29,7 +29,7 @@ impl ClusterWatch {
         let info = directory.candidate_info();
         if self.last_read.is_none_or(|last| now.observer_elapsed(last) >= interval(info.ttl)) {
             let pod = directory.work_policy().and_then(|policy| policy.revision.as_ref()?.in_cluster);
-            me.cluster = ClusterMark::read(info.cluster.as_deref(), pod);
+            me.cluster = ClusterFingerprint::read(info.cluster.as_deref(), pod);
             self.last_read = Some(now);
         }
         if let Some(mark) = &mut me.cluster {
@@ -47,7 +47,7 @@ impl ClusterWatch {
         now: Moment,
     ) {
         let mut count = OtherClusters::default();
-        for other in roster.present(now).filter(|one| one.id != me.id) {
+        for other in roster.present(now).filter(|peer| peer.id != me.id) {
             let Some((ours, theirs)) = me.cluster.as_ref().zip(other.cluster.as_ref()) else { continue };
             if ours.differs_from(theirs) {
                 let has_failed = other.revision_status().is_some_and(|revision| revision.has_failed());
@@ -95,7 +95,7 @@ fn is_led_elsewhere(
     if let Some((ours, theirs)) = info.cluster.as_ref().zip(leader.cluster.as_ref()) {
         return Some(ours != theirs);
     }
-    let others = roster.present(now).filter(|one| one.id != me.id);
+    let others = roster.present(now).filter(|peer| peer.id != me.id);
     let leader = CandidateStatus::for_leader(others, &info.election, &leader)?;
     Some(
         me.cluster

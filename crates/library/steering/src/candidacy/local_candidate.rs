@@ -13,9 +13,9 @@ use crate::placement::SteeringEntries;
 use crate::roster::{CandidateStatus, NOTES_VERSION, note_name};
 
 /// A candidate is too far from the voters to keep a lease if its round trips exceed the voter timeout divided by this value.
-const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
+const MAX_ROUND_TRIP_TIMEOUT_DIVISOR: u32 = 2;
 /// Consecutive slow polls after which a candidate counts as too far from the voters.
-const FAR_POLLS: u32 = 4;
+const SLOW_POLL_THRESHOLD: u32 = 4;
 /// How long a new candidate waits before reporting that it lacks a quorum or does not campaign. Both are normal
 /// at first: it has published its status only once, and a program joins an election before it campaigns.
 const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
@@ -32,15 +32,15 @@ pub struct Preference {
 pub(crate) struct LocalCandidate {
     pub(crate) candidate: CandidateStatus,
     failback: Option<Duration>,
-    begun: Moment,
+    started_at: Moment,
     /// Since when the candidate has been a standby that is able to lead.
     able_since: Option<Moment>,
-    farthest: Duration,
+    max_round_trip: Duration,
     /// The round trip that was counted last, and how many in a row were too slow.
-    far_polls: (Duration, u32),
+    slow_polls: (Duration, u32),
     is_withdrawn: bool,
     wants_share: bool,
-    holds_back: bool,
+    yields_to_proven: bool,
 }
 
 impl LocalCandidate {
@@ -65,27 +65,27 @@ impl LocalCandidate {
                 ..CandidateStatus::default()
             },
             failback,
-            begun: clock::now().at,
+            started_at: clock::now().at,
             able_since: None,
-            farthest: voter_timeout / MAX_ROUND_TRIP_OF_TIMEOUT,
-            far_polls: (Duration::ZERO, 0),
+            max_round_trip: voter_timeout / MAX_ROUND_TRIP_TIMEOUT_DIVISOR,
+            slow_polls: (Duration::ZERO, 0),
             is_withdrawn: false,
             wants_share: true,
-            holds_back: false,
+            yields_to_proven: false,
         }
     }
 
     /// Increments the heartbeat, and returns the candidate's status in the form that voters store.
-    pub(crate) fn note(&mut self, lasts: Duration) -> Note {
+    pub(crate) fn note(&mut self, ttl: Duration) -> Note {
         self.candidate.heartbeat += 1;
-        self.candidate.note(lasts)
+        self.candidate.note(ttl)
     }
 
     /// The candidate's final status for the voters, which reports that it is being stopped.
-    pub(crate) fn last_note(&mut self, lasts: Duration) -> Note {
+    pub(crate) fn last_note(&mut self, ttl: Duration) -> Note {
         self.candidate.unable = Some(Obstacle::Ending.message().to_owned());
         self.candidate.is_handing_over = false;
-        self.note(lasts)
+        self.note(ttl)
     }
 
     /// Records that the candidate is shutting down, and hands over all its elections.
@@ -95,12 +95,12 @@ impl LocalCandidate {
 
     /// Whether the candidate asks for a share of its set.
     pub(crate) fn wants_share(&self) -> bool {
-        self.wants_share && !self.holds_back
+        self.wants_share && !self.yields_to_proven
     }
 
     /// Sets whether the candidate yields to a proven revision, and so asks for neither a share of its set nor a failback.
-    pub(crate) fn hold_back(&mut self, holds_back: bool) {
-        self.holds_back = holds_back;
+    pub(crate) fn set_yields_to_proven(&mut self, yields_to_proven: bool) {
+        self.yields_to_proven = yields_to_proven;
     }
 
     /// Updates the status, and returns whether it has changed. In a set, `is_away` means that the member has
@@ -113,13 +113,13 @@ impl LocalCandidate {
         now: Moment,
     ) -> bool {
         let only = if entries.len() == 1 { entries.iter().next() } else { None };
-        let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
+        let is_past_startup = now.observer_elapsed(self.started_at) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(Obstacle::Ending))
-            .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, has_begun, now)))
-            .or_else(|| is_away.then_some(Obstacle::AwayFromSet))
+            .or_else(|| only.and_then(|entry| Obstacle::in_election(entry, is_past_startup, now)))
+            .or_else(|| is_away.then_some(Obstacle::WithdrawnFromSet))
             .or_else(|| is_failing.then_some(Obstacle::WorkFailed))
             // Checking the first election is enough, because all elections have the same voters.
-            .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, has_begun));
+            .or_else(|| self.global_obstacle(&entries.iter().next()?.handle, is_past_startup));
         self.candidate.leads = only.map(|entry| entry.handle.holds(now));
         // A leader's published status outlives a crash. If it said `wants_back`, the crashed leader would get
         // the lease back.
@@ -127,7 +127,7 @@ impl LocalCandidate {
         self.able_since = if is_ready { self.able_since.or(Some(now)) } else { None };
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
-        let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
+        let wants_back = self.failback.is_some_and(is_settled) && !self.yields_to_proven;
         self.wants_share = !(self.is_withdrawn || is_away || is_failing);
         // Publish the exit code here, because the history gets it only when the term has ended.
         let exit_code =
@@ -139,23 +139,23 @@ impl LocalCandidate {
             _ => why.to_owned(),
         });
         let shared = &mut self.candidate;
-        let is_news = shared.unable != unable || shared.wants_back != wants_back;
+        let has_changed = shared.unable != unable || shared.wants_back != wants_back;
         shared.unable = unable;
         shared.wants_back = wants_back;
-        is_news
+        has_changed
     }
 
     /// The obstacle that applies to all elections: a quorum of voters is unreachable or too slow.
-    fn global_obstacle(&mut self, handle: &SteeringHandle, has_begun: bool) -> Option<Obstacle> {
+    fn global_obstacle(&mut self, handle: &SteeringHandle, is_past_startup: bool) -> Option<Obstacle> {
         let Some(round_trip) = handle.quorum_round_trip() else {
-            return has_begun.then_some(Obstacle::NoQuorum);
+            return is_past_startup.then_some(Obstacle::NoQuorum);
         };
-        let (counted, far) = self.far_polls;
+        let (counted, far) = self.slow_polls;
         // The handle repeats a round trip until the next poll ends, so count each value once.
         if round_trip != counted {
-            self.far_polls = (round_trip, if round_trip > self.farthest { far + 1 } else { 0 });
+            self.slow_polls = (round_trip, if round_trip > self.max_round_trip { far + 1 } else { 0 });
         }
-        (self.far_polls.1 >= FAR_POLLS).then_some(Obstacle::TooFar)
+        (self.slow_polls.1 >= SLOW_POLL_THRESHOLD).then_some(Obstacle::VotersTooSlow)
     }
 }
 
@@ -171,10 +171,9 @@ mod tests {
 
     const TTL: Duration = Duration::from_secs(10);
 
-    /// A candidate that has one voter.
-    fn alone(begun: Now) -> DriverHandle {
+    fn single_voter_handle(started_at: Now) -> DriverHandle {
         let voters = quorate_redis::VoterLists::for_names(["a"]);
-        DriverHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
+        DriverHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, started_at)
     }
 
     fn entries(handle: &DriverHandle) -> SteeringEntries {
@@ -188,8 +187,7 @@ mod tests {
         entries
     }
 
-    /// The voter responds after this time.
-    fn responds(handle: &DriverHandle, round_trip: Duration) {
+    fn set_round_trip(handle: &DriverHandle, round_trip: Duration) {
         let view = VoterView { reachable: true, round_trip: Some(round_trip), ..VoterView::default() };
         handle.set_voter(0, VoterState { view, ..VoterState::default() });
     }
@@ -197,12 +195,12 @@ mod tests {
     #[test]
     fn a_candidate_whose_voters_are_slow_several_times_in_a_row_is_too_far_from_them() {
         const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
-        let begun = clock::now();
-        let handle = alone(begun);
+        let started_at = clock::now();
+        let handle = single_voter_handle(started_at);
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), VOTER_TIMEOUT);
         let mut is_far = |milliseconds| {
-            responds(&handle, Duration::from_millis(milliseconds));
-            own.refresh(&entries(&handle), false, false, begun.at);
+            set_round_trip(&handle, Duration::from_millis(milliseconds));
+            own.refresh(&entries(&handle), false, false, started_at.at);
             own.candidate.unable.as_ref().is_some_and(|reason| reason.starts_with("it is too far"))
         };
         let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
@@ -212,12 +210,12 @@ mod tests {
 
     #[test]
     fn a_handover_is_read_from_a_field_and_from_the_text_only_for_a_released_peer() {
-        let begun = clock::now();
-        let handle = alone(begun);
-        handle.elected(begun, 7, begun.at.plus(TTL), ElectionReason::Vacant);
-        let _ = handle.for_work().seal_past_soft(Now { at: begun.at.plus(TTL), ..begun });
+        let started_at = clock::now();
+        let handle = single_voter_handle(started_at);
+        handle.elected(started_at, 7, started_at.at.plus(TTL), ElectionReason::Vacant);
+        let _ = handle.for_work().seal_past_soft(Now { at: started_at.at.plus(TTL), ..started_at });
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), TTL);
-        own.refresh(&entries(&handle), false, false, begun.at);
+        own.refresh(&entries(&handle), false, false, started_at.at);
         assert_eq!(own.candidate.unable.as_deref(), Some("it is handing over"), "0.2.0 compares it");
         assert!(
             CandidateStatus { unable: Some("reworded".to_owned()), ..own.candidate.clone() }.is_able_soon()
@@ -232,17 +230,17 @@ mod tests {
     #[test]
     fn only_a_standby_wants_the_lease_back_some_time_after_it_last_led() {
         const AFTER: Duration = Duration::from_mins(10);
-        let begun = clock::now();
-        let after = |passed| Now { at: begun.at.plus(passed), ..begun };
-        let handle = alone(begun);
-        responds(&handle, Duration::ZERO);
+        let started_at = clock::now();
+        let after = |passed| Now { at: started_at.at.plus(passed), ..started_at };
+        let handle = single_voter_handle(started_at);
+        set_round_trip(&handle, Duration::ZERO);
         let preference = Preference { priority: 100, failback: Some(AFTER) };
         let mut own = LocalCandidate::new(1, preference, handle.candidate_info(), TTL);
         let mut wants_back = |passed| {
             own.refresh(&entries(&handle), false, false, after(passed).at);
             own.candidate.wants_back
         };
-        handle.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);
+        handle.elected(started_at, 7, started_at.at.plus(AFTER * 3), ElectionReason::Vacant);
         assert!(!wants_back(Duration::ZERO) && !wants_back(AFTER * 2), "it leads");
         handle.withdraw(after(AFTER * 2), EndReason::Lost);
         assert!(!wants_back(AFTER * 2) && !wants_back(AFTER * 2 + TTL));

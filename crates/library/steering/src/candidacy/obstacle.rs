@@ -17,16 +17,16 @@ pub(super) enum Obstacle {
     NotCampaigning,
     CommandEnded,
     Resigned,
-    AwayFromSet,
+    WithdrawnFromSet,
     NoQuorum,
-    TooFar,
+    VotersTooSlow,
 }
 
 impl Obstacle {
     /// Why the candidate could not lead this election.
     pub(super) fn in_election(
         SteeringEntry { handle, control, .. }: &SteeringEntry,
-        has_begun: bool,
+        is_past_startup: bool,
         now: Moment,
     ) -> Option<Self> {
         if let Some(reason) = handle.inert_reason() {
@@ -41,7 +41,7 @@ impl Obstacle {
             // Reported before the lease is released, so that no candidate defers to this one.
             Phase::Stopping => Some(Self::HandingOver),
             _ if !control.is_campaigning() => {
-                (has_begun && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
+                (is_past_startup && !control.repeats_campaigns()).then_some(Self::NotCampaigning)
             }
             // The next campaign has begun, and the election's task has yet to follow.
             Phase::Resigned if control.repeats_campaigns() && work.cooldown_cause().is_none() => None,
@@ -70,11 +70,11 @@ impl Obstacle {
             Self::Resigned => {
                 "it was asked to resign, and campaigns again when the time of `resign --for` is over, or after `resign --for 0`"
             }
-            Self::AwayFromSet => {
+            Self::WithdrawnFromSet => {
                 "it has resigned all its elections, is stuck in one, or its worker is unhealthy"
             }
             Self::NoQuorum => "it does not reach a majority of the voters",
-            Self::TooFar => "it is too far from a majority of the voters for timing.voterTimeout",
+            Self::VotersTooSlow => "it is too far from a majority of the voters for timing.voterTimeout",
         }
     }
 }

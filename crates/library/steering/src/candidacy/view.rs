@@ -10,7 +10,7 @@ use crate::roster::Roster;
 use crate::roster::reading::NotesRead;
 
 #[derive(Default)]
-pub(super) struct VoterView {
+pub(super) struct RosterView {
     pub(super) roster: Roster,
     age: RosterAge,
     first_read: FirstRead,
@@ -55,7 +55,7 @@ enum FirstRead {
     Done,
 }
 
-impl VoterView {
+impl RosterView {
     /// Whether the candidacy may assume that it knows all pauses: its first read is done or has timed out.
     pub(super) fn is_informed(&self, now: Moment) -> bool {
         match self.first_read {
@@ -83,16 +83,16 @@ impl VoterView {
         self.age = self.age.after_read();
     }
 
-    pub(super) fn outdate_roster(&mut self) {
+    pub(super) fn invalidate_roster(&mut self) {
         self.age = RosterAge::Outdated;
     }
 
-    pub(super) fn begin_read(&mut self, now: Moment, first_read_limit: Duration) {
+    pub(super) fn begin_read(&mut self, now: Moment, first_read_timeout: Duration) {
         if self.age == RosterAge::Outdated {
             self.age = RosterAge::Refreshing;
         }
         if matches!(self.first_read, FirstRead::NotSent) {
-            self.first_read = FirstRead::AwaitedUntil(now.plus(first_read_limit));
+            self.first_read = FirstRead::AwaitedUntil(now.plus(first_read_timeout));
         }
     }
 
@@ -140,7 +140,7 @@ mod tests {
     fn a_candidacy_waits_for_its_first_read_but_not_for_ever() {
         let limit = Duration::from_secs(2);
         let began = Moment::default();
-        let mut view = VoterView::default();
+        let mut view = RosterView::default();
         assert!(!view.is_informed(began.plus(limit * 10)), "the limit counts from the request");
         view.begin_read(began, limit);
         view.begin_read(began.plus(limit / 2), limit);
@@ -150,8 +150,8 @@ mod tests {
 
     #[test]
     fn a_failed_read_leaves_the_roster_stale_but_holds_up_no_propagation() {
-        let mut view = VoterView::default();
-        view.outdate_roster();
+        let mut view = RosterView::default();
+        view.invalidate_roster();
         view.begin_read(Moment::default(), Duration::ZERO);
         view.age = view.age.after_responses(false);
         assert!(!view.is_roster_current() && view.awaits_roster());

@@ -18,7 +18,7 @@ use crate::placement::{SteeringEntries, SteeringEntry};
 use crate::revision::ledger::Ledger;
 use crate::revision::reports::TrialReports;
 use crate::revision::{RevisionStanding, RevisionStatus};
-use crate::rollout::{Facts, Move, OtherElection, Rollout, WorkPolicy};
+use crate::rollout::{Facts, OtherElection, PlannedSwitchover, Rollout, WorkPolicy};
 use crate::roster::work::{OwnWork, WorkNote};
 use crate::roster::{CandidateStatus, Roster};
 use crate::switchover::REQUEST_TTL;
@@ -36,7 +36,7 @@ pub(crate) struct WorkSteering {
     ledger: StateFile<Ledger>,
     reports: StateFile<TrialReports>,
     /// A switchover that is requested once this candidate's next status has been written to the voters.
-    pending: Option<Move>,
+    pending: Option<PlannedSwitchover>,
     /// This candidate has changed a revision's trial counts or trial report, and must notify the other candidates.
     has_update: bool,
     results: WorkResults,
@@ -53,7 +53,7 @@ struct StateFile<T> {
 
 /// What a candidacy has read from the voters.
 #[derive(Clone, Copy)]
-pub(crate) struct Notes<'a> {
+pub(crate) struct VoterData<'a> {
     pub(crate) roster: &'a Roster,
     pub(crate) requests: &'a OperatorRequests,
     /// Whether a quorum of voters responded to the last read.
@@ -90,7 +90,7 @@ impl WorkSteering {
         &mut self,
         me: &mut CandidateStatus,
         entries: &SteeringEntries,
-        notes: Notes<'_>,
+        notes: VoterData<'_>,
         now: Moment,
     ) -> bool {
         let requested = notes.requests.switchover_elections(now);
@@ -108,10 +108,10 @@ impl WorkSteering {
             let requested_term = requested
                 .iter()
                 .filter_map(|election| notes.requests.switchover(election, now))
-                .filter(|wanted| wanted.to == me.id && wanted.cause.is_none())
-                .map(|wanted| wanted.term)
+                .filter(|request| request.to == me.id && request.cause.is_none())
+                .map(|request| request.term)
                 .max();
-            let hindrance = self.rollout.trial_hindrance();
+            let no_trial_reason = self.rollout.no_trial_reason();
             self.pending = self.rollout.step(&Facts {
                 now,
                 me,
@@ -121,7 +121,9 @@ impl WorkSteering {
                 results,
                 requested_term,
             });
-            if let Some(reason) = self.rollout.trial_hindrance().filter(|reason| Some(*reason) != hindrance) {
+            if let Some(reason) =
+                self.rollout.no_trial_reason().filter(|reason| Some(*reason) != no_trial_reason)
+            {
                 tracing::debug!(election = %self.directory.candidate_info().election, "steering: no trial: {reason}");
             }
             let has_cause = !own_work.is_empty() || results.has_failed || results.has_completed;
@@ -139,10 +141,10 @@ impl WorkSteering {
             self.log_standing(status, before.as_ref());
             self.directory.set_revision(Some(status.clone()));
         }
-        let is_news = me.work != work || me.revision != revision || self.pending.is_some();
+        let has_changed = me.work != work || me.revision != revision || self.pending.is_some();
         me.work = work;
         me.revision = revision;
-        is_news
+        has_changed
     }
 
     /// Whether another candidate has led a single election for less than `interval`, and its work is
@@ -160,7 +162,8 @@ impl WorkSteering {
         let Some(entry) = entries.iter().next() else { return false };
         let leader = if entry.handle.holds(now) { None } else { entry.handle.leader(now) };
         let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
-        let awaits = entry.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
+        let awaits =
+            entry.handle.other_leader_observed_for(now) < interval && state == Some(WorkState::Starting);
         if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
             tracing::debug!(election = %election(entry), leader_work = state.map(WorkState::word), awaits,
                 "steering: a standby reads the notes more often while the work of a new leader starts");
@@ -179,7 +182,7 @@ impl WorkSteering {
     }
 
     /// The switchover to request after this candidate's next status update.
-    pub(crate) fn take_move(&mut self) -> Option<Move> {
+    pub(crate) fn take_switchover(&mut self) -> Option<PlannedSwitchover> {
         self.pending.take()
     }
 
@@ -195,11 +198,11 @@ impl WorkSteering {
     /// switchover, or the voters have no room.
     pub(crate) fn request(
         &self,
-        wanted: Move,
+        planned: PlannedSwitchover,
         requests: &OperatorRequests,
         audience: Audience,
     ) -> Option<Note> {
-        let Move { election, term, to, cause } = wanted;
+        let PlannedSwitchover { election, term, to, cause } = planned;
         let now = clock::now();
         let has_room = audience == Audience::Election || requests.has_room_for_switchover(now.at);
         // Do not displace existing requests, which may come from an operator.
@@ -222,8 +225,10 @@ impl WorkSteering {
         let by = self.directory.candidate_info().identity.clone();
         let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
         Some(match audience {
-            Audience::Election => requests.to_switch_apart(now, &election, &switchover, REQUEST_TTL),
-            Audience::Prefix => requests.to_switch(now, &election, &switchover, REQUEST_TTL),
+            Audience::Election => {
+                requests.per_election_switchover_note(now, &election, &switchover, REQUEST_TTL)
+            }
+            Audience::Prefix => requests.switchover_note(now, &election, &switchover, REQUEST_TTL),
         })
     }
 
@@ -292,7 +297,7 @@ fn election(entry: &SteeringEntry) -> &str {
 
 fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
     let claim = entry.handle.claim().filter(|claim| claim.holds(now))?;
-    let (state, state_for) = entry.handle.work_state_for(now).unzip();
+    let (state, state_for) = entry.handle.work_state_and_duration(now).unzip();
     Some(OwnWork {
         election: election(entry),
         term: claim.term,
@@ -300,7 +305,7 @@ fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<Own
         state,
         state_for: state_for.unwrap_or_default(),
         ready_after: entry.handle.work().ready_at(claim.term).map(|at| at.observer_elapsed(claim.since)),
-        is_chosen: entry.is_chosen(now),
+        is_switchover_target: entry.is_switchover_target(now),
         has_request,
     })
 }
@@ -310,8 +315,8 @@ fn other_election(entry: &SteeringEntry, has_request: bool, now: Moment) -> Othe
     OtherElection {
         election: election(entry),
         leader: handle.leader(now),
-        led_for: handle.other_has_led_for(now),
-        is_leader_late: handle.is_other_late(),
+        led_for: handle.other_leader_observed_for(now),
+        is_leader_late: handle.is_other_leader_late(),
         is_closed: handle.is_paused() || handle.inert_reason().is_some(),
         has_request,
     }

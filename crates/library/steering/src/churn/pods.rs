@@ -13,9 +13,9 @@ use crate::notes::digest::Digest;
 use crate::roster::CandidateStatus;
 
 /// How long after a stop a pod of the same revision overrules the signs of a rollout. A later one may belong to a rollback.
-const REPLACEMENT_TIME: Duration = Duration::from_mins(1);
+const REPLACEMENT_WINDOW: Duration = Duration::from_mins(1);
 /// How long a stop stays undecided if no pod starts. A new revision may first have to pull its image.
-const DECISION_TIME: Duration = Duration::from_mins(2);
+const DECISION_TIMEOUT: Duration = Duration::from_mins(2);
 /// A rollout that has started no pod for so long is stalled: the default `progressDeadlineSeconds` of a Deployment.
 const PROGRESS_DEADLINE: Duration = Duration::from_mins(10);
 /// How many starts are remembered: two revisions of as many candidates as voters list.
@@ -94,7 +94,7 @@ impl PodStarts {
     }
 
     /// Whether later lists of candidates may change what [`Self::is_rollout`] says of `history[index]`.
-    pub(super) fn may_learn_more(&self, history: &[Tenure], index: usize) -> bool {
+    pub(super) fn is_cause_provisional(&self, history: &[Tenure], index: usize) -> bool {
         Some(self.read_at()) <= decision_deadline(&history[index], history.get(index + 1))
     }
 
@@ -109,7 +109,7 @@ impl PodStarts {
         let is_relevant = |start: &&Start| is_same(start) || !start.is_restart;
 
         // A pod that starts after the next leader has stopped, too, replaces that leader.
-        let limit = next.and_then(end_time).unwrap_or(Duration::MAX).min(stop + REPLACEMENT_TIME);
+        let limit = next.and_then(end_time).unwrap_or(Duration::MAX).min(stop + REPLACEMENT_WINDOW);
         if after.iter().any(|start| is_same(start) && start.at <= limit) || leads_again(tenure, stop, later) {
             return Some(false);
         }
@@ -141,18 +141,18 @@ impl PodStarts {
 
 /// Until when the start of a pod decides about the stop of `tenure`.
 fn decision_deadline(tenure: &Tenure, next: Option<&Tenure>) -> Option<Duration> {
-    Some(end_time(tenure)? + DECISION_TIME).max(next.and_then(|next| unix_time(&next.from)))
+    Some(end_time(tenure)? + DECISION_TIMEOUT).max(next.and_then(|next| unix_time(&next.from)))
 }
 
 /// Whether the pod of `tenure` soon leads again, so that no rollout has replaced it. In a quick loop of resignations no pod
-/// starts, and the entries leave the history before [`DECISION_TIME`] has passed.
+/// starts, and the entries leave the history before [`DECISION_TIMEOUT`] has passed.
 fn leads_again(tenure: &Tenure, stop: Duration, later: &[Tenure]) -> bool {
     later
         .iter()
         .take_while(|one| one.revision == tenure.revision)
         .find(|one| one.identity == tenure.identity && one.cluster == tenure.cluster)
         .and_then(|again| unix_time(&again.from))
-        .is_some_and(|from| from <= stop + DECISION_TIME)
+        .is_some_and(|from| from <= stop + DECISION_TIMEOUT)
 }
 
 /// The revision in the name of a Deployment's pod, such as `7c9d5b6f48` in `billing-7c9d5b6f48-x2x7k`. For the pod of a

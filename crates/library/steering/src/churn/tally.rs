@@ -11,52 +11,52 @@ use quorate_runtime::{CountedChange, Tenure};
 
 use super::pods::PodStarts;
 use super::{Cause, Change, classify, unix_time};
-use crate::history::{StoredTenure, concluded};
+use crate::history::{StoredTenure, with_inferred_ends};
 
 /// How many counted changes are remembered, and so the highest threshold of the alert. As many ignored ones are remembered.
 const MAX_CHANGES: usize = 100;
 /// How many leaderships without an entry are kept: enough to find the restart loops of five hosts.
-const MAX_WITNESSED: usize = 20;
+const MAX_OBSERVED: usize = 20;
 /// How long a leader gets to write its entry, before the entry counts as missing.
-const WRITE_TIME: Duration = Duration::from_secs(2);
+const ENTRY_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
-pub(crate) struct Tally {
+pub(crate) struct ChurnTracker {
     /// The remembered changes, sorted by term.
     changes: Vec<Change>,
     /// The leaderships that this candidate has seen, and has not found in the history yet.
-    witnessed: Vec<Tenure>,
+    observed_tenures: Vec<Tenure>,
     /// When the history was last read, or could not be read.
     read_at: Duration,
     is_readable: bool,
     /// The findings about rollouts that were handed out to be stored, so that a lost write is not repeated for ever.
-    offered: Vec<(Term, Option<bool>)>,
+    sent_amendments: Vec<(Term, Option<bool>)>,
     /// Whether the start of a pod, or the time, may still change a cause.
     awaits_pods: bool,
 }
 
-impl Tally {
+impl ChurnTracker {
     /// Notes a leadership that this candidate has held or seen.
-    pub(crate) fn witness(&mut self, tenure: Tenure) {
-        self.witnessed.retain(|known| known.term != tenure.term);
-        if self.witnessed.len() == MAX_WITNESSED {
-            self.witnessed.remove(0);
+    pub(crate) fn record_observed(&mut self, tenure: Tenure) {
+        self.observed_tenures.retain(|known| known.term != tenure.term);
+        if self.observed_tenures.len() == MAX_OBSERVED {
+            self.observed_tenures.remove(0);
         }
-        self.witnessed.reserve_exact(1);
-        self.witnessed.push(tenure);
+        self.observed_tenures.reserve_exact(1);
+        self.observed_tenures.push(tenure);
     }
 
     /// Corrects the term of the last leader, which was first seen while it was being elected.
     pub(crate) fn raise_term(&mut self, identity: &str, term: Term) {
         if let Some(last) =
-            self.witnessed.last_mut().filter(|last| last.identity == identity && last.to.is_none())
+            self.observed_tenures.last_mut().filter(|last| last.identity == identity && last.to.is_none())
         {
             last.term = term;
         }
     }
 
-    pub(crate) fn forget_witnessed(&mut self) {
-        self.witnessed.clear();
+    pub(crate) fn clear_observed(&mut self) {
+        self.observed_tenures.clear();
     }
 
     /// Notes an attempt to read the history.
@@ -65,7 +65,7 @@ impl Tally {
         self.is_readable = has_succeeded;
         if has_succeeded {
             // Keep only the evidence of expiries, because a holder without an entry may have been a lock, or a failed attempt.
-            self.witnessed.retain(|tenure| tenure.expired_term.is_some());
+            self.observed_tenures.retain(|tenure| tenure.expired_term.is_some());
         }
     }
 
@@ -76,7 +76,7 @@ impl Tally {
     /// Classifies the `stored` history, and remembers its changes.
     pub(crate) fn count(&mut self, stored: &[Tenure], pods: &PodStarts) {
         let missing = self.missing_from(stored);
-        let mut history = completed(stored, if self.is_readable { &[] } else { &missing });
+        let mut history = merge_missing(stored, if self.is_readable { &[] } else { &missing });
         self.awaits_pods = false;
         for change in classify(&history) {
             if matches!(change.cause, Cause::Undecided | Cause::Rollout)
@@ -84,7 +84,7 @@ impl Tally {
             {
                 history[index].rollout = history[index].rollout.or(self.is_rollout(change.term));
                 history[index].rollout = pods.is_rollout(&history, index).or(history[index].rollout);
-                self.awaits_pods |= pods.may_learn_more(&history, index);
+                self.awaits_pods |= pods.is_cause_provisional(&history, index);
             }
         }
         let oldest = history.first().map(|tenure| tenure.term);
@@ -122,7 +122,7 @@ impl Tally {
 
     /// The `stored` entries to write again, with what this candidate has found out about rollouts. Returns each finding once.
     pub(crate) fn take_amendments(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
-        let offered = std::mem::take(&mut self.offered);
+        let sent_amendments = std::mem::take(&mut self.sent_amendments);
         let mut amendments = Vec::new();
         // Leave an entry alone while its leader may still record the end.
         for tenure in stored.iter().filter(|tenure| tenure.to.is_some() && !tenure.is_expired()) {
@@ -130,8 +130,8 @@ impl Tally {
             if rollout.is_none() || rollout == tenure.rollout {
                 continue;
             }
-            self.offered.push((tenure.term, rollout));
-            if !offered.contains(&(tenure.term, rollout)) {
+            self.sent_amendments.push((tenure.term, rollout));
+            if !sent_amendments.contains(&(tenure.term, rollout)) {
                 let mut amended = tenure.clone();
                 amended.rollout = rollout;
                 amendments.push(amended);
@@ -149,19 +149,21 @@ impl Tally {
         }
     }
 
-    /// Forgets the witnessed leaderships that are `stored`, and returns the others whose entries are overdue.
+    /// Drops the observed leaderships that are `stored`, and returns the others whose entries are overdue.
     fn missing_from(&mut self, stored: &[Tenure]) -> Vec<Tenure> {
         let is_stored = |seen: &Tenure| {
             stored.iter().any(|entry| entry.term == seen.term && (entry.to.is_some() || seen.to.is_none()))
         };
-        self.witnessed.retain(|seen| !is_stored(seen));
-        self.witnessed.shrink_to_fit();
-        let is_overdue =
-            |seen: &&Tenure| unix_time(&seen.from).is_some_and(|from| from + WRITE_TIME <= self.read_at);
-        self.witnessed.iter().filter(is_overdue).cloned().collect()
+        self.observed_tenures.retain(|seen| !is_stored(seen));
+        self.observed_tenures.shrink_to_fit();
+        let is_overdue = |seen: &&Tenure| {
+            unix_time(&seen.from).is_some_and(|from| from + ENTRY_WRITE_TIMEOUT <= self.read_at)
+        };
+        self.observed_tenures.iter().filter(is_overdue).cloned().collect()
     }
 
-    /// Counts the expiry that preceded a witnessed leadership, unless the expired term has another cause already.
+    /// Counts the expiry that preceded an observed leadership, unless the expired term has another cause
+    /// already.
     fn count_expiry_before(&mut self, seen: &Tenure) {
         if let Some((term, at)) = seen.expired_term.zip(unix_time(&seen.from))
             && let Err(index) = self.changes.binary_search_by_key(&term, |known| known.term)
@@ -172,14 +174,14 @@ impl Tally {
 }
 
 /// The `stored` history with the `missing` leaderships, sorted by term.
-fn completed(stored: &[Tenure], missing: &[Tenure]) -> Vec<Tenure> {
+fn merge_missing(stored: &[Tenure], missing: &[Tenure]) -> Vec<Tenure> {
     let mut all: BTreeMap<_, _> =
         stored.iter().chain(missing).map(|tenure| (tenure.term, tenure.clone())).collect();
     if missing.is_empty() {
         return all.into_values().collect();
     }
-    all.values_mut().for_each(Tenure::reopen);
-    let mut history = concluded(all.into_values().collect());
+    all.values_mut().for_each(Tenure::clear_inferred_end);
+    let mut history = with_inferred_ends(all.into_values().collect());
     history.sort_by_key(|tenure| tenure.term);
     history
 }

@@ -5,33 +5,33 @@
 use quorate_runtime::rfc3339;
 
 use super::pods::{PodNote, PodStarts};
-use super::tally::Tally;
+use super::tally::ChurnTracker;
 use super::*;
 use crate::CandidateStatus;
-use crate::history::{StoredTenure, concluded, merged};
+use crate::history::{StoredTenure, merge_history, with_inferred_ends};
 use crate::tests::tenure;
 
 const SECOND_US: u64 = 1_000_000;
 
 /// A leadership whose term is the time of its beginning.
-fn open(identity: &str, from: u64) -> Tenure {
+fn open_tenure(identity: &str, from: u64) -> Tenure {
     tenure! { identity: identity.to_owned(), term: from, from: rfc3339(from * SECOND_US) }
 }
 
-fn led(identity: &str, from: u64, to: u64, why: &str) -> Tenure {
-    tenure! { to: Some(rfc3339(to * SECOND_US)), ended: Some(why.to_owned()), ..open(identity, from) }
+fn ended_tenure(identity: &str, from: u64, to: u64, why: &str) -> Tenure {
+    tenure! { to: Some(rfc3339(to * SECOND_US)), ended: Some(why.to_owned()), ..open_tenure(identity, from) }
 }
 
-fn counted(history: Vec<Tenure>) -> Vec<Term> {
-    classify(&concluded(history))
+fn churn_terms(history: Vec<Tenure>) -> Vec<Term> {
+    classify(&with_inferred_ends(history))
         .iter()
         .filter(|change| change.cause.is_churn())
         .map(|change| change.term)
         .collect()
 }
 
-fn churn(tally: &Tally) -> usize {
-    tally.changes().iter().filter(|change| change.is_churn).count()
+fn churn(tracker: &ChurnTracker) -> usize {
+    tracker.changes().iter().filter(|change| change.is_churn).count()
 }
 
 /// Pods as they start, or begin to lead. The first letter of a name is the revision, and `!` marks a pod that cannot lead.
@@ -55,7 +55,7 @@ fn shutdowns(leaders: Pods<'_>) -> Vec<Tenure> {
     let entry = |(index, &(name, from)): (usize, &(&str, u64))| {
         let plain = leaders
             .get(index + 1)
-            .map_or_else(|| open(name, from), |next| led(name, from, next.1, "shutdown"));
+            .map_or_else(|| open_tenure(name, from), |next| ended_tenure(name, from, next.1, "shutdown"));
         tenure! { revision: Some(name[..1].to_owned()), ..plain }
     };
     leaders.iter().enumerate().map(entry).collect()
@@ -64,18 +64,21 @@ fn shutdowns(leaders: Pods<'_>) -> Vec<Tenure> {
 #[test]
 fn faults_and_switchovers_count_and_planned_changes_do_not() {
     for why in ["failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood", "switchover"] {
-        assert_eq!(counted(vec![led("a", 1, 2, why)]), [1], "{why}");
+        assert_eq!(churn_terms(vec![ended_tenure("a", 1, 2, why)]), [1], "{why}");
     }
     for why in ["trial", "pause", "balance", "failback", "completed", "of a later version"] {
-        assert!(counted((1..9).map(|at| led("a", at, at + 1, why)).collect()).is_empty(), "{why}");
+        assert!(
+            churn_terms((1..9).map(|at| ended_tenure("a", at, at + 1, why)).collect()).is_empty(),
+            "{why}"
+        );
     }
 }
 
 #[test]
 fn the_successor_shows_whether_a_leader_without_a_recorded_end_crashed() {
-    let before = |next| counted(vec![open("a", 1), next]);
-    let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open("b", 30) };
-    assert_eq!(before(open("b", 30)), [1]);
+    let before = |next| churn_terms(vec![open_tenure("a", 1), next]);
+    let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open_tenure("b", 30) };
+    assert_eq!(before(open_tenure("b", 30)), [1]);
     assert_eq!(before(after(10_100.0)), [1]);
     assert_eq!(before(tenure! { expired_term: Some(1), ..after(3.0) }), [1]);
     assert_eq!(before(tenure! { expired_term: Some(15), ..after(10_100.0) }), [1, 15]);
@@ -86,8 +89,8 @@ fn the_successor_shows_whether_a_leader_without_a_recorded_end_crashed() {
 #[test]
 fn on_hosts_the_fourth_stop_of_an_identity_in_15_minutes_is_a_loop() {
     let stops = |count: u64, hosts: u64, apart: u64| {
-        let stop = |n: u64| led(&(n % hosts).to_string(), n * apart, (n + 1) * apart, "shutdown");
-        counted((0..count).map(stop).collect()).len()
+        let stop = |n: u64| ended_tenure(&(n % hosts).to_string(), n * apart, (n + 1) * apart, "shutdown");
+        churn_terms((0..count).map(stop).collect()).len()
     };
     assert_eq!([stops(3, 1, 1), stops(30, 10, 1), stops(9, 1, 301)], [0; 3]);
     assert_eq!([stops(4, 1, 300), stops(7, 2, 1), stops(9, 1, 300)], [4, 4, 9]);
@@ -114,9 +117,9 @@ fn the_pods_that_start_tell_rollouts_from_evictions() {
         ("an eviction of unlisted pods", once, &[], 1),
     ];
     for (name, leaders, pods, expected) in cases {
-        let mut tally = Tally::default();
-        tally.count(&shutdowns(leaders), &starts(pods, 2000));
-        assert_eq!(churn(&tally), expected, "{name}");
+        let mut tracker = ChurnTracker::default();
+        tracker.count(&shutdowns(leaders), &starts(pods, 2000));
+        assert_eq!(churn(&tracker), expected, "{name}");
     }
 }
 
@@ -130,11 +133,11 @@ fn a_rollback_during_a_trial_is_a_rollout() {
 #[test]
 fn pods_that_resign_in_a_loop_count_before_their_entries_leave_the_history() {
     let leaders: Vec<_> = ["a1", "a2"].into_iter().cycle().zip(1..=30).collect();
-    let mut tally = Tally::default();
+    let mut tracker = ChurnTracker::default();
     for stored in leaders.windows(10) {
-        tally.count(&shutdowns(stored), &starts(&[("a1", 0), ("a2", 0)], 30));
+        tracker.count(&shutdowns(stored), &starts(&[("a1", 0), ("a2", 0)], 30));
     }
-    assert_eq!(churn(&tally), 28, "only the last stop is undecided");
+    assert_eq!(churn(&tracker), 28, "only the last stop is undecided");
 }
 
 #[test]
@@ -152,9 +155,9 @@ fn a_stop_that_nobody_watched_is_not_classified_again_for_ever() {
     let awaits_pods = |first_read| {
         let mut pods = PodStarts::default();
         pods.learn([].iter(), Duration::from_secs(first_read));
-        let mut tally = Tally::default();
-        tally.count(&shutdowns(&[("a1", 1), ("a2", 100)]), &pods);
-        tally.awaits_pods()
+        let mut tracker = ChurnTracker::default();
+        tracker.count(&shutdowns(&[("a1", 1), ("a2", 100)]), &pods);
+        tracker.awaits_pods()
     };
     assert_eq!([110, 1000].map(awaits_pods), [true, false]);
 }
@@ -169,47 +172,47 @@ fn a_pod_that_is_older_than_all_remembered_ones_is_no_news() {
 #[test]
 fn each_finding_is_stored_once_and_the_last_one_wins_at_any_voter() {
     let history = shutdowns(&[("a1", 1), ("a2", 100)]);
-    let mut tally = Tally::default();
+    let mut tracker = ChurnTracker::default();
     let mut amend = |pods: Pods<'_>| {
-        tally.count(&history, &starts(pods, 110));
-        tally.take_amendments(&history)
+        tracker.count(&history, &starts(pods, 110));
+        tracker.take_amendments(&history)
     };
     assert!(amend(&[("a2", 0)]).is_empty());
     let rollout = amend(&[("b1", 90)]).remove(0);
     assert!(amend(&[("b1", 90)]).is_empty());
     let eviction = amend(&[("b1", 90), ("a3", 105)]).remove(0);
     assert_eq!((rollout.rollout, eviction.rollout), (Some(true), Some(false)));
-    let repaired_by_0_4_0 = led("a1", 1, 100, "shutdown");
+    let repaired_by_0_4_0 = ended_tenure("a1", 1, 100, "shutdown");
     for pair in [repaired_by_0_4_0, history[0].clone(), rollout, eviction].windows(2) {
         for order in [[0, 1], [1, 0]] {
-            assert_eq!(merged(&order.map(|index| vec![pair[index].note()])), pair[1..]);
+            assert_eq!(merge_history(&order.map(|index| vec![pair[index].note()])), pair[1..]);
         }
     }
 }
 
 #[test]
 fn a_hundred_changes_outlast_their_entries_and_any_number_of_ignored_ones() {
-    let entry = |at| led("a", at, at + 1, if at < 120 { "shutdown" } else { "balance" });
-    let mut tally = Tally::default();
+    let entry = |at| ended_tenure("a", at, at + 1, if at < 120 { "shutdown" } else { "balance" });
+    let mut tracker = ChurnTracker::default();
     for stored in (0..250).map(entry).collect::<Vec<_>>().windows(10).chain([&[][..]]) {
-        tally.count(stored, &PodStarts::default());
+        tracker.count(stored, &PodStarts::default());
     }
-    assert_eq!((churn(&tally), tally.changes().len()), (100, 200));
-    assert_eq!(tally.changes()[0].at.as_secs(), 21);
+    assert_eq!((churn(&tracker), tracker.changes().len()), (100, 200));
+    assert_eq!(tracker.changes()[0].at.as_secs(), 21);
 }
 
 #[test]
 fn a_standby_counts_a_run_of_leaders_that_crash_before_they_write() {
-    let after = |term| tenure! { expired_term: Some(term), ..open("b", term + 10) };
-    let mut tally = Tally::default();
+    let after = |term| tenure! { expired_term: Some(term), ..open_tenure("b", term + 10) };
+    let mut tracker = ChurnTracker::default();
     for term in [10, 20, 30] {
-        tally.witness(after(term));
+        tracker.record_observed(after(term));
     }
-    tally.on_read(true, Duration::from_secs(45));
-    tally.count(&[open("a", 10)], &PodStarts::default());
-    assert_eq!(churn(&tally), 3);
-    tally.count(&concluded(vec![open("a", 10), after(40)]), &PodStarts::default());
-    assert_eq!(churn(&tally), 4);
+    tracker.on_read(true, Duration::from_secs(45));
+    tracker.count(&[open_tenure("a", 10)], &PodStarts::default());
+    assert_eq!(churn(&tracker), 3);
+    tracker.count(&with_inferred_ends(vec![open_tenure("a", 10), after(40)]), &PodStarts::default());
+    assert_eq!(churn(&tracker), 4);
 }
 
 #[test]
@@ -244,16 +247,23 @@ fn an_identity_may_extend_the_name_of_its_pod() {
 
 #[test]
 fn a_failed_attempt_after_a_crash_is_no_second_crash() {
-    let attempt = |from| tenure! { expired_term: Some(10), ..open("b", from) };
-    let mut tally = Tally::default();
-    tally.witness(attempt(20));
-    tally.on_read(true, Duration::from_secs(25));
-    tally.count(&concluded(vec![open("a", 10), attempt(21)]), &PodStarts::default());
-    assert_eq!(churn(&tally), 1);
+    let attempt = |from| tenure! { expired_term: Some(10), ..open_tenure("b", from) };
+    let mut tracker = ChurnTracker::default();
+    tracker.record_observed(attempt(20));
+    tracker.on_read(true, Duration::from_secs(25));
+    tracker.count(&with_inferred_ends(vec![open_tenure("a", 10), attempt(21)]), &PodStarts::default());
+    assert_eq!(churn(&tracker), 1);
 }
 
 #[test]
 fn expiry_counts_once_if_a_brief_leadership_follows() {
     let after = |ms, tenure: Tenure| tenure! { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
-    assert_eq!(counted(vec![open("a", 1), after(10_100.0, open("b", 20)), after(5.0, open("c", 21))]), [1]);
+    assert_eq!(
+        churn_terms(vec![
+            open_tenure("a", 1),
+            after(10_100.0, open_tenure("b", 20)),
+            after(5.0, open_tenure("c", 21))
+        ]),
+        [1]
+    );
 }

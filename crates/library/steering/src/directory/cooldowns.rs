@@ -10,14 +10,14 @@ use tokio::sync::Notify;
 
 #[derive(Default)]
 pub(super) struct Cooldowns {
-    ends: Mutex<Ends>,
+    ends: Mutex<CooldownEnds>,
     cancelled: Notify,
 }
 
 #[derive(Default)]
-struct Ends {
+struct CooldownEnds {
     /// Also covers elections that join later.
-    of_all: Moment,
+    global: Moment,
     by_name: BTreeMap<String, Moment>,
 }
 
@@ -30,7 +30,7 @@ impl Cooldowns {
         let extend = |end: &mut Moment| *end = end.latest(now.plus(time));
         match names {
             Some(names) => names.for_each(|name| extend(ends.by_name.entry(name.to_owned()).or_default())),
-            None => extend(&mut ends.of_all),
+            None => extend(&mut ends.global),
         }
     }
 
@@ -38,17 +38,17 @@ impl Cooldowns {
     pub(super) fn cancel<'a>(&self, names: Option<impl Iterator<Item = &'a str>>) {
         match names {
             Some(names) => names.for_each(|name| _ = self.ends().by_name.remove(name)),
-            None => *self.ends() = Ends::default(),
+            None => *self.ends() = CooldownEnds::default(),
         }
         self.cancelled.notify_waiters();
     }
 
     pub(super) fn covers_all(&self, now: Moment) -> bool {
-        now.is_before(self.ends().of_all)
+        now.is_before(self.ends().global)
     }
 
     /// Returns when the election has no cooldown. Calls `on_wait` before each wait.
-    pub(super) async fn over(&self, name: &str, on_wait: impl Fn()) {
+    pub(super) async fn wait_until_over(&self, name: &str, on_wait: impl Fn()) {
         loop {
             let cancelled = self.cancelled.notified();
             let Some(left) = self.left(name, clock::now().at) else { return };
@@ -59,11 +59,11 @@ impl Cooldowns {
 
     fn left(&self, name: &str, now: Moment) -> Option<Duration> {
         let ends = self.ends();
-        let end = ends.by_name.get(name).copied().unwrap_or_default().latest(ends.of_all);
+        let end = ends.by_name.get(name).copied().unwrap_or_default().latest(ends.global);
         now.is_before(end).then(|| end.observer_elapsed(now))
     }
 
-    fn ends(&self) -> MutexGuard<'_, Ends> {
+    fn ends(&self) -> MutexGuard<'_, CooldownEnds> {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -12,8 +12,8 @@ use quorate_redis::{MAX_NOTES, MAX_SLOTS, Note, Scope, Selection, slot_name};
 use quorate_runtime::{Tenure, rfc3339};
 
 use super::bucket::Bucket;
-use super::retention::in_order;
-use super::{StoredTenure, concluded, gathered, merged, reconcile_gaps};
+use super::retention::ordered_writes;
+use super::{StoredTenure, merge_history, parse_tenures, reconcile_gaps, with_inferred_ends};
 use crate::notes::store::{NoteStore, Responses};
 
 /// How long a reader of the history waits after a change, so that the leaders have written by then.
@@ -32,7 +32,7 @@ const FAILURE_SHOWN_US: u64 = 300_000_000;
 /// The latest leaderships of an election, oldest first. `None` if no quorum of voters responds.
 pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>> {
     let selection = Selection::Elections { names: [election.to_owned()].into(), latest: MAX_NOTES };
-    Some(merged(read_buckets(note_store, &Bucket::of(election), &selection).await?.lists()))
+    Some(merge_history(read_buckets(note_store, &Bucket::of(election), &selection).await?.lists()))
 }
 
 /// Reads the history of all slots of `name`, or of the whole key prefix. If a term has just ended, waits for
@@ -40,7 +40,7 @@ pub async fn read(note_store: &NoteStore, election: &str) -> Option<Vec<Tenure>>
 pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
     let history = read_slots(note_store, name).await?;
     let wall_us = clock::now().wall_us;
-    if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
+    if !history.iter().any(|tenure| tenure.awaits_end_reason(wall_us)) {
         return Some(history);
     }
     tokio::time::sleep(READ_DELAY).await;
@@ -50,10 +50,10 @@ pub async fn read_settled(note_store: &NoteStore, name: Option<&str>) -> Option<
 /// The election's last leadership whose work failed, if the failure is recent or nobody has led since.
 pub async fn read_last_failure(note_store: &NoteStore, election: &str) -> Option<Tenure> {
     let history = read(note_store, election).await?;
-    let lately = rfc3339(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
+    let recent_cutoff = rfc3339(clock::now().wall_us.saturating_sub(FAILURE_SHOWN_US));
     let (later_ones, failure) =
         history.into_iter().rev().enumerate().find(|(_, tenure)| tenure.has_failed())?;
-    (later_ones == 0 || failure.to.as_ref() > Some(&lately)).then_some(failure)
+    (later_ones == 0 || failure.to.as_ref() > Some(&recent_cutoff)).then_some(failure)
 }
 
 async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Tenure>> {
@@ -64,9 +64,9 @@ async fn read_slots(note_store: &NoteStore, name: Option<&str>) -> Option<Vec<Te
         let reads =
             buckets.chunks(BUCKETS_PER_REQUEST).map(|some| read_buckets(note_store, some, &selection));
         let responses = join_all(reads).await.into_iter().collect::<Option<Vec<_>>>()?;
-        concluded(gathered(responses.iter().flat_map(Responses::notes)))
+        with_inferred_ends(parse_tenures(responses.iter().flat_map(Responses::notes)))
     } else {
-        let mut voters = note_store.list().asked();
+        let mut voters = note_store.list().active_voters();
         let history = read_all(note_store, &mut voters).await;
         note_store.list().is_quorum(voters).then_some(history)?
     };
@@ -84,7 +84,7 @@ pub(crate) async fn read_all(note_store: &NoteStore, voters: &mut VoterSet) -> V
     let buckets: Vec<_> = Bucket::all().collect();
     let key = |scope: &Scope, bucket: &Bucket| bucket.key(scope, &Selection::All);
     let responses = note_store.read_many(voters, &buckets, key, BUCKETS_PER_REQUEST).await;
-    concluded(gathered(responses.iter().flat_map(Responses::notes)))
+    with_inferred_ends(parse_tenures(responses.iter().flat_map(Responses::notes)))
 }
 
 /// Copies the whole history to the voters that lack a part. Candidates repair only their own elections.
@@ -92,11 +92,11 @@ pub async fn replicate(note_store: &NoteStore) {
     let copy = async |bucket: Bucket| {
         let key = |scope: &Scope| bucket.key(scope, &Selection::All);
         let responses = note_store.exchange(key, &[]).await;
-        let mut all = gathered(responses.notes());
+        let mut all = parse_tenures(responses.notes());
         // Write the oldest leaderships first, because a full voter evicts entries in the order in which they were written.
         all.sort_by(|one, other| one.from.cmp(&other.from));
         let all: Vec<_> = all.iter().map(Tenure::note).collect();
-        note_store.repair(key, &responses, |notes| in_order(&all, notes)).await;
+        note_store.repair(key, &responses, |notes| ordered_writes(&all, notes)).await;
     };
     for buckets in Bucket::all().collect::<Vec<_>>().chunks(BUCKETS_COPIED_AT_ONCE) {
         join_all(buckets.iter().copied().map(copy)).await;
@@ -105,7 +105,7 @@ pub async fn replicate(note_store: &NoteStore) {
 
 /// The history entries about these elections in the buckets other than `own`. Which bucket a process writes
 /// depends on its Quorate version, and on how many campaigns it has. `None` if no quorum responds.
-pub(crate) async fn read_elsewhere(
+pub(crate) async fn read_other_buckets(
     note_store: &NoteStore,
     own: Bucket,
     elections: BTreeSet<String>,

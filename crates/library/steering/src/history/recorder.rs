@@ -38,17 +38,17 @@ const HANDOVER_TIME: Duration = Duration::from_millis(10);
 const FLUSH_GRACE: Duration = Duration::from_millis(50);
 
 /// What the recorder learns about the elections of a scheduler.
-pub(crate) enum Recorded {
+pub(crate) enum RecorderEvent {
     Joined(Bucket, SteeringHandle),
     Event(Bucket, SteeringHandle, Box<ElectionEvent>),
     /// How many processes share a set.
     Members(usize),
     /// A new list of candidates, of which some run in pods.
     Pods(Roster),
-    /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Earlier`].
-    EarlierRival,
+    /// A single election has a candidate with Quorate 0.2.0 or earlier, which reads only [`Bucket::Legacy`].
+    LegacyPeer,
     /// A candidacy has ended while other candidates are running, so an election may follow at once.
-    LeftToRivals,
+    SuccessorExpected,
     Left(Bucket, SteeringHandle),
 }
 
@@ -56,7 +56,7 @@ pub(crate) enum Recorded {
 pub(crate) struct Recorder {
     /// The events to record. The channel can be unbounded: an election adds only a few entries in its life, and
     /// one for each change of leader.
-    queue: mpsc::UnboundedSender<Recorded>,
+    queue: mpsc::UnboundedSender<RecorderEvent>,
     /// Requests to write the history at once. Dropping a request's sender signals that the write is done.
     flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
 }
@@ -69,10 +69,10 @@ impl Recorder {
     ) -> (Self, impl Future<Output = ()> + use<>) {
         let (queue, recorded) = mpsc::unbounded_channel();
         let (flushes, requested) = mpsc::unbounded_channel();
-        (Self { queue, flushes }, keep(note_store, admission, recorded, requested))
+        (Self { queue, flushes }, run_recorder(note_store, admission, recorded, requested))
     }
 
-    pub(crate) fn record(&self, recorded: Recorded) {
+    pub(crate) fn record(&self, recorded: RecorderEvent) {
         // Ignore an error: the receiver ends only when the scheduler's task does.
         let _ = self.queue.send(recorded);
     }
@@ -87,10 +87,10 @@ impl Recorder {
     }
 }
 
-async fn keep(
+async fn run_recorder(
     note_store: NoteStore,
     admission: Admission,
-    mut queue: mpsc::UnboundedReceiver<Recorded>,
+    mut queue: mpsc::UnboundedReceiver<RecorderEvent>,
     mut flushes: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) {
     let mut buckets = Buckets::default();
@@ -114,7 +114,7 @@ struct Buckets {
     all: BTreeMap<Bucket, BucketRecorder>,
     last_event: Moment,
     pods: PodStarts,
-    /// Whether the next flush follows a [`Recorded::LeftToRivals`].
+    /// Whether the next flush follows a [`RecorderEvent::SuccessorExpected`].
     expects_successor: bool,
 }
 
@@ -130,7 +130,7 @@ impl Buckets {
         &mut self,
         note_store: &NoteStore,
         admission: &Admission,
-        queue: &mut mpsc::UnboundedReceiver<Recorded>,
+        queue: &mut mpsc::UnboundedReceiver<RecorderEvent>,
     ) {
         let left = self.next_write().map(|next| next.observer_elapsed(clock::now().at));
         tokio::select! {
@@ -177,54 +177,54 @@ impl Buckets {
         // Write concurrently, because each bucket may wait for a silent voter. Include due buckets, whose
         // write this flush may have interrupted.
         let now = clock::now().at;
-        let is_meant = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
-        let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_meant);
+        let is_selected = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
+        let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_selected);
         let _ = tokio::time::timeout(LAST_NOTES_TIMEOUT, writing).await;
         self.all.retain(|_, bucket| !bucket.elections.is_empty() || !bucket.unwritten.is_empty());
     }
 
-    fn take_queued(&mut self, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+    fn take_queued(&mut self, queue: &mut mpsc::UnboundedReceiver<RecorderEvent>) {
         from_fn(|| queue.try_recv().ok()).for_each(|recorded| self.ingest(recorded));
     }
 
-    fn ingest(&mut self, recorded: Recorded) {
+    fn ingest(&mut self, recorded: RecorderEvent) {
         match recorded {
-            Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(bucket, handle),
-            Recorded::Event(bucket, handle, event) => {
+            RecorderEvent::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(bucket, handle),
+            RecorderEvent::Event(bucket, handle, event) => {
                 self.last_event = clock::now().at;
                 self.all.entry(bucket).or_default().on_event(&handle, &event);
             }
-            Recorded::Members(members) => {
+            RecorderEvent::Members(members) => {
                 let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
                 self.all
                     .values_mut()
-                    .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
+                    .for_each(|bucket| bucket.extra_read_delay = READ_DELAY.saturating_mul(slowness));
             }
-            Recorded::Pods(roster) => {
+            RecorderEvent::Pods(roster) => {
                 let now = clock::now();
                 let wall = Duration::from_micros(now.wall_us);
                 // An agent reads a list for each election, so count again only once a second unless a pod is new.
                 let is_due = wall.as_secs() != self.pods.read_at().as_secs();
                 if self.pods.learn(roster.present(now.at), wall) || is_due {
-                    self.all.values_mut().for_each(|bucket| bucket.tallies.on_pods());
+                    self.all.values_mut().for_each(|bucket| bucket.churn_trackers.on_pods());
                 }
             }
-            Recorded::EarlierRival => self.all.entry(Bucket::Singles).or_default().meet_earlier_rival(),
-            Recorded::LeftToRivals => self.expects_successor = true,
-            Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
+            RecorderEvent::LegacyPeer => self.all.entry(Bucket::Singles).or_default().record_legacy_peer(),
+            RecorderEvent::SuccessorExpected => self.expects_successor = true,
+            RecorderEvent::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }
     }
 
     async fn write(
         &mut self,
         note_store: &NoteStore,
-        at_once: usize,
+        concurrency: usize,
         grace: Duration,
-        is_meant: impl Fn(&BucketRecorder) -> bool,
+        is_selected: impl Fn(&BucketRecorder) -> bool,
     ) {
-        let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
+        let selected = self.all.iter_mut().filter(|(_, recorder)| is_selected(recorder));
         let writes: Vec<_> =
-            meant.map(|(bucket, recorder)| recorder.write(note_store, *bucket, grace)).collect();
-        stream::iter(writes).buffer_unordered(at_once).count().await;
+            selected.map(|(bucket, recorder)| recorder.write(note_store, *bucket, grace)).collect();
+        stream::iter(writes).buffer_unordered(concurrency).count().await;
     }
 }

@@ -5,16 +5,17 @@ use quorate_runtime::Tenure;
 
 use super::{StoredTenure, has_end};
 
-/// Keeps the latest `max` leaderships of each election, and `room` in all. Returns those beyond `max`.
+/// Keeps the latest `max` leaderships of each election, and `capacity` in all. Returns those beyond `max`.
 /// `history` is sorted by election and term.
-pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, room: usize) -> Vec<Note> {
+pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, capacity: usize) -> Vec<Note> {
     let by_election = history.chunk_by(|one, other| one.election == other.election);
     let surplus: Vec<_> =
         by_election.flat_map(|all| &all[..all.len().saturating_sub(max)]).cloned().collect();
     history.retain(|tenure| !surplus.contains(tenure));
     let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
     begins.sort_unstable();
-    if let Some(oldest) = begins.len().checked_sub(room.saturating_add(1)).map(|dropped| &begins[dropped + 1])
+    if let Some(oldest) =
+        begins.len().checked_sub(capacity.saturating_add(1)).map(|dropped| &begins[dropped + 1])
     {
         history.retain(|tenure| tenure.from >= *oldest);
     }
@@ -22,11 +23,11 @@ pub(crate) fn take_excess(history: &mut Vec<Tenure>, max: usize, room: usize) ->
 }
 
 /// The writes that repair a voter that has `notes`. Removals come first, to make room for missing notes.
-pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
+pub(crate) fn repairs(known: &[Note], surplus: &[Note], notes: &[Note], capacity: usize) -> Vec<Note> {
     let removed = removals(surplus, notes);
     let stays = |note: &&Note| removed.iter().all(|gone| gone.name != note.name);
     let left: Vec<_> = notes.iter().filter(stays).cloned().collect();
-    [removed, lacking(known, &left, room)].concat()
+    [removed, missing_notes(known, &left, capacity)].concat()
 }
 
 /// The empty history entries that delete `surplus` from a voter that has `notes`.
@@ -36,11 +37,11 @@ pub(crate) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
 }
 
 /// The `known` history entries that are missing from a voter's `notes`, or stored without their end. Empty if
-/// they would exceed `room`, because the voter may have evicted them.
-fn lacking(known: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
+/// they would exceed `capacity`, because the voter may have evicted them.
+fn missing_notes(known: &[Note], notes: &[Note], capacity: usize) -> Vec<Note> {
     let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
     let absent = known.iter().filter(|note| present(note).is_none()).count();
-    if notes.len() + absent > room {
+    if notes.len() + absent > capacity {
         return Vec::new();
     }
     // Also rewrite an entry that lacks the leadership's end: another candidate may have restored it from an outdated copy.
@@ -50,7 +51,7 @@ fn lacking(known: &[Note], notes: &[Note], room: usize) -> Vec<Note> {
 
 /// The writes that store `all` in order at a voter that has `notes`; empty if no note is missing. A
 /// leadership without an end is not written again, because its leader may be adding the end.
-pub(crate) fn in_order(all: &[Note], notes: &[Note]) -> Vec<Note> {
+pub(crate) fn ordered_writes(all: &[Note], notes: &[Note]) -> Vec<Note> {
     let is_absent = |note: &Note| notes.iter().all(|present| present.name != note.name);
     if !all.iter().any(is_absent) {
         return Vec::new();
@@ -71,9 +72,9 @@ mod tests {
             terms.map(|term| tenure! { term }.note()).collect()
         };
         let known = notes(0..60);
-        assert_eq!(lacking(&known, &notes(59..60), ROOM), notes(0..59));
-        assert!(lacking(&known, &known, ROOM).is_empty());
-        assert!(lacking(&known, &notes(30..130), ROOM).is_empty(), "it has dropped them");
+        assert_eq!(missing_notes(&known, &notes(59..60), ROOM), notes(0..59));
+        assert!(missing_notes(&known, &known, ROOM).is_empty());
+        assert!(missing_notes(&known, &notes(30..130), ROOM).is_empty(), "it has dropped them");
     }
 
     #[test]
@@ -91,7 +92,10 @@ mod tests {
     fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
         let open = tenure! { term: 7 };
         let ended = [tenure! { to: Some(String::new()), ..open.clone() }.note()];
-        assert_eq!(lacking(&ended, &[open.note()], ROOM), ended);
-        assert!(lacking(&[open.note()], &ended, ROOM).is_empty() && lacking(&ended, &ended, ROOM).is_empty());
+        assert_eq!(missing_notes(&ended, &[open.note()], ROOM), ended);
+        assert!(
+            missing_notes(&[open.note()], &ended, ROOM).is_empty()
+                && missing_notes(&ended, &ended, ROOM).is_empty()
+        );
     }
 }

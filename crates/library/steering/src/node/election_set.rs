@@ -62,7 +62,7 @@ impl ElectionSet {
         }
         let mut settings = self.template.clone();
         settings.candidate_info.election.clone_from(&name);
-        settings.timing = settings.timing.of_many(elections);
+        settings.timing = settings.timing.for_election_count(elections);
         let removed = CancellationToken::new();
         self.started.insert(name, removed.clone());
         (self.candidacy.join(settings).0, removed)

@@ -85,7 +85,7 @@ impl Candidacy {
     /// Adds an election, and lists it in the directory.
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, directory, port, entries } = &*self.shared;
-        let takes_turns = settings.policy.takes_turns();
+        let takes_turns = settings.policy.queues_waiters();
         let pauses = PauseRules::checked_by(port.pause_check());
         let task =
             ElectionTask::new(settings, pauses).as_member(directory.is_election_set().then_some(*member));
@@ -100,7 +100,7 @@ impl Candidacy {
         self.change(Change::Join(entry_id.clone(), handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, port.switchovers.clone());
         let membership = Membership { candidacy: self.clone(), entry_id, handle, entry: Arc::clone(&entry) };
-        (JoinedElection::new(node, task, takes_turns).with(membership), entry)
+        (JoinedElection::new(node, task, takes_turns).with_membership(membership), entry)
     }
 
     pub(super) fn change(&self, change: Change) {
@@ -112,7 +112,7 @@ impl Candidacy {
     }
 
     /// Completes if the scheduler's task ends while this candidacy still exists.
-    async fn broken(&self) {
+    async fn scheduler_gone(&self) {
         self.shared.port.ended.cancelled().await;
     }
 
@@ -142,7 +142,7 @@ impl JoinedElection {
         }
     }
 
-    fn with(self, membership: Membership) -> Self {
+    fn with_membership(self, membership: Membership) -> Self {
         Self {
             metrics_sink: membership.candidacy.directory().metrics_sink(),
             membership: Some(Box::new(membership)),
@@ -189,7 +189,9 @@ impl JoinedElection {
         let running = Box::pin(task.run(dependencies));
         async move {
             let ended = match &membership {
-                Some(membership) => Box::pin(watched(running, &membership.candidacy, &shutdown)).await,
+                Some(membership) => {
+                    Box::pin(run_while_steered(running, &membership.candidacy, &shutdown)).await
+                }
                 None => running.await,
             };
             releases.unsubscribe();
@@ -198,7 +200,7 @@ impl JoinedElection {
     }
 }
 
-async fn watched(
+async fn run_while_steered(
     running: impl Future<Output = Result<(), ElectionError>>,
     candidacy: &Candidacy,
     shutdown: &CancellationToken,
@@ -207,7 +209,7 @@ async fn watched(
     tokio::select! {
         biased;
         ended = &mut running => ended,
-        () = candidacy.broken() => {
+        () = candidacy.scheduler_gone() => {
             shutdown.cancel();
             running.await.and(Err(ElectionError::Steering))
         }

@@ -8,7 +8,7 @@ pub(crate) struct Digest(u64);
 
 impl Digest {
     pub(crate) fn of(name: &str) -> Self {
-        Self::of_bytes(name.as_bytes())
+        Self::from_bytes(name.as_bytes())
     }
 
     /// The low 16 bits of the digest, for uses in which a collision does no harm.
@@ -17,7 +17,7 @@ impl Digest {
         u16::from_be_bytes([high, low])
     }
 
-    pub(crate) fn of_bytes(bytes: &[u8]) -> Self {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
         let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         let hash = bytes.iter().copied().fold(0xcbf2_9ce4_8422_2325, mix);
         Self((hash ^ (hash >> 48)) & ((1 << 48) - 1))

@@ -50,7 +50,7 @@ impl NoteStore {
 
     /// The names of keys and channels, which are the same at every voter. `None` without voters.
     pub(crate) fn scope(&self) -> Option<&Scope> {
-        self.voters.first().map(|place| &place.scope)
+        self.voters.first().map(|scoped_voter| &scoped_voter.scope)
     }
 
     /// The current list of voters, which defines a quorum.
@@ -60,7 +60,7 @@ impl NoteStore {
 
     /// The voters that have not been retired.
     pub(crate) fn asked(&self) -> impl Iterator<Item = (VoterIndex, &ScopedVoter)> {
-        self.list().asked().iter().filter_map(|voter| Some((voter, self.voters.get(voter)?)))
+        self.list().active_voters().iter().filter_map(|voter| Some((voter, self.voters.get(voter)?)))
     }
 
     pub(crate) fn is_quorum(&self, responses: &Responses) -> bool {
@@ -77,36 +77,36 @@ impl NoteStore {
     /// Subscribes `listener` to the key prefix's Pub/Sub notifications about changed notes. Notifications are
     /// dropped while its channel is full.
     pub(crate) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
-        for (_, place) in self.asked() {
-            place.voter.listen(&place.scope.for_prefix(), listener.clone());
+        for (_, scoped_voter) in self.asked() {
+            scoped_voter.voter.listen(&scoped_voter.scope.for_prefix(), listener.clone());
         }
     }
 
     pub(crate) fn stop_listening(&self, listener: &mpsc::Sender<Box<Notification>>) {
-        for place in self.voters.iter() {
-            place.voter.stop_listening(&place.scope.for_prefix(), listener);
+        for scoped_voter in self.voters.iter() {
+            scoped_voter.voter.stop_listening(&scoped_voter.scope.for_prefix(), listener);
         }
     }
 
     /// Sends `request` to all voters at once, and collects the result of each.
-    pub(crate) async fn ask<'a, T, F, C>(&'a self, request: impl Fn(&'a ScopedVoter) -> F) -> C
+    pub(crate) async fn request_all<'a, T, F, C>(&'a self, request: impl Fn(&'a ScopedVoter) -> F) -> C
     where
         F: Future<Output = Result<T, VoterError>>,
         C: FromIterator<(VoterIndex, Result<T, VoterError>)>,
     {
-        let requests = self.asked().map(|(_, place)| (place, request(place))).collect();
+        let requests = self.asked().map(|(_, scoped_voter)| (scoped_voter, request(scoped_voter))).collect();
         // Retired voters come last, so leaving them out changes no index.
         ask_all(requests, Result::is_ok).await.into_iter().map(Result::flatten).enumerate().collect()
     }
 
     /// Reads several lists of notes with one request to each voter, and concatenates them.
     pub(crate) async fn read(&self, keys: impl Fn(&Scope) -> Vec<NotesKey>) -> Responses {
-        self.ask(|place| self.send(place, keys(&place.scope), &[])).await
+        self.request_all(|scoped_voter| self.send(scoped_voter, keys(&scoped_voter.scope), &[])).await
     }
 
     /// Writes `notes` to a list at all voters, and reads the list.
     pub(crate) async fn exchange(&self, key: impl Fn(&Scope) -> NotesKey, notes: &[Note]) -> Responses {
-        self.ask(|place| self.send(place, vec![key(&place.scope)], notes)).await
+        self.request_all(|scoped_voter| self.send(scoped_voter, vec![key(&scoped_voter.scope)], notes)).await
     }
 
     /// Writes `notes` to a list at one voter, and reads the list.
@@ -144,15 +144,16 @@ impl NoteStore {
         responses
     }
 
-    /// Writes to each responding voter the notes that `lacking` returns for its list. Ignores errors, because
+    /// Writes to each responding voter the notes that `missing_notes` returns for its list. Ignores errors, because
     /// the next read finds the same notes missing.
     pub(crate) async fn repair(
         &self,
         key: impl Fn(&Scope) -> NotesKey,
         responses: &Responses,
-        lacking: impl Fn(&[Note]) -> Vec<Note>,
+        missing_notes: impl Fn(&[Note]) -> Vec<Note>,
     ) {
-        let mut repairs: Vec<_> = responses.iter().map(|(voter, notes)| (voter, lacking(notes))).collect();
+        let mut repairs: Vec<_> =
+            responses.iter().map(|(voter, notes)| (voter, missing_notes(notes))).collect();
         repairs.retain(|(_, notes)| !notes.is_empty());
         join_all(repairs.iter().map(|(voter, notes)| self.exchange_at(*voter, &key, notes))).await;
     }
@@ -166,11 +167,11 @@ impl NoteStore {
         key: impl Fn(&Scope, &T) -> NotesKey,
         per_request: usize,
     ) -> Vec<Responses> {
-        let at_voter = async |(voter, place): (VoterIndex, &ScopedVoter)| {
+        let at_voter = async |(voter, scoped_voter): (VoterIndex, &ScopedVoter)| {
             let mut lists = Vec::with_capacity(items.len());
             for batch in items.chunks(per_request) {
-                let keys: Vec<_> = batch.iter().map(|item| key(&place.scope, item)).collect();
-                let Ok(more) = place.voter.notes(&keys, &[], self.timeout).await else { break };
+                let keys: Vec<_> = batch.iter().map(|item| key(&scoped_voter.scope, item)).collect();
+                let Ok(more) = scoped_voter.voter.notes(&keys, &[], self.timeout).await else { break };
                 lists.extend(more);
             }
             (voter, lists)

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 /// Deserializes an optional field, and treats a value that cannot be parsed as `None`.
-pub(crate) fn as_missing<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+pub(crate) fn none_if_invalid<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     from: D,
 ) -> Result<Option<T>, D::Error> {
     /// Limits the warning to one, because notes are read every few seconds.

@@ -74,7 +74,7 @@ pub struct Switchover {
     /// Why a candidate requested the switchover; `None` for an operator. Earlier versions of Quorate take every
     /// request for an operator's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(deserialize_with = "crate::notes::unknown::as_missing")]
+    #[serde(deserialize_with = "crate::notes::unknown::none_if_invalid")]
     pub cause: Option<SwitchoverCause>,
 }
 

@@ -13,7 +13,7 @@ use crate::notes::store::Responses;
 #[derive(Default)]
 pub(crate) struct KnownRequests {
     all: OperatorRequests,
-    pause_of_all: Option<(Pause, Moment)>,
+    global_pause: Option<(Pause, Moment)>,
     /// The elections that had a request of their own at the last read.
     named: BTreeSet<String>,
 }
@@ -31,19 +31,19 @@ impl KnownRequests {
         for election in self.all.learn(now, responses.flatten()) {
             new.add(election);
         }
-        self.pause_of_all = self.all.pause_of_all(now);
+        self.global_pause = self.all.global_pause(now);
         self.named = self.all.named_elections(now).into_iter().map(str::to_owned).collect();
         new
     }
 
-    /// As [`OperatorRequests::forget_vanished`].
-    pub(crate) fn forget_vanished(
+    /// As [`OperatorRequests::drop_vanished_switchovers`].
+    pub(crate) fn drop_vanished_switchovers(
         &mut self,
         now: Moment,
         responses: &Responses,
         is_own: impl Fn(&Topics) -> bool,
     ) {
-        self.all.forget_vanished(now, responses, |election| {
+        self.all.drop_vanished_switchovers(now, responses, |election| {
             is_own(&Topics { is_for_all: false, named: BTreeSet::from([election.to_owned()]) })
         });
     }
@@ -53,13 +53,13 @@ impl KnownRequests {
     }
 
     /// The pause of all elections of the key prefix, and when it ends.
-    pub(crate) fn pause_of_all(&self, now: Moment) -> Option<&(Pause, Moment)> {
-        self.pause_of_all.as_ref().filter(|(_, ends)| now.is_before(*ends))
+    pub(crate) fn global_pause(&self, now: Moment) -> Option<&(Pause, Moment)> {
+        self.global_pause.as_ref().filter(|(_, ends)| now.is_before(*ends))
     }
 
     /// Whether there may be an operator request for this election. For a slot of a name with several holders,
     /// requests for that name count too.
-    pub(crate) fn names(&self, election: &str) -> bool {
+    pub(crate) fn concerns(&self, election: &str) -> bool {
         is_named(&self.named, election)
     }
 }
@@ -82,7 +82,7 @@ impl Topics {
     }
 
     /// Whether the topics include this election. For a slot of a name with several holders, that name counts too.
-    pub(crate) fn names(&self, election: &str) -> bool {
+    pub(crate) fn concerns(&self, election: &str) -> bool {
         is_named(&self.named, election)
     }
 }

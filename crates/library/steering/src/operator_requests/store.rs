@@ -3,7 +3,7 @@
 use std::slice;
 
 use quorate_host::clock;
-use quorate_redis::{Audience, Note, NotesAbout, NotesKey, Retention, Scope, VoterError, VoterErrorKind};
+use quorate_redis::{Audience, Note, NotesKey, NotesScope, Retention, Scope, VoterError, VoterErrorKind};
 use quorate_runtime::ScopedVoter;
 
 use super::{OperatorRequests, Storage};
@@ -20,7 +20,7 @@ pub enum StoredPause {
     /// A quorum has the pause, so every new attempt to lead will see it.
     AtQuorum,
     /// Fewer than a quorum show the pause: the other voters are silent or have lost it.
-    AtFewer,
+    BelowQuorum,
     /// The pause has expired, or an operator has ended it.
     Ended,
 }
@@ -57,7 +57,7 @@ impl RequestStore<'_> {
     /// Writes the requests that a voter lacks, because it has lost its data or was unreachable.
     pub(crate) async fn repair(self, requests: &OperatorRequests, responses: &Responses) {
         let now = clock::now().at;
-        self.0.repair(requests_key, responses, |notes| requests.lacking(now, notes)).await;
+        self.0.repair(requests_key, responses, |notes| requests.missing_notes(now, notes)).await;
     }
 
     /// Reads the requests, and writes them to the voters that lack them, as a running candidate would.
@@ -69,7 +69,7 @@ impl RequestStore<'_> {
 
     /// Rewrites the pause in `note` to the voters that lack it, and returns its state before that repair.
     /// Adds the stored requests to `requests`.
-    pub async fn keep_pause(self, note: &Note, requests: &mut OperatorRequests) -> StoredPause {
+    pub async fn repair_pause(self, note: &Note, requests: &mut OperatorRequests) -> StoredPause {
         requests.learn(clock::now().at, [note]);
         let responses = self.read_into(requests).await;
         self.repair(requests, &responses).await;
@@ -78,7 +78,7 @@ impl RequestStore<'_> {
         }
         let current = responses.iter().filter(|(_, notes)| requests.is_latest_among(&note.name, notes));
         let voters = current.map(|(voter, _)| voter).collect();
-        if self.0.list().is_quorum(voters) { StoredPause::AtQuorum } else { StoredPause::AtFewer }
+        if self.0.list().is_quorum(voters) { StoredPause::AtQuorum } else { StoredPause::BelowQuorum }
     }
 
     /// Writes a request to all voters, and notifies the candidates. Returns the voters that failed, and why.
@@ -91,13 +91,16 @@ impl RequestStore<'_> {
     pub async fn replace(self, note: &Note, audience: Audience) -> Replaced {
         let write = async |ScopedVoter { voter, scope }: &ScopedVoter| {
             let key = match (Storage::of(&note.text), election_of(note)) {
-                (Storage::Apart, Some(election)) => switchover_key(scope, election),
+                (Storage::PerElection, Some(election)) => switchover_key(scope, election),
                 _ => requests_key(scope),
             };
-            let hinting = key.clone().with_hint(Some(scope.hint(election_of(note), audience)));
-            voter.exchange_notes(&[(&key, &[]), (&hinting, slice::from_ref(note))], self.0.timeout()).await
+            let notifying_key =
+                key.clone().with_notification(Some(scope.change_notification(election_of(note), audience)));
+            voter
+                .exchange_notes(&[(&key, &[]), (&notifying_key, slice::from_ref(note))], self.0.timeout())
+                .await
         };
-        let results: Vec<_> = self.0.ask(&write).await;
+        let results: Vec<_> = self.0.request_all(&write).await;
         let mut replaced = Replaced::default();
         for (voter, result) in results {
             let error = result.map_or_else(Some, |mut lists| {
@@ -115,7 +118,7 @@ impl RequestStore<'_> {
 
 /// The list of requests that all elections of a key prefix share.
 pub(crate) fn requests_key(scope: &Scope) -> NotesKey {
-    scope.notes(NotesAbout::Prefix, "wishes").with_retention(Retention::Requests)
+    scope.notes(NotesScope::Prefix, "wishes").with_retention(Retention::Requests)
 }
 
 /// Where the switchover of a single election is [stored apart](Storage::Apart).

@@ -24,7 +24,7 @@ fn pause(by: &str) -> Pause {
 fn the_newest_wish_counts_whichever_voter_has_it() {
     let mut requests = OperatorRequests::default();
     let now = at(0);
-    let paused = requests.to_pause(
+    let paused = requests.pause_note(
         clocks(0),
         Some("orders"),
         &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
@@ -32,7 +32,7 @@ fn the_newest_wish_counts_whichever_voter_has_it() {
     requests.learn(now, std::slice::from_ref(&paused));
     assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
     assert!(requests.pause("reports", now).is_none());
-    let resumed = requests.to_resume(clocks(0), Some("orders"));
+    let resumed = requests.resume_note(clocks(0), Some("orders"));
     assert!(resumed.left > paused.left, "a voter that was away must not bring the pause back");
     // One voter has heard of the end, and another one has not.
     for notes in [[&resumed, &paused], [&paused, &resumed]] {
@@ -41,7 +41,10 @@ fn the_newest_wish_counts_whichever_voter_has_it() {
             requests.learn(now, std::slice::from_ref(note));
         }
         assert!(requests.pause("orders", now).is_none());
-        assert_eq!(requests.lacking(now, std::slice::from_ref(&paused)), std::slice::from_ref(&resumed));
+        assert_eq!(
+            requests.missing_notes(now, std::slice::from_ref(&paused)),
+            std::slice::from_ref(&resumed)
+        );
     }
 }
 
@@ -49,18 +52,18 @@ fn the_newest_wish_counts_whichever_voter_has_it() {
 fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
     let mut requests = OperatorRequests::default();
     let paused =
-        requests.to_pause(clocks(0), None, &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)));
+        requests.pause_note(clocks(0), None, &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)));
     requests.learn(at(0), std::slice::from_ref(&paused));
-    assert!(requests.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
-    let lacking = requests.lacking(at(600), &[]);
-    assert_eq!((lacking.len(), lacking[0].left), (1, Duration::from_mins(50)));
+    assert!(requests.missing_notes(at(0), std::slice::from_ref(&paused)).is_empty());
+    let missing_notes = requests.missing_notes(at(600), &[]);
+    assert_eq!((missing_notes.len(), missing_notes[0].left), (1, Duration::from_mins(50)));
     assert_eq!(requests.pause("any", at(600)).unwrap().1, at(3600));
 }
 
 #[test]
 fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
     let mut requests = OperatorRequests::default();
-    let paused = requests.to_pause(
+    let paused = requests.pause_note(
         clocks(0),
         Some("orders"),
         &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
@@ -69,7 +72,7 @@ fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
     // The voter's clock stands still.
     requests.learn(at(3601), std::slice::from_ref(&paused));
     assert!(requests.pause("orders", at(3601)).is_none());
-    assert!(requests.lacking(at(3601), &[]).is_empty());
+    assert!(requests.missing_notes(at(3601), &[]).is_empty());
 }
 
 /// The voters have dropped the first pause, so the second one is written without knowing its number.
@@ -78,7 +81,7 @@ fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
     let mut requests = OperatorRequests::default();
     // Of notes with the same number the one whose text comes later in the alphabet would count.
     for (begins, by) in [(0, "bob"), (3601, "ann")] {
-        let paused = OperatorRequests::default().to_pause(
+        let paused = OperatorRequests::default().pause_note(
             clocks(begins),
             Some("orders"),
             &PauseRequest::new(pause(by), clocks(begins).at.plus(HOUR)),
@@ -90,14 +93,14 @@ fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
 
 #[test]
 fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
-    let long = OperatorRequests::default().to_pause(
+    let long = OperatorRequests::default().pause_note(
         clocks(0),
         None,
         &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
     );
     let mut requests = OperatorRequests::default();
     requests.learn(at(0), std::slice::from_ref(&long));
-    let short = requests.to_pause(
+    let short = requests.pause_note(
         clocks(60),
         None,
         &PauseRequest::new(pause("bob"), clocks(60).at.plus(Duration::from_mins(1))),
@@ -121,21 +124,21 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
     let mut requests = OperatorRequests::default();
     for second in 0..100 {
         let election = format!("shard-{second}");
-        let wanted = requests.to_switch(clocks(second), &election, &switchover, HOUR);
-        requests.learn(at(second), std::slice::from_ref(&wanted));
+        let request = requests.switchover_note(clocks(second), &election, &switchover, HOUR);
+        requests.learn(at(second), std::slice::from_ref(&request));
         assert!(
             requests.switchover(&election, at(second)).is_some()
                 && requests.has_room_for_switchover(at(second))
         );
-        let over = requests.to_end_switchover(clocks(second), &election);
+        let over = requests.switchover_tombstone(clocks(second), &election);
         requests.learn(at(second), &[over]);
         // A voter was away.
-        requests.learn(at(second + 600), &[wanted]);
+        requests.learn(at(second + 600), &[request]);
         assert!(requests.switchover(&election, at(second + 600)).is_none());
     }
     for number in 0..100 {
-        let wanted = requests.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
-        requests.learn(at(600), &[wanted]);
+        let request = requests.switchover_note(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
+        requests.learn(at(600), &[request]);
     }
     assert!(!requests.has_room_for_switchover(at(600)), "these are not over");
 }
@@ -144,12 +147,12 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
 fn of_two_pauses_the_longer_one_counts() {
     let mut requests = OperatorRequests::default();
     let notes = [
-        requests.to_pause(
+        requests.pause_note(
             clocks(0),
             Some("orders"),
             &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)),
         ),
-        requests.to_pause(clocks(0), None, &PauseRequest::new(pause("bob"), clocks(0).at.plus(2 * HOUR))),
+        requests.pause_note(clocks(0), None, &PauseRequest::new(pause("bob"), clocks(0).at.plus(2 * HOUR))),
         Note { name: "pause x".to_owned(), text: "of another version".to_owned(), left: HOUR },
     ];
     requests.learn(at(0), &notes);
@@ -165,12 +168,12 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
     let mut resumed = Vec::new();
     for second in 0..300 {
         let election = format!("tenant-{second}");
-        paused.push(requests.to_pause(
+        paused.push(requests.pause_note(
             clocks(second),
             Some(&election),
             &PauseRequest::new(pause("ann"), clocks(second).at.plus(HOUR)),
         ));
-        resumed.push(requests.to_resume(clocks(second + 1), Some(&election)));
+        resumed.push(requests.resume_note(clocks(second + 1), Some(&election)));
     }
     requests.learn(at(0), &paused);
     requests.learn(at(0), &resumed[1..]);
@@ -178,29 +181,30 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
     let mut stored = resumed[200..].to_vec();
     // It was away when this one was resumed.
     stored.push(paused[1].clone());
-    assert_eq!(requests.lacking(at(0), &stored), [paused[0].clone(), resumed[1].clone()]);
+    assert_eq!(requests.missing_notes(at(0), &stored), [paused[0].clone(), resumed[1].clone()]);
 
-    let restored = requests.lacking(at(0), &[]);
+    let restored = requests.missing_notes(at(0), &[]);
     assert_eq!((restored.len(), &restored[..2]), (MAX_NOTES, &[paused[0].clone(), resumed[299].clone()][..]));
-    assert!(requests.lacking(at(0), &restored).is_empty());
+    assert!(requests.missing_notes(at(0), &restored).is_empty());
 }
 
 /// Else a candidate that starts later would find only the overtaken request, and wait for it for an hour.
 #[test]
 fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
-    let wanted = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
+    let request = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
     let now = Now::default();
-    for order in [[Storage::Shared, Storage::Apart], [Storage::Apart, Storage::Shared]] {
+    for order in [[Storage::Shared, Storage::PerElection], [Storage::PerElection, Storage::Shared]] {
         let mut requests = OperatorRequests::default();
         let [overtaken, _] = order.map(|storage| {
-            let notes = [requests.note(now, switchover_of("orders"), Some(&wanted), TOMBSTONE_TTL, storage)];
+            let notes =
+                [requests.note(now, switchover_note_name("orders"), Some(&request), TOMBSTONE_TTL, storage)];
             requests.learn(now.at, &notes);
             notes
         });
-        let end = [requests.to_end_switchover(now, "orders")];
+        let end = [requests.switchover_tombstone(now, "orders")];
         requests.learn(now.at, &end);
-        assert_eq!(requests.stored_apart("orders", now.at).as_slice(), end);
-        assert_eq!(requests.lacking(now.at, &overtaken), end);
+        assert_eq!(requests.per_election_note("orders", now.at).as_slice(), end);
+        assert_eq!(requests.missing_notes(now.at, &overtaken), end);
     }
 }
 
@@ -209,7 +213,7 @@ fn a_voter_whose_clock_has_stepped_back_does_not_extend_a_pause_beyond_its_durat
     let ends = clocks(0).at.plus(HOUR);
     let request = PauseRequest::new(Pause::new("ann".to_owned(), None, 0, HOUR), ends);
     let mut requests = OperatorRequests::default();
-    let note = requests.to_pause(clocks(0), None, &request);
+    let note = requests.pause_note(clocks(0), None, &request);
     for left in [HOUR / 2, 5 * HOUR] {
         requests.learn(clocks(0).at, &[Note { left, ..note.clone() }]);
     }

@@ -26,7 +26,7 @@ pub(crate) struct PauseCheck {
     /// The operator requests that the scheduler has read. They overrule a voter that has missed the end of a pause.
     known: Mutex<OperatorRequests>,
     /// Tells the scheduler that a pause has stopped an attempt.
-    found: Notify,
+    pause_found: Notify,
 }
 
 #[derive(Default)]
@@ -34,7 +34,7 @@ struct VoterReads {
     /// The next read of the pauses, which attempts to be elected can share until it is sent.
     next: Mutex<Arc<SharedRead>>,
     /// Held while a read is under way.
-    turn: tokio::sync::Mutex<()>,
+    read_lock: tokio::sync::Mutex<()>,
 }
 
 type SharedRead = OnceCell<VoterNotes>;
@@ -42,7 +42,7 @@ type SharedRead = OnceCell<VoterNotes>;
 impl PauseCheck {
     pub(crate) fn new(note_store: NoteStore) -> Arc<Self> {
         let voters = note_store.list().all().iter().map(|_| VoterReads::default()).collect();
-        Arc::new(Self { note_store, voters, known: Mutex::default(), found: Notify::new() })
+        Arc::new(Self { note_store, voters, known: Mutex::default(), pause_found: Notify::new() })
     }
 
     pub(crate) fn learn(&self, responses: &Responses) {
@@ -50,8 +50,8 @@ impl PauseCheck {
     }
 
     /// Returns when a pause has stopped an attempt.
-    pub(crate) async fn found(&self) {
-        self.found.notified().await;
+    pub(crate) async fn pause_found(&self) {
+        self.pause_found.notified().await;
     }
 
     /// The reply to `confirm`, unless the election may be paused.
@@ -70,7 +70,7 @@ impl PauseCheck {
                 if lock(&self.known).is_paused_with(notes, without_slot(&election), clock::now().at) =>
             {
                 tracing::debug!(%election, "the attempt has met a pause");
-                self.found.notify_one();
+                self.pause_found.notify_one();
                 Reply::unsent()
             }
             Ok(_) => reply,
@@ -79,8 +79,8 @@ impl PauseCheck {
     }
 
     async fn read(&self, voter: VoterIndex, timeout: Duration) -> VoterNotes {
-        let VoterReads { next, turn } = &self.voters[voter];
-        let _turn = tokio::time::timeout(MAX_QUEUE_TIME, turn.lock()).await;
+        let VoterReads { next, read_lock } = &self.voters[voter];
+        let _turn = tokio::time::timeout(MAX_QUEUE_TIME, read_lock.lock()).await;
         *lock(next) = Arc::default();
         RequestStore(&self.note_store.clone().with_timeout(timeout)).exchange_at(voter, &[]).await
     }

@@ -6,7 +6,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::{clock, task};
 use quorate_proto::VoterSet;
 use quorate_redis::{Reply, Voter};
-use quorate_runtime::{BoxFuture, CopyPlan};
+use quorate_runtime::{BoxFuture, PauseCopyPlan};
 use tokio::time::{sleep, timeout};
 
 use crate::notes::store::NoteStore;
@@ -15,11 +15,16 @@ use crate::operator_requests::store::RequestStore;
 
 /// How often to retry copying the pauses from slow voters. The tries are a voter timeout apart, and together
 /// cover half a default TTL or more.
-const LATE_COPIES: u32 = 10;
+const MAX_COPY_RETRIES: u32 = 10;
 
 /// Sends `join` once `target` has the pauses. One election of a process copies them on behalf of all.
-pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter, store: NoteStore) -> Reply {
-    let Ok(mut restored) = timeout(store.timeout(), target.memory_with_notes().lock()).await else {
+pub(crate) async fn copy_then_join(
+    plan: PauseCopyPlan,
+    join: BoxFuture<Reply>,
+    target: Voter,
+    store: NoteStore,
+) -> Reply {
+    let Ok(mut restored) = timeout(store.timeout(), target.notes_synced_instance().lock()).await else {
         return Reply::unsent();
     };
     if *restored != Some(plan.memory) {
@@ -28,8 +33,8 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
             sleep(store.timeout()).await;
             return Reply::unsent();
         };
-        if !plan.list.is_quorum(responded.among(plan.informed)) {
-            task::spawn(copy_from_the_rest(plan, responded, store));
+        if !plan.list.is_quorum(responded.intersection(plan.voters_with_floor)) {
+            task::spawn(copy_from_remaining_voters(plan, responded, store));
         }
     }
     *restored = Some(plan.memory);
@@ -38,12 +43,12 @@ pub(crate) async fn before(plan: CopyPlan, join: BoxFuture<Reply>, target: Voter
 }
 
 /// Copies the operator requests to the target voter. Returns the voters that were read, or `None` on failure.
-async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
+async fn copy(plan: PauseCopyPlan, store: &NoteStore) -> Option<VoterSet> {
     let read = |voter| async move { (voter, RequestStore(store).exchange_at(voter, &[]).await) };
     let mut reads: FuturesUnordered<_> = plan.sources.iter().map(read).collect();
     let mut requests = OperatorRequests::default();
     let mut responded = VoterSet::EMPTY;
-    while !plan.list.is_quorum(responded.among(plan.informed)) {
+    while !plan.list.is_quorum(responded.intersection(plan.voters_with_floor)) {
         match reads.next().await {
             Some((voter, Ok(notes))) => {
                 requests.learn(clock::now().at, &notes);
@@ -59,11 +64,11 @@ async fn copy(plan: CopyPlan, store: &NoteStore) -> Option<VoterSet> {
 
 /// Copies from the slow or failed voters, one of which may have the only copy of a pause. The rejoin need not
 /// wait, because a voter that has lost its data lets nobody lead an election for a TTL.
-async fn copy_from_the_rest(plan: CopyPlan, responded: VoterSet, store: NoteStore) {
+async fn copy_from_remaining_voters(plan: PauseCopyPlan, responded: VoterSet, store: NoteStore) {
     let mut sources =
-        plan.list.asked().without(responded).iter().filter(|&voter| voter != plan.target).collect();
-    for _ in 0..LATE_COPIES {
-        let copied = copy(CopyPlan { sources, needs_quorum: false, ..plan }, &store).await;
+        plan.list.active_voters().without(responded).iter().filter(|&voter| voter != plan.target).collect();
+    for _ in 0..MAX_COPY_RETRIES {
+        let copied = copy(PauseCopyPlan { sources, needs_quorum: false, ..plan }, &store).await;
         sources = sources.without(copied.unwrap_or(VoterSet::EMPTY));
         if sources.is_empty() {
             return;
@@ -73,14 +78,14 @@ async fn copy_from_the_rest(plan: CopyPlan, responded: VoterSet, store: NoteStor
 }
 
 /// Writes the `requests` that the target voter lacks. Returns whether the voter has them now.
-async fn write(plan: CopyPlan, mut requests: OperatorRequests, store: &NoteStore) -> bool {
-    if requests.lacking(clock::now().at, &[]).is_empty() {
+async fn write(plan: PauseCopyPlan, mut requests: OperatorRequests, store: &NoteStore) -> bool {
+    if requests.missing_notes(clock::now().at, &[]).is_empty() {
         return true;
     }
     // Read the target voter first, because an operator may have written a newer request there.
     let Ok(stored) = RequestStore(store).exchange_at(plan.target, &[]).await else { return false };
     let now = clock::now().at;
     requests.learn(now, &stored);
-    let lacking = requests.lacking(now, &stored);
-    lacking.is_empty() || RequestStore(store).exchange_at(plan.target, &lacking).await.is_ok()
+    let missing_notes = requests.missing_notes(now, &stored);
+    missing_notes.is_empty() || RequestStore(store).exchange_at(plan.target, &missing_notes).await.is_ok()
 }

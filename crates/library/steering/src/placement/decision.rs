@@ -9,16 +9,16 @@ use quorate_runtime::Pause;
 
 use super::change_log::ChangeLog;
 use super::entry::SteeringEntry;
-use super::handover_limit::{Handover, MAX_HANDOVERS};
+use super::handover_limit::{Handover, MAX_CONCURRENT_HANDOVERS};
 use super::propagation::Propagation;
-use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
+use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, PlacementInputs, decide_placement};
 use crate::operator_requests::Switchover;
 use crate::operator_requests::known::KnownRequests;
 use crate::roster::{CandidateStatus, Roster};
 
 /// A new election is left to a higher-priority candidate for the TTL divided by this value. Then a
 /// lower-priority candidate may lead in its place.
-const NEW_NAME_WAITS_OF_TTL: u32 = 2;
+const NEW_ELECTION_DELAY_TTL_DIVISOR: u32 = 2;
 
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
@@ -38,11 +38,11 @@ pub(crate) struct DecisionInputs<'a> {
     /// The shortest delay before this candidate campaigns for a free election.
     pub(crate) min_defer: Duration,
     /// Whether some members of the set are missing from the list of candidates.
-    pub(crate) has_unlisted: bool,
+    pub(crate) has_unlisted_members: bool,
     /// The time after which all other candidates must have read a new pause.
     pub(crate) max_propagation: Duration,
     /// Whether this candidate lets candidates of a proven revision go first.
-    pub(crate) holds_back: bool,
+    pub(crate) yields_to_proven: bool,
     /// Whether a leadership that began as a trial still has to stay with this candidate.
     pub(crate) keeps_trial: bool,
 }
@@ -58,7 +58,7 @@ pub(crate) struct PendingActions {
     /// Whether the next status update notifies all candidates, so that each reads the operator requests and writes
     /// a new status. A wait for a pause sets this only at its start: this candidate is notified too, so notifying
     /// with every update would loop.
-    pub(crate) calls: bool,
+    pub(crate) must_notify_peers: bool,
     /// Whether another candidate is expected to report soon if it can take over. The voters are then read more often.
     pub(crate) awaits_others: bool,
 }
@@ -71,10 +71,10 @@ pub(super) struct Decision<'a> {
     /// request in this pass.
     pub(super) propagation: Option<Arc<Propagation>>,
     /// Whether higher-priority candidates are known to be alive. Computed when the first election considers a failback.
-    pub(super) responsive: Option<Responsive>,
-    pub(super) failback_requested: &'a mut Option<Roster>,
+    pub(super) responsive: Option<ResponsivePeers>,
+    pub(super) roster_at_failback: &'a mut Option<Roster>,
     /// Another candidate of the same priority is overloaded and this one is not, so balancing waits.
-    pub(super) spares_overloaded: bool,
+    pub(super) has_overloaded_peer: bool,
     pub(super) handovers_under_way: usize,
     pub(super) pending_actions: PendingActions,
     pub(super) log: &'a mut ChangeLog,
@@ -83,7 +83,7 @@ pub(super) struct Decision<'a> {
 /// A summary of the candidates that have updated their status since this leader first wanted to fail back. An
 /// older status may belong to a crashed candidate.
 #[derive(Clone, Copy)]
-pub(super) struct Responsive {
+pub(super) struct ResponsivePeers {
     /// A responsive candidate has a higher priority.
     is_preferred: bool,
     /// A responsive candidate with a higher priority wants the lease back.
@@ -98,47 +98,47 @@ impl Decision<'_> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let DecisionInputs { now, is_informed, min_defer, holds_back, .. } = *self.inputs;
+        let DecisionInputs { now, is_informed, min_defer, yields_to_proven, .. } = *self.inputs;
         if pause.is_none() && !is_informed {
             return;
         }
-        entry.update_choice(switchover.as_ref(), &self.contenders, self.inputs);
+        entry.update_switchover_target(switchover.as_ref(), &self.contenders, self.inputs);
         entry.update_reservation(&self.contenders, now);
         let handle = &entry.handle;
         let ttl = entry.handle.candidate_info().ttl;
         let leads = handle.term(now);
         if switchover.is_some() {
             let seen = handle.leader(now).map(|leader| leader.term);
-            entry.seen_terms.record(seen, handle.is_other_expiring(now), ttl, now);
+            entry.seen_terms.record(seen, handle.is_other_leader_expiring(now), ttl, now);
         }
         // Ignore a switchover once a later term has had a leader, which may have crashed before withdrawing the
         // request. Another candidate's term counts only after it has lasted longer than a failed attempt would.
-        let switchover = switchover.filter(|wanted| {
-            leads.is_none_or(|term| term <= wanted.term) && entry.seen_terms.settled <= wanted.term
+        let switchover = switchover.filter(|request| {
+            leads.is_none_or(|term| term <= request.term) && entry.seen_terms.last_established <= request.term
         });
         // If the leader has crashed, the switchover's target may have died with it. Wait for the target only if
         // an operator chose it.
-        let switchover = switchover.filter(|wanted| {
-            wanted.cause.is_none()
-                || wanted.to == self.inputs.me.id
-                || entry.seen_terms.abandoned != Some(wanted.term)
+        let switchover = switchover.filter(|request| {
+            request.cause.is_none()
+                || request.to == self.inputs.me.id
+                || entry.seen_terms.last_abandoned != Some(request.term)
         });
-        let placement = place(&View {
+        let placement = decide_placement(&PlacementInputs {
             ttl,
             is_paused: pause.is_some(),
             switchover: switchover.as_ref(),
             contenders: &self.contenders,
             order: entry.order,
             leads,
-            is_chosen: entry.is_chosen(now),
-            may_fail_back: entry.failbacks.may_begin(now),
-            holds_back,
-            stands_in: entry.reserved_since.is_some(),
+            is_switchover_target: entry.is_switchover_target(now),
+            may_fail_back: entry.failback_backoff.may_begin(now),
+            yields_to_proven,
+            is_reserved_for_preferred: entry.reserved_since.is_some(),
             has_handed_over: entry.last_handover.is_some(),
             is_election_set: self.inputs.is_election_set,
         });
         let Placement { defer, hand_over, .. } = placement;
-        let for_new_name = ttl / NEW_NAME_WAITS_OF_TTL;
+        let for_new_name = ttl / NEW_ELECTION_DELAY_TTL_DIVISOR;
         let is_new = entry.reserved_since.is_some_and(|since| now.observer_elapsed(since) < for_new_name);
         self.pending_actions.may_change |= is_new;
         let defer = defer.max(min_defer).max(if is_new { for_new_name } else { Duration::ZERO });
@@ -151,7 +151,7 @@ impl Decision<'_> {
         self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {
-            self.log.pause(election, shown, pause == self.inputs.requests.pause_of_all(now));
+            self.log.pause(election, shown, pause == self.inputs.requests.global_pause(now));
         }
         let Some((term, reason)) = leads.filter(|term| !entry.has_handed_over(*term)).zip(hand_over) else {
             entry.propagation = None;
@@ -168,7 +168,7 @@ impl Decision<'_> {
             HandoverReason::Failback | HandoverReason::Balance | HandoverReason::Unready => None,
         };
         if reason == HandoverReason::Failback {
-            entry.failbacks.begin(now, ttl);
+            entry.failback_backoff.begin(now, ttl);
         }
         entry.last_handover = Some(Handover { term, began: now });
         self.handovers_under_way += 1;
@@ -187,16 +187,16 @@ impl Decision<'_> {
         let inputs = self.inputs;
         if reason == HandoverReason::Failback {
             entry.propagation = None;
-            let Responsive { wants_back, is_preferred } = self.responsive();
+            let ResponsivePeers { wants_back, is_preferred } = self.responsive();
             let is_back = wants_back || is_preferred && entry.reserved_since.is_some();
             return (!is_back).then_some(HandoverDelay::Failback);
         }
         if reason == HandoverReason::Balance {
             entry.propagation = None;
-            if self.spares_overloaded {
+            if self.has_overloaded_peer {
                 return Some(HandoverDelay::Overloaded);
             }
-            return (self.handovers_under_way >= MAX_HANDOVERS).then_some(HandoverDelay::TooMany);
+            return (self.handovers_under_way >= MAX_CONCURRENT_HANDOVERS).then_some(HandoverDelay::TooMany);
         }
         // Restart the wait if the kind of request changes. A candidate that has noticed a switchover need not
         // know of a pause that followed it.
@@ -210,16 +210,16 @@ impl Decision<'_> {
             return Some(HandoverDelay::Propagation);
         }
         let propagation = entry.propagation.get_or_insert_with(|| {
-            let has_others = inputs.roster.present(inputs.now).any(|one| one.id != inputs.me.id);
-            self.pending_actions.calls |=
-                reason == HandoverReason::Pause && has_others && !inputs.has_unlisted;
+            let has_others = inputs.roster.present(inputs.now).any(|peer| peer.id != inputs.me.id);
+            self.pending_actions.must_notify_peers |=
+                reason == HandoverReason::Pause && has_others && !inputs.has_unlisted_members;
             Arc::clone(self.propagation.get_or_insert_with(|| Arc::new(Propagation::new(inputs))))
         });
         let Some(took) = propagation.took(reason, inputs) else {
             // Candidates that are missing from the list cannot acknowledge a pause. The leader then waits for
             // the maximum time, so more reads would not help.
             self.pending_actions.awaits_propagation |=
-                reason != HandoverReason::Pause || !inputs.has_unlisted;
+                reason != HandoverReason::Pause || !inputs.has_unlisted_members;
             return Some(HandoverDelay::Propagation);
         };
         // Keep the work running if the pause ends in less time than the other candidates took to notice it.
@@ -227,16 +227,16 @@ impl Decision<'_> {
         is_too_short.then_some(HandoverDelay::ShortPause)
     }
 
-    fn responsive(&mut self) -> Responsive {
+    fn responsive(&mut self) -> ResponsivePeers {
         *self.responsive.get_or_insert_with(|| {
-            let before = self.failback_requested.get_or_insert_default();
+            let before = self.roster_at_failback.get_or_insert_default();
             before.add_newcomers(self.inputs.roster);
-            let has_responded = |one: &CandidateStatus| {
-                before.heartbeat(one).is_some_and(|before| one.has_responded_since(before))
+            let has_responded = |peer: &CandidateStatus| {
+                before.heartbeat(peer).is_some_and(|before| peer.has_responded_since(before))
             };
-            Responsive {
+            ResponsivePeers {
                 is_preferred: self.contenders.preferred().any(has_responded),
-                wants_back: self.contenders.wanting_back().any(has_responded),
+                wants_back: self.contenders.requesting_failback().any(has_responded),
             }
         })
     }

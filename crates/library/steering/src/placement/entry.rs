@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::balance::Order;
+use quorate_proto::balance::BalanceAction;
 use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateControl, SteeringHandle};
 
 use super::handover_limit::Handover;
 use super::propagation::Propagation;
-use super::retries::Retries;
+use super::retries::Backoff;
 use super::rule::{Contenders, HandoverDelay, Placement};
 use super::seen_terms::SeenTerms;
 use super::{DecisionInputs, change_log};
@@ -17,13 +17,13 @@ use crate::operator_requests::{Switchover, SwitchoverCause};
 
 /// How long a new election stays reserved for a higher-priority candidate that has not loaded its name yet. A
 /// mounted file takes minutes to reach all nodes.
-const NEW_NAME_RESERVED: Duration = Duration::from_mins(10);
+const NEW_ELECTION_RESERVATION: Duration = Duration::from_mins(10);
 
 pub(crate) struct SteeringEntry {
     pub(crate) handle: SteeringHandle,
     pub(crate) control: CandidateControl,
     /// The balancer's order for this election: campaign, watch or hand over.
-    pub(crate) order: Order,
+    pub(crate) order: BalanceAction,
     /// Since when the balancer has seen no leader.
     pub(crate) leaderless_since: Option<Moment>,
     pub(super) propagation: Option<Arc<Propagation>>,
@@ -34,8 +34,8 @@ pub(crate) struct SteeringEntry {
     /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
     chosen: Option<Term>,
     /// Why the switchover to this candidate was requested; `None` for an operator's request.
-    chosen_for: Option<SwitchoverCause>,
-    pub(super) failbacks: Retries,
+    switchover_cause: Option<SwitchoverCause>,
+    pub(super) failback_backoff: Backoff,
     /// Since when the election is reserved for a higher-priority candidate whose list of election names may differ.
     pub(super) reserved_since: Option<Moment>,
     pub(super) seen_terms: SeenTerms,
@@ -50,8 +50,8 @@ impl SteeringEntry {
         is_shared: bool,
         reserved_since: Option<Moment>,
     ) -> Self {
-        let order = if is_shared { Order::Watch } else { Order::Campaign };
-        let failbacks = Retries::default();
+        let order = if is_shared { BalanceAction::Watch } else { BalanceAction::Campaign };
+        let failback_backoff = Backoff::default();
         Self {
             handle,
             control,
@@ -62,8 +62,8 @@ impl SteeringEntry {
             last_handover: None,
             defers: false,
             chosen: None,
-            chosen_for: None,
-            failbacks,
+            switchover_cause: None,
+            failback_backoff,
             reserved_since,
             seen_terms: SeenTerms::default(),
             logged: None,
@@ -71,39 +71,41 @@ impl SteeringEntry {
     }
 
     /// Whether a switchover has chosen this candidate for its current term.
-    pub(crate) fn is_chosen(&self, now: Moment) -> bool {
+    pub(crate) fn is_switchover_target(&self, now: Moment) -> bool {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
     }
 
     /// Ends the election's reservation for a higher-priority candidate once it has expired, or such a candidate leads.
     pub(super) fn update_reservation(&mut self, contenders: &Contenders<'_>, now: Moment) {
         self.reserved_since.take_if(|since| {
-            now.observer_elapsed(*since) >= NEW_NAME_RESERVED
+            now.observer_elapsed(*since) >= NEW_ELECTION_RESERVATION
                 || self.handle.leading_member(now).is_some_and(|leader| contenders.is_preferred(leader))
         });
     }
 
     /// Records whether a switchover has chosen this candidate for its present term, and whether the choice
     /// still holds.
-    pub(super) fn update_choice(
+    pub(super) fn update_switchover_target(
         &mut self,
         switchover: Option<&Switchover>,
         contenders: &Contenders<'_>,
         inputs: &DecisionInputs<'_>,
     ) {
         let leads = self.handle.term(inputs.now);
-        if let Some(wanted) =
-            switchover.filter(|wanted| wanted.to == inputs.me.id && Some(wanted.term) < leads)
+        if let Some(request) =
+            switchover.filter(|request| request.to == inputs.me.id && Some(request.term) < leads)
         {
             self.chosen = leads;
-            self.chosen_for = wanted.cause;
+            self.switchover_cause = request.cause;
         }
         // Only an operator's switchover overrides priorities for the whole term. A switchover of unready work yields to a
         // higher priority, but not to balancing, which would send the work back to where it was not ready.
-        let is_choice_over = match self.chosen_for {
+        let is_choice_over = match self.switchover_cause {
             None => false,
             Some(SwitchoverCause::Trial) => !inputs.keeps_trial,
-            Some(SwitchoverCause::Unready) => self.order == Order::Campaign && contenders.has_preferred(),
+            Some(SwitchoverCause::Unready) => {
+                self.order == BalanceAction::Campaign && contenders.has_preferred()
+            }
         };
         self.chosen.take_if(|_| is_choice_over);
     }

@@ -5,7 +5,7 @@ use quorate_runtime::SteeringHandle;
 
 /// The most concurrent handovers for balancing a set. With thousands at once, elections would stay leaderless
 /// until the successor catches up. Failbacks are exempt: they check only once that the successor is alive.
-pub(crate) const MAX_HANDOVERS: usize = 256;
+pub(crate) const MAX_CONCURRENT_HANDOVERS: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Handover {

@@ -34,22 +34,24 @@ impl Propagation {
     /// pause, so the wait for a pause lasts until each candidate has read it, or is sure to read it before it
     /// leads. A full list may hide older candidates, so then all that it shows have to respond.
     pub(crate) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
-        let DecisionInputs { now, me, roster, has_unlisted, max_propagation, .. } = *inputs;
+        let DecisionInputs { now, me, roster, has_unlisted_members, max_propagation, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);
         if reason != HandoverReason::Pause {
             return (waited >= MIN_PROPAGATION).then_some(waited);
         }
         let all_obey = |before: &Roster| {
-            let obeys = |one: &CandidateStatus| {
-                one.id == me.id
-                    || one.checks_pause_when_elected() && !roster.is_full()
-                    || before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
+            let obeys = |peer: &CandidateStatus| {
+                peer.id == me.id
+                    || peer.checks_pause_when_elected() && !roster.is_full()
+                    || before.heartbeat(peer).is_none_or(|before| peer.has_responded_since(before))
             };
             roster.present(now).all(obeys)
         };
         let is_over = self.took.get().is_some()
             || waited >= max_propagation
-            || waited >= MIN_PROPAGATION && !has_unlisted && self.before.as_ref().is_some_and(all_obey);
+            || waited >= MIN_PROPAGATION
+                && !has_unlisted_members
+                && self.before.as_ref().is_some_and(all_obey);
         is_over.then(|| *self.took.get_or_init(|| waited))
     }
 }
@@ -81,9 +83,9 @@ mod tests {
             awaits_roster: false,
             is_informed: true,
             min_defer: Duration::ZERO,
-            has_unlisted: false,
+            has_unlisted_members: false,
             max_propagation,
-            holds_back: false,
+            yields_to_proven: false,
             keeps_trial: false,
         };
         let is_over = |is_roster_current, waited| {

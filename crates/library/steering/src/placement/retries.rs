@@ -6,38 +6,38 @@ use std::time::Duration;
 use quorate_proto::Moment;
 
 /// The wait after the first try to move the work, in TTLs.
-const TTLS_BETWEEN: u32 = 6;
+const BASE_BACKOFF_TTLS: u32 = 6;
 /// How often the wait doubles at most.
 const MAX_DOUBLINGS: u32 = 6;
 
 #[derive(Debug, Default)]
-pub(crate) struct Retries {
+pub(crate) struct Backoff {
     /// Consecutive tries. Reset when the work runs at the target for longer than `wait`.
-    in_a_row: u32,
+    consecutive_tries: u32,
     wait: Duration,
     next: Moment,
     /// Since when the work has been running at the target candidate.
     running_since: Option<Moment>,
 }
 
-impl Retries {
+impl Backoff {
     pub(crate) fn may_begin(&self, now: Moment) -> bool {
         self.next.is_at_or_before(now)
     }
 
     /// Records a try. Returns the wait before the next one.
     pub(crate) fn begin(&mut self, now: Moment, ttl: Duration) -> Duration {
-        self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MAX_DOUBLINGS));
+        self.wait = ttl * BASE_BACKOFF_TTLS * (1 << self.consecutive_tries.min(MAX_DOUBLINGS));
         self.next = now.plus(self.wait);
-        self.in_a_row += 1;
+        self.consecutive_tries += 1;
         self.wait
     }
 
     /// Records whether the work runs at the target candidate from now on.
-    pub(crate) fn record_success(&mut self, now: Moment, runs: bool) {
+    pub(crate) fn record_running(&mut self, now: Moment, runs: bool) {
         let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
         if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {
-            self.in_a_row = 0;
+            self.consecutive_tries = 0;
         }
     }
 }
@@ -50,17 +50,17 @@ mod tests {
 
     #[test]
     fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
-        let mut failbacks = Retries::default();
+        let mut failback_backoff = Backoff::default();
         let mut now = Moment::default().plus(TTL);
         // For how many TTLs this candidate does not hand over, if the other one leads for `led_for` TTLs.
         let mut waits_after = |led_for: u32| {
-            assert!(failbacks.may_begin(now));
-            failbacks.begin(now, TTL);
+            assert!(failback_backoff.may_begin(now));
+            failback_backoff.begin(now, TTL);
             let begun = now;
-            failbacks.record_success(now, true);
+            failback_backoff.record_running(now, true);
             now = now.plus(TTL * led_for);
-            failbacks.record_success(now, false);
-            while !failbacks.may_begin(now) {
+            failback_backoff.record_running(now, false);
+            while !failback_backoff.may_begin(now) {
                 now = now.plus(TTL);
             }
             now.observer_elapsed(begun).as_secs() / TTL.as_secs()

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_proto::balance::{MemberId, Order};
+use quorate_proto::balance::{BalanceAction, MemberId};
 use quorate_proto::{Term, words};
 
 use crate::operator_requests::{Switchover, SwitchoverCause};
@@ -13,14 +13,14 @@ use crate::roster::{CandidateStatus, member_id};
 
 /// A free election is left to each higher priority for the TTL divided by this value. That covers two polls,
 /// in case the release notification is lost, and an election with a slow voter.
-const PRIORITY_WAITS_OF_TTL: u32 = 5;
+const PRIORITY_DELAY_TTL_DIVISOR: u32 = 5;
 /// Each higher priority adds to a candidate's campaign delay, but at most this many do, so that somebody leads within a TTL.
-const MAX_LEVELS: u32 = 4;
+const MAX_PRIORITY_LEVELS: u32 = 4;
 /// A free election is left to the target of a switchover for the TTL divided by this value.
-const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
+const SWITCHOVER_DELAY_TTL_DIVISOR: u32 = 2;
 /// A candidate of an unproven revision delays its campaign further by the TTL divided by this value. The wait
 /// is bounded, because the published status of a proven candidate outlives its crash.
-const PROVEN_WAITS_OF_TTL: u32 = 2;
+const UNPROVEN_DELAY_TTL_DIVISOR: u32 = 2;
 
 words! {
     /// Why a leader hands over although its work has not failed.
@@ -48,9 +48,9 @@ words! {
         /// Nobody may lead during a pause.
         Paused = "the election is paused",
         /// A switchover to this candidate.
-        ChosenHere = "a switchover has chosen this candidate",
+        SwitchoverToSelf = "a switchover has chosen this candidate",
         /// A switchover to another candidate.
-        ChosenElsewhere = "a switchover has chosen another candidate",
+        SwitchoverToOther = "a switchover has chosen another candidate",
         /// The balancer has assigned the election to another member of the set.
         OutsideShare = "the election is not in the share of this process",
         /// A higher priority goes first.
@@ -58,7 +58,7 @@ words! {
         /// A proven revision goes first during a rollout.
         Unproven = "this revision is not proven, so a proven one goes first",
         /// The candidate may campaign at once.
-        Unhindered = "no other candidate goes first",
+        NoDelay = "no other candidate goes first",
     }
 }
 
@@ -87,32 +87,32 @@ pub(crate) struct Contenders<'a> {
     able: Vec<&'a CandidateStatus>,
     /// The able candidates with a higher priority than `me`.
     preferred: Vec<&'a CandidateStatus>,
-    /// How many distinct higher priorities the able candidates have, up to `MAX_LEVELS`. Each adds to the campaign delay.
+    /// How many distinct higher priorities the able candidates have, up to `MAX_PRIORITY_LEVELS`. Each adds to the campaign delay.
     levels: u32,
 }
 
-/// The inputs of [`place`] for one election.
+/// The inputs of [`decide_placement`] for one election.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
-pub(crate) struct View<'a> {
+pub(crate) struct PlacementInputs<'a> {
     pub(crate) ttl: Duration,
     pub(crate) is_paused: bool,
     pub(crate) switchover: Option<&'a Switchover>,
     pub(crate) contenders: &'a Contenders<'a>,
-    /// The balancer's order; [`Order::Campaign`] if the elections are not balanced.
-    pub(crate) order: Order,
+    /// The balancer's order; [`BalanceAction::Campaign`] if the elections are not balanced.
+    pub(crate) order: BalanceAction,
     /// The term that this candidate leads.
     pub(crate) leads: Option<Term>,
     /// Whether this process has ever handed the election over.
     pub(crate) has_handed_over: bool,
     /// Whether a switchover has chosen this candidate for the term that it leads.
-    pub(crate) is_chosen: bool,
+    pub(crate) is_switchover_target: bool,
     /// Whether the last handover to a higher priority is long enough ago.
     pub(crate) may_fail_back: bool,
     /// Whether this candidate's revision is unproven, and a candidate of a proven one could lead.
-    pub(crate) holds_back: bool,
+    pub(crate) yields_to_proven: bool,
     /// Whether the election is reserved for a higher-priority candidate whose list of election names differed.
-    pub(crate) stands_in: bool,
+    pub(crate) is_reserved_for_preferred: bool,
     /// Whether the election belongs to a set. If so, `contenders` lacks the processes that have a different
     /// list of election names.
     pub(crate) is_election_set: bool,
@@ -129,10 +129,10 @@ pub(crate) struct Placement {
 impl<'a> Contenders<'a> {
     pub(crate) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
         let (able, unable): (Vec<_>, Vec<_>) =
-            all.filter(|one| one.id != me.id).partition(|one| one.unable.is_none());
-        let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
-        let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
-        let levels = u32::try_from(levels.len()).unwrap_or(MAX_LEVELS).min(MAX_LEVELS);
+            all.filter(|peer| peer.id != me.id).partition(|peer| peer.unable.is_none());
+        let preferred: Vec<_> = able.iter().copied().filter(|peer| peer.priority > me.priority).collect();
+        let levels: BTreeSet<u16> = preferred.iter().map(|peer| peer.priority).collect();
+        let levels = u32::try_from(levels.len()).unwrap_or(MAX_PRIORITY_LEVELS).min(MAX_PRIORITY_LEVELS);
         Self { me, unable, able, preferred, levels }
     }
 
@@ -145,17 +145,17 @@ impl<'a> Contenders<'a> {
     }
 
     pub(crate) fn is_preferred(&self, member: MemberId) -> bool {
-        self.preferred.iter().any(|one| member_id(&one.id) == Some(member))
+        self.preferred.iter().any(|peer| member_id(&peer.id) == Some(member))
     }
 
     /// The candidates with a higher priority that want the lease back.
-    pub(crate) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
-        self.preferred().filter(|one| one.wants_back)
+    pub(crate) fn requesting_failback(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred().filter(|peer| peer.wants_back)
     }
 }
 
-pub(crate) fn place(view: &View<'_>) -> Placement {
-    let View {
+pub(crate) fn decide_placement(view: &PlacementInputs<'_>) -> Placement {
+    let PlacementInputs {
         ttl,
         is_paused,
         switchover,
@@ -163,21 +163,25 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
         order,
         leads,
         has_handed_over,
-        is_chosen,
+        is_switchover_target,
         may_fail_back,
-        holds_back,
-        stands_in,
+        yields_to_proven,
+        is_reserved_for_preferred,
         is_election_set,
     } = *view;
     if is_paused {
         let hand_over = leads.map(|_| HandoverReason::Pause);
         return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
     }
-    let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
-    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
+    let for_proven = if yields_to_proven { ttl / UNPROVEN_DELAY_TTL_DIVISOR } else { Duration::ZERO };
+    let within_share = |defer| if order == BalanceAction::Watch { Duration::MAX } else { defer + for_proven };
     if let Some(Switchover { to, identity, term, cause, .. }) = switchover {
         if *to == contenders.me.id {
-            return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
+            return Placement {
+                defer: Duration::ZERO,
+                hand_over: None,
+                reason: PlacementReason::SwitchoverToSelf,
+            };
         }
         let is_target = |other: &&CandidateStatus| other.id == *to;
         let is_able = contenders.able.iter().any(is_target);
@@ -191,32 +195,33 @@ pub(crate) fn place(view: &View<'_>) -> Placement {
             && !has_handed_over
             && *cause != Some(SwitchoverCause::Trial);
         if (is_able || may_be_able) && !replaces_target {
-            let is_meant = is_able && leads.is_some_and(|led| led <= *term);
-            let hand_over = is_meant.then_some(match cause {
+            let is_selected = is_able && leads.is_some_and(|led| led <= *term);
+            let hand_over = is_selected.then_some(match cause {
                 None => HandoverReason::Switchover,
                 Some(SwitchoverCause::Trial) => HandoverReason::Trial,
                 Some(SwitchoverCause::Unready) => HandoverReason::Unready,
             });
-            let defer = within_share(ttl / SWITCHOVER_WAITS_OF_TTL);
-            return Placement { defer, hand_over, reason: PlacementReason::ChosenElsewhere };
+            let defer = within_share(ttl / SWITCHOVER_DELAY_TTL_DIVISOR);
+            return Placement { defer, hand_over, reason: PlacementReason::SwitchoverToOther };
         }
     }
-    let hand_over = if leads.is_none() || is_chosen {
+    let hand_over = if leads.is_none() || is_switchover_target {
         None
     } else if may_fail_back
-        && (contenders.wanting_back().next().is_some() || stands_in && contenders.has_preferred())
+        && (contenders.requesting_failback().next().is_some()
+            || is_reserved_for_preferred && contenders.has_preferred())
     {
         Some(HandoverReason::Failback)
     } else {
-        (order == Order::HandOver).then_some(HandoverReason::Balance)
+        (order == BalanceAction::HandOver).then_some(HandoverReason::Balance)
     };
-    let defer = ttl / PRIORITY_WAITS_OF_TTL * contenders.levels + for_proven;
+    let defer = ttl / PRIORITY_DELAY_TTL_DIVISOR * contenders.levels + for_proven;
     let (defer, reason) = match order {
         // An election that was handed over for balance must not be won again.
-        Order::Watch | Order::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
-        Order::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
-        Order::Campaign if holds_back => (defer, PlacementReason::Unproven),
-        Order::Campaign => (defer, PlacementReason::Unhindered),
+        BalanceAction::Watch | BalanceAction::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
+        BalanceAction::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
+        BalanceAction::Campaign if yields_to_proven => (defer, PlacementReason::Unproven),
+        BalanceAction::Campaign => (defer, PlacementReason::NoDelay),
     };
     Placement { defer, hand_over, reason }
 }
@@ -231,19 +236,19 @@ mod tests {
         CandidateStatus { id: id.to_owned(), identity: id.to_owned(), priority, ..CandidateStatus::default() }
     }
 
-    fn placed(
+    fn placement_for(
         me: &CandidateStatus,
         others: &[&CandidateStatus],
-        change: impl for<'a> FnOnce(View<'a>) -> View<'a>,
+        change: impl for<'a> FnOnce(PlacementInputs<'a>) -> PlacementInputs<'a>,
         switchover: Option<&Switchover>,
     ) -> Placement {
         let contenders = Contenders::new(me, others.iter().copied());
         let is_paused = false;
-        let is_chosen = false;
+        let is_switchover_target = false;
         let may_fail_back = true;
-        let order = Order::Campaign;
-        let view = View {
-            stands_in: false,
+        let order = BalanceAction::Campaign;
+        let view = PlacementInputs {
+            is_reserved_for_preferred: false,
             has_handed_over: true,
             is_election_set: false,
             ttl: TTL,
@@ -252,11 +257,11 @@ mod tests {
             contenders: &contenders,
             order,
             leads: None,
-            is_chosen,
+            is_switchover_target,
             may_fail_back,
-            holds_back: false,
+            yields_to_proven: false,
         };
-        place(&change(view))
+        decide_placement(&change(view))
     }
 
     #[test]
@@ -271,7 +276,13 @@ mod tests {
             cause: None,
         };
         let watching = |switchover| {
-            placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
+            placement_for(
+                &me,
+                &[&other],
+                |view| PlacementInputs { order: BalanceAction::Watch, ..view },
+                switchover,
+            )
+            .defer
         };
         let to_me = to("a");
         let to_other = to("b");
@@ -279,11 +290,16 @@ mod tests {
             [None, Some(&to_me), Some(&to_other)].map(watching),
             [Duration::MAX, Duration::ZERO, Duration::MAX]
         );
-        let surplus = |is_chosen| {
-            placed(
+        let surplus = |is_switchover_target| {
+            placement_for(
                 &me,
                 &[&other],
-                |view| View { order: Order::HandOver, leads: Some(8), is_chosen, ..view },
+                |view| PlacementInputs {
+                    order: BalanceAction::HandOver,
+                    leads: Some(8),
+                    is_switchover_target,
+                    ..view
+                },
                 None,
             )
         };
@@ -303,12 +319,12 @@ mod tests {
         let high = candidate("a", 100);
         let middle = candidate("b", 50);
         let low = candidate("c", 0);
-        let ill = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
-        let defers = |me, others: &[&CandidateStatus]| placed(me, others, |view| view, None).defer;
+        let failing = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
+        let defers = |me, others: &[&CandidateStatus]| placement_for(me, others, |view| view, None).defer;
         assert_eq!(defers(&high, &[&middle, &low]), Duration::ZERO);
         assert_eq!(defers(&middle, &[&high, &low]), TTL / 5);
         assert_eq!(defers(&low, &[&high, &middle, &high]), TTL / 5 * 2);
-        assert_eq!(defers(&low, &[&ill]), Duration::ZERO);
+        assert_eq!(defers(&low, &[&failing]), Duration::ZERO);
         let many: Vec<_> = (1..20).map(|priority| candidate("x", priority)).collect();
         assert!(defers(&low, &many.iter().collect::<Vec<_>>()) < TTL);
     }
@@ -319,7 +335,13 @@ mod tests {
         let low = candidate("b", 0);
         let back = CandidateStatus { wants_back: true, ..high.clone() };
         let hands_over = |me, other, may_fail_back| {
-            placed(me, &[other], |view| View { leads: Some(7), may_fail_back, ..view }, None).hand_over
+            placement_for(
+                me,
+                &[other],
+                |view| PlacementInputs { leads: Some(7), may_fail_back, ..view },
+                None,
+            )
+            .hand_over
         };
         assert_eq!(hands_over(&low, &high, true), None);
         assert_eq!(hands_over(&low, &back, true), Some(HandoverReason::Failback));
@@ -340,11 +362,12 @@ mod tests {
             cause: None,
         };
         let take = |me, others: &[&CandidateStatus], leads| {
-            placed(me, others, |view| View { leads, ..view }, Some(&switchover))
+            placement_for(me, others, |view| PlacementInputs { leads, ..view }, Some(&switchover))
         };
-        let now = Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
+        let now =
+            Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::SwitchoverToSelf };
         assert_eq!(take(&target, &[&leader, &other], None), now);
-        let waits = Placement { defer: TTL / 2, hand_over: None, reason: PlacementReason::ChosenElsewhere };
+        let waits = Placement { defer: TTL / 2, hand_over: None, reason: PlacementReason::SwitchoverToOther };
         assert_eq!(take(&other, &[&leader, &target], None), waits);
         let hands_over = Placement { hand_over: Some(HandoverReason::Switchover), ..waits };
         assert_eq!(take(&leader, &[&other, &target], Some(7)), hands_over);
@@ -357,7 +380,9 @@ mod tests {
         let me = candidate("a", 100);
         let other = candidate("b", 0);
         let others = [&other];
-        let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
+        let paused = |leads| {
+            placement_for(&me, &others, |view| PlacementInputs { is_paused: true, leads, ..view }, None)
+        };
         assert_eq!(
             paused(None),
             Placement { defer: Duration::MAX, hand_over: None, reason: PlacementReason::Paused }

@@ -8,31 +8,31 @@ use std::time::Duration;
 use quorate_proto::{Moment, Term};
 
 /// A failed attempt is released within the TTL divided by this value: a few voter timeouts.
-const ATTEMPT_OF_TTL: u32 = 2;
+const ATTEMPT_TTL_DIVISOR: u32 = 2;
 
 #[derive(Default)]
 pub(crate) struct SeenTerms {
     /// The term that is seen now, and since when.
-    present: Option<(Term, Moment)>,
+    current: Option<(Term, Moment)>,
     /// The last term that was seen for longer than a failed attempt lasts. Its holder has led, or has
     /// crashed.
-    pub(crate) settled: Term,
+    pub(crate) last_established: Term,
     /// The last term that was seen, if its holder had long stopped renewing then.
-    pub(crate) abandoned: Option<Term>,
+    pub(crate) last_abandoned: Option<Term>,
 }
 
 impl SeenTerms {
     /// Records the term of the observed leader. `is_expiring`: that leader's lease is about to expire.
     pub(crate) fn record(&mut self, seen: Option<Term>, is_expiring: bool, ttl: Duration, now: Moment) {
         if seen.is_some() {
-            self.abandoned = if is_expiring { seen } else { None };
+            self.last_abandoned = if is_expiring { seen } else { None };
         }
-        let same = self.present.filter(|(term, _)| Some(*term) == seen);
-        self.present = same.or(seen.map(|term| (term, now)));
-        if let Some((term, since)) = self.present
-            && now.observer_elapsed(since) >= ttl / ATTEMPT_OF_TTL
+        let same = self.current.filter(|(term, _)| Some(*term) == seen);
+        self.current = same.or(seen.map(|term| (term, now)));
+        if let Some((term, since)) = self.current
+            && now.observer_elapsed(since) >= ttl / ATTEMPT_TTL_DIVISOR
         {
-            self.settled = term;
+            self.last_established = term;
         }
     }
 }

@@ -35,7 +35,7 @@ impl UnlistedPreferred {
         let leading: Vec<_> = if missing.is_empty() {
             Vec::new()
         } else {
-            leaders.filter(|(one, _)| missing.contains(one)).collect()
+            leaders.filter(|(peer, _)| missing.contains(peer)).collect()
         };
         let has_returned = self.unlisted.iter().any(|member| priorities.contains_key(member));
         let has_renewed =

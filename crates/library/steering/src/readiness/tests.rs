@@ -28,7 +28,7 @@ fn leader(startup: Startup<'_>) -> Facts<'_> {
     Facts { lease: Lease::Leading, ..standby(startup) }
 }
 
-fn of(revision: &RevisionStatus) -> Startup<'_> {
+fn with_revision(revision: &RevisionStatus) -> Startup<'_> {
     Startup { revision: Some(revision), ..Startup::default() }
 }
 
@@ -60,7 +60,7 @@ fn a_command_that_may_be_broken_concerns_only_the_candidate() {
     assert_table(&[
         (untried, [NO, NO, Ready, CommandUntried]),
         (Facts { is_able: false, ..untried }, [NO; 4]),
-        (standby(Startup { is_command_untried: true, ..of(&proven) }), [NO, NO, Ready, Ready]),
+        (standby(Startup { is_command_untried: true, ..with_revision(&proven) }), [NO, NO, Ready, Ready]),
         (Facts { has_several_elections: true, ..failed }, [NO, NO, Ready, CommandFailed]),
         (both, [NO, NO, Ready, CommandFailed]),
         (Facts { has_several_elections: true, ..both }, [NO, NO, Ready, CommandUntried]),
@@ -91,13 +91,13 @@ fn only_pods_wait_for_their_revision() {
     for revision in &[Pending, Trial, Failed].map(RevisionStatus::example) {
         let unproven = UnprovenRevision(revision);
         assert_table(&[
-            (leader(of(revision)), [Ready, unproven, NO, unproven]),
-            (standby(of(revision)), [NO, unproven, Ready, unproven]),
-            (Facts { has_no_names: true, ..standby(of(revision)) }, [NO, NO, Ready, Ready]),
+            (leader(with_revision(revision)), [Ready, unproven, NO, unproven]),
+            (standby(with_revision(revision)), [NO, unproven, Ready, unproven]),
+            (Facts { has_no_names: true, ..standby(with_revision(revision)) }, [NO, NO, Ready, Ready]),
         ]);
     }
     for revision in &[Proven, Untried].map(RevisionStatus::example) {
-        assert_table(&[(leader(of(revision)), [Ready, Ready, NO, Ready])]);
+        assert_table(&[(leader(with_revision(revision)), [Ready, Ready, NO, Ready])]);
     }
 }
 

@@ -62,7 +62,7 @@ impl Record {
     }
 
     /// Resets the record, so that the revision counts as new.
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn reset(&mut self) {
         *self = Self { epoch: self.epoch.saturating_add(1), ..Self::default() };
     }
 
@@ -160,7 +160,7 @@ mod tests {
         withdrawn.set_proven(false);
         assert!(!withdrawn.merged(proven).is_proven());
         let mut forgotten = proven;
-        forgotten.forget();
+        forgotten.reset();
         assert!(forgotten.merged(proven).is_blank());
     }
 }

@@ -21,13 +21,13 @@ pub(super) fn deletion_time(min_ready: Duration) -> Duration {
 
 /// Detects a stalled rollout, in which a proven standby waits for an old leader that Kubernetes keeps.
 #[derive(Debug, Default)]
-pub(super) struct Stall {
+pub(super) struct StallDetector {
     since: Option<Moment>,
     /// How many trials stalled rollouts have caused. Limited, because a paused Deployment keeps both revisions.
     count: u32,
 }
 
-impl Stall {
+impl StallDetector {
     /// Whether the revision needs a new trial. `min_ready` is the setting of the last pod of another
     /// revision, while that pod does all the work.
     pub(super) fn is_due(&mut self, min_ready: Option<Duration>, now: Moment) -> bool {

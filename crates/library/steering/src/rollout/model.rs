@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use quorate_fakes::deployment::{Behavior, Strategy};
 
-use self::world::World;
+use self::world::ClusterModel;
 use super::TrialTimeout;
 use crate::revision::MAX_TRIALS;
 
@@ -47,31 +47,31 @@ impl Rng {
 }
 
 /// A Deployment whose first revision works.
-fn installed(replicas: usize, strategy: Strategy, seed: u64, trials: u32) -> World {
-    let mut world = World::new(replicas, strategy, seed);
-    world.options.trials = trials;
-    world.roll_out(GOOD);
-    world.run(Duration::from_mins(1));
-    assert!(world.is_rolled_out() && world.has_ready_work(), "seed {seed}");
-    world.handovers = 0;
-    world
+fn healthy_deployment(replicas: usize, strategy: Strategy, seed: u64, trials: u32) -> ClusterModel {
+    let mut model = ClusterModel::new(replicas, strategy, seed);
+    model.options.trials = trials;
+    model.roll_out(GOOD);
+    model.run(Duration::from_mins(1));
+    assert!(model.is_rolled_out() && model.has_ready_work(), "seed {seed}");
+    model.handovers = 0;
+    model
 }
 
-fn all_deployments() -> impl Iterator<Item = World> {
+fn all_deployments() -> impl Iterator<Item = ClusterModel> {
     let kinds = [1, 2, 3, 6]
         .into_iter()
         .flat_map(|replicas| [Strategy::Default, Strategy::LeaderOnly].map(|one| (replicas, one)));
-    kinds.zip(0..).map(|((replicas, strategy), seed)| installed(replicas, strategy, seed, 1))
+    kinds.zip(0..).map(|((replicas, strategy), seed)| healthy_deployment(replicas, strategy, seed, 1))
 }
 
 #[test]
 fn a_good_rollout_has_one_handover_unless_kubernetes_deletes_the_leader_first() {
-    for mut world in all_deployments() {
-        world.roll_out(GOOD);
-        world.run(Duration::from_mins(3));
-        assert!(world.is_rolled_out() && world.has_ready_work(), "{world}");
-        assert!(world.handovers == 1 || world.has_deleted_leader && world.handovers <= 3, "{world}");
-        assert_eq!(world.failed_steps, 0, "{world}");
+    for mut model in all_deployments() {
+        model.roll_out(GOOD);
+        model.run(Duration::from_mins(3));
+        assert!(model.is_rolled_out() && model.has_ready_work(), "{model}");
+        assert!(model.handovers == 1 || model.has_deleted_leader && model.handovers <= 3, "{model}");
+        assert_eq!(model.failed_steps, 0, "{model}");
     }
 }
 
@@ -81,21 +81,21 @@ fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
     let behaviors = [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady];
     for (broken, trials) in [1, MAX_TRIALS].into_iter().flat_map(|trials| behaviors.map(|one| (one, trials)))
     {
-        for mut world in all_deployments() {
-            world.options.trials = trials;
-            world.roll_out(broken);
-            world.run(Duration::from_mins(if trials == 1 { 4 } else { 20 }));
+        for mut model in all_deployments() {
+            model.options.trials = trials;
+            model.roll_out(broken);
+            model.run(Duration::from_mins(if trials == 1 { 4 } else { 20 }));
             assert!(
-                !world.is_rolled_out() && world.has_ready_work() && !world.was_broken_pod_ready,
-                "{world}"
+                !model.is_rolled_out() && model.has_ready_work() && !model.was_broken_pod_ready,
+                "{model}"
             );
-            assert_eq!(world.interruptions, trials, "{world}");
+            assert_eq!(model.interruptions, trials, "{model}");
             // There and back each time: no other pod of the broken revision gets in between.
-            assert!(world.handovers <= 2 * (trials + u32::from(world.has_deleted_leader)), "{world}");
-            world.handovers = 0;
-            world.roll_back(0);
-            world.run(Duration::from_mins(2));
-            assert!(world.is_rolled_out() && world.handovers == 0, "{world}");
+            assert!(model.handovers <= 2 * (trials + u32::from(model.has_deleted_leader)), "{model}");
+            model.handovers = 0;
+            model.roll_back(0);
+            model.run(Duration::from_mins(2));
+            assert!(model.is_rolled_out() && model.handovers == 0, "{model}");
         }
     }
 }
@@ -103,68 +103,68 @@ fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
 #[test]
 #[ignore = "slow"]
 fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
-    for mut world in all_deployments() {
-        world.roll_out(Behavior::NeverReady);
-        world.run(Duration::from_mins(20));
-        world.delete_leader();
-        world.run(Duration::from_secs(30));
-        assert!(world.has_ready_work(), "{world}");
+    for mut model in all_deployments() {
+        model.roll_out(Behavior::NeverReady);
+        model.run(Duration::from_mins(20));
+        model.delete_leader();
+        model.run(Duration::from_secs(30));
+        assert!(model.has_ready_work(), "{model}");
     }
 }
 
 #[test]
 fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
-    let mut world = World::new(3, Strategy::Default, 1);
-    world.options.trial_timeout = TrialTimeout::Guessed(Duration::from_mins(2));
-    world.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));
-    world.run(Duration::from_mins(7));
-    world.delete_leader();
-    world.run(Duration::from_mins(7));
-    assert!(world.has_ready_work() && world.handovers == 2, "{world}");
+    let mut model = ClusterModel::new(3, Strategy::Default, 1);
+    model.options.trial_timeout = TrialTimeout::Guessed(Duration::from_mins(2));
+    model.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));
+    model.run(Duration::from_mins(7));
+    model.delete_leader();
+    model.run(Duration::from_mins(7));
+    assert!(model.has_ready_work() && model.handovers == 2, "{model}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_rollback_to_a_revision_that_has_stopped_working_since_stalls_too() {
-    for mut world in all_deployments() {
-        world.roll_out(GOOD);
-        world.run(Duration::from_mins(5));
-        world.behaviors[0] = Behavior::CrashesAfter(Duration::ZERO);
-        world.roll_back(0);
-        world.run(Duration::from_mins(10));
-        assert!(!world.is_rolled_out() && world.has_ready_work() && !world.was_broken_pod_ready, "{world}");
+    for mut model in all_deployments() {
+        model.roll_out(GOOD);
+        model.run(Duration::from_mins(5));
+        model.behaviors[0] = Behavior::CrashesAfter(Duration::ZERO);
+        model.roll_back(0);
+        model.run(Duration::from_mins(10));
+        assert!(!model.is_rolled_out() && model.has_ready_work() && !model.was_broken_pod_ready, "{model}");
     }
 }
 
 #[test]
 fn a_rollback_soon_after_a_good_rollout_ends() {
-    for mut world in all_deployments() {
-        world.roll_out(GOOD);
-        world.run(Duration::from_secs(30));
-        world.roll_back(0);
-        world.run(Duration::from_mins(3));
-        assert!(world.is_rolled_out() && world.has_ready_work(), "{world}");
+    for mut model in all_deployments() {
+        model.roll_out(GOOD);
+        model.run(Duration::from_secs(30));
+        model.roll_back(0);
+        model.run(Duration::from_mins(3));
+        assert!(model.is_rolled_out() && model.has_ready_work(), "{model}");
     }
 }
 
 #[test]
 fn a_start_that_is_too_slow_for_the_first_of_three_trials_gets_more_time() {
-    for mut world in all_deployments() {
-        world.options.trials = MAX_TRIALS;
-        world.roll_out(Behavior::ReadyAfter(Duration::from_secs(200)));
-        world.run(Duration::from_mins(12));
-        assert!(world.is_rolled_out() && world.has_ready_work(), "{world}");
+    for mut model in all_deployments() {
+        model.options.trials = MAX_TRIALS;
+        model.roll_out(Behavior::ReadyAfter(Duration::from_secs(200)));
+        model.run(Duration::from_mins(12));
+        assert!(model.is_rolled_out() && model.has_ready_work(), "{model}");
     }
 }
 
 #[test]
 fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
-    let mut world = World::new(3, Strategy::Default, 1);
-    world.roll_out(Behavior::NeverReady);
-    world.run(Duration::from_secs(10));
-    world.roll_out(GOOD);
-    world.run(Duration::from_secs(20));
-    assert!(world.has_ready_work(), "{world}");
+    let mut model = ClusterModel::new(3, Strategy::Default, 1);
+    model.roll_out(Behavior::NeverReady);
+    model.run(Duration::from_secs(10));
+    model.roll_out(GOOD);
+    model.run(Duration::from_secs(20));
+    assert!(model.has_ready_work(), "{model}");
 }
 
 #[test]
@@ -174,37 +174,37 @@ fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
     for (seed, trials) in (0..seeds.unwrap_or(SEEDS)).zip([1, MAX_TRIALS].into_iter().cycle()) {
         let mut rng = Rng(seed);
         let strategy = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly][rng.below(3)];
-        let mut world = installed(1 + rng.below(4), strategy, seed, trials);
+        let mut model = healthy_deployment(1 + rng.below(4), strategy, seed, trials);
         let steps = 1 + rng.below(6);
         for _ in 0..steps {
             match rng.below(7) {
-                0..=2 => world.roll_out(BEHAVIORS[rng.below(BEHAVIORS.len())]),
-                3 => world.roll_back(rng.below(world.behaviors.len())),
-                4 => world.kill_container(rng.below(8)),
-                5 => world.delete_pod(rng.below(8)),
-                _ => world.flush_voters(),
+                0..=2 => model.roll_out(BEHAVIORS[rng.below(BEHAVIORS.len())]),
+                3 => model.roll_back(rng.below(model.behaviors.len())),
+                4 => model.kill_container(rng.below(8)),
+                5 => model.delete_pod(rng.below(8)),
+                _ => model.flush_voters(),
             }
             let limit = [5, 30, 200][rng.below(3)];
-            world.run(rng.seconds_below(limit));
+            model.run(rng.seconds_below(limit));
         }
-        world.run(Duration::from_mins(20));
+        model.run(Duration::from_mins(20));
         // A later step may have cut the only trial short.
-        if trials == 1 && steps > 1 && world.wanted_works() && !world.is_rolled_out() {
-            assert!(world.has_ready_work() && world.failed_steps > 0, "{world}");
-            world.retry();
-            world.run(Duration::from_mins(5));
+        if trials == 1 && steps > 1 && model.desired_revision_works() && !model.is_rolled_out() {
+            assert!(model.has_ready_work() && model.failed_steps > 0, "{model}");
+            model.retry();
+            model.run(Duration::from_mins(5));
         }
-        let handovers = world.handovers;
-        world.run(Duration::from_mins(5));
-        assert!(!world.was_broken_pod_ready, "{world}");
-        assert_eq!(world.is_rolled_out(), world.wanted_works(), "{world}");
-        if world.has_good_pod() {
-            assert!(world.has_ready_work() && world.handovers == handovers, "{world}");
+        let handovers = model.handovers;
+        model.run(Duration::from_mins(5));
+        assert!(!model.was_broken_pod_ready, "{model}");
+        assert_eq!(model.is_rolled_out(), model.desired_revision_works(), "{model}");
+        if model.has_good_pod() {
+            assert!(model.has_ready_work() && model.handovers == handovers, "{model}");
         }
         // Without good pods the broken ones crash in turn, as they would without Quorate.
-        assert!(world.interruptions as usize <= steps * trials as usize, "{world}");
+        assert!(model.interruptions as usize <= steps * trials as usize, "{model}");
         // With `readiness: leader` no pod is Ready during a trial, so a further rollout may delete any of them.
-        let may_lose_good_pods = strategy != Strategy::Default || world.has_disturbed_pods;
-        assert!(world.has_good_pod() || may_lose_good_pods, "{world}");
+        let may_lose_good_pods = strategy != Strategy::Default || model.has_disturbed_pods;
+        assert!(model.has_good_pod() || may_lose_good_pods, "{model}");
     }
 }

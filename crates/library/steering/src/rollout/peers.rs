@@ -7,7 +7,7 @@ use crate::notes::digest::Digest;
 use crate::revision::ledger::Ledger;
 use crate::revision::{RevisionNote, RevisionStanding};
 use crate::roster::CandidateStatus;
-use crate::roster::cluster_mark::ClusterMark;
+use crate::roster::cluster_mark::ClusterFingerprint;
 use crate::roster::work::WorkNote;
 
 /// The workload, revision and cluster of this candidate's pod.
@@ -18,7 +18,7 @@ pub(super) struct PodOwner {
     cluster: Option<String>,
     /// The cluster's fingerprint at the last step. Kept out of `workload`, which must match the digest that
     /// earlier versions of Quorate compute.
-    pub(super) cluster_mark: Option<Box<ClusterMark>>,
+    pub(super) cluster_mark: Option<Box<ClusterFingerprint>>,
     namespace: Option<String>,
     /// What the names of the workload's pods begin with.
     pod_prefix: String,
@@ -129,7 +129,7 @@ impl Peers<'_> {
     }
 
     /// Whether `candidate` belongs to this workload, and runs a different revision that is proven to work.
-    pub(super) fn is_proven_relative(self, candidate: &CandidateStatus) -> bool {
+    pub(super) fn is_proven_other_revision(self, candidate: &CandidateStatus) -> bool {
         self.relation(candidate) == Relation::OtherRevision && Self::is_proven(Some(self), candidate)
     }
 
@@ -148,8 +148,9 @@ impl Peers<'_> {
         others: &[&'a CandidateStatus],
         has_slots: bool,
     ) -> Option<&'a CandidateStatus> {
-        let is_busy = |one: &CandidateStatus| has_slots && one.work.as_ref().is_some_and(WorkNote::is_busy);
-        let able = others.iter().copied().filter(|one| one.unable.is_none() && !is_busy(one));
+        let is_leading =
+            |one: &CandidateStatus| has_slots && one.work.as_ref().is_some_and(WorkNote::is_leading);
+        let able = others.iter().copied().filter(|one| one.unable.is_none() && !is_leading(one));
         able.filter(|one| Self::is_proven(peers, one)).min_by_key(|one| {
             let is_foreign = peers.is_some_and(|peers| peers.relation(one) == Relation::Foreign);
             (is_foreign, std::cmp::Reverse(one.priority))

@@ -27,7 +27,7 @@ pub enum TrialTimeout {
 
 impl TrialTimeout {
     /// The timeout for this attempt, counted from 1, regardless of measured start times.
-    pub(super) fn of_attempt(self, attempt: u32) -> Duration {
+    pub(super) fn for_attempt(self, attempt: u32) -> Duration {
         match self {
             Self::Explicit(time) | Self::Probed(time) => time,
             Self::Guessed(time) => time.saturating_mul(1 << (attempt.clamp(1, MAX_TRIALS) - 1)),
@@ -69,30 +69,31 @@ impl Timeouts {
     /// Records start times. Standbys copy their leader's, because Kubernetes may delete that pod before the
     /// trial.
     pub(super) fn learn(&mut self, facts: &Facts<'_>, peers: Peers<'_>) {
-        let start_s = |one: &&CandidateStatus| one.revision.as_ref()?.start_s;
+        let start_s = |peer: &&CandidateStatus| peer.revision.as_ref()?.start_s;
         let measured = facts.own_work.iter().filter_map(|work| work.ready_after).max();
         let measured = if self.is_measurable { measured.map(seconds_rounded_up) } else { None };
-        let leaders = facts.others.iter().filter(|one| {
-            one.work.as_ref().is_some_and(WorkNote::is_busy) && peers.relation(one) == Relation::SameRevision
+        let leaders = facts.others.iter().filter(|peer| {
+            peer.work.as_ref().is_some_and(WorkNote::is_leading)
+                && peers.relation(peer) == Relation::SameRevision
         });
         self.own_start_s = measured.or_else(|| leaders.filter_map(start_s).max()).or(self.own_start_s);
-        let proven = facts.others.iter().filter(|one| peers.is_proven_relative(one));
+        let proven = facts.others.iter().filter(|peer| peers.is_proven_other_revision(peer));
         self.proven_start_s = proven.filter_map(start_s).max().or(self.proven_start_s);
     }
 
     /// How long work on trial may take to get ready.
     pub(super) fn for_trial(&self, attempts: u32, report: &TrialReport) -> Duration {
         if !self.is_adaptive {
-            return self.configured.of_attempt(attempts);
+            return self.configured.for_attempt(attempts);
         }
-        let by_attempt = self.configured.of_attempt(attempts.saturating_sub(report.missed));
-        let by_start = self.allowance(self.proven_start_s).unwrap_or(self.configured.of_attempt(MAX_TRIALS));
+        let by_attempt = self.configured.for_attempt(attempts.saturating_sub(report.missed));
+        let by_start = self.allowance(self.proven_start_s).unwrap_or(self.configured.for_attempt(MAX_TRIALS));
         by_attempt.max(by_start).saturating_mul(1 << report.retries.min(MAX_RETRY_DOUBLINGS))
     }
 
     /// How long another revision's work may stay unready before this revision is tried again in its place.
     pub(super) fn for_other_revision(&self) -> Duration {
-        self.configured.of_attempt(1).max(self.allowance(self.proven_start_s).unwrap_or_default())
+        self.configured.for_attempt(1).max(self.allowance(self.proven_start_s).unwrap_or_default())
     }
 
     /// The shortest start timeout for this revision's work once the revision is proven.

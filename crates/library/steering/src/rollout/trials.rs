@@ -6,11 +6,11 @@ use std::time::Duration;
 use quorate_proto::{Moment, Term};
 use quorate_runtime::{CandidateInfo, FailureCause, WorkState};
 
-use super::last_pod::{Stall, deletion_time};
+use super::last_pod::{StallDetector, deletion_time};
 use super::own_trial::OwnTrial;
 use super::peers::{Peers, PodOwner, Relation};
 use super::timeouts::Timeouts;
-use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
+use super::{Facts, OtherElection, PlannedSwitchover, Revision, WorkPolicy};
 use crate::notes::digest::Digest;
 use crate::operator_requests::SwitchoverCause;
 use crate::pacing::{NOTE_TTL_INTERVALS, interval};
@@ -21,12 +21,12 @@ use crate::roster::CandidateStatus;
 use crate::roster::work::WorkNote;
 
 /// The backoff after a revision's first attempt, in TTLs.
-const TTLS_BETWEEN: u32 = 3;
+const BASE_BACKOFF_TTLS: u32 = 3;
 /// How often the backoff doubles at most, once for each further attempt.
 const MAX_DOUBLINGS: u32 = 6;
 /// How long a candidate announces a trial before requesting it, so that pods that start together see each
 /// other.
-const ANNOUNCEMENT: Duration = Duration::from_millis(400);
+const TRIAL_ANNOUNCEMENT_TIME: Duration = Duration::from_millis(400);
 /// A proven revision without candidates is forgotten after this time, so that a rollback has to show that it still
 /// works. An old pod that is recreated during a rollout is back sooner.
 const PROOF_TTL: Duration = Duration::from_mins(1);
@@ -35,7 +35,7 @@ const PROOF_TTL: Duration = Duration::from_mins(1);
 const FAILURE_TTL: Duration = Duration::from_mins(10);
 /// The longest normal time between two calls of `step`. A longer gap means that the voters were unreachable, so
 /// the timers for forgetting absent revisions restart.
-const MAX_STEP: Duration = Duration::from_secs(5);
+const MAX_STEP_GAP: Duration = Duration::from_secs(5);
 
 /// Whether an election allows a trial, given its current leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ pub(super) struct Trials {
     last_retry: Option<Term>,
     presence: Presence,
     standing: RevisionStanding,
-    holds_back: bool,
+    yields_to_proven: bool,
     /// This revision has been seen to lead while it was unproven.
     has_led: bool,
     /// When this revision last led or was tried, or the process began. The backoff starts here.
@@ -81,12 +81,11 @@ pub(super) struct Trials {
     /// When the work of another revision was last seen to be ready, or the process began.
     other_ready_at: Moment,
     last_unproven: Moment,
-    wants_since: Option<Moment>,
+    wants_trial_since: Option<Moment>,
     /// The `min_ready` of the only remaining pod of an old revision, while there is one.
     last_old_pod: Option<Duration>,
-    stall: Stall,
-    /// Why the last step has asked for no trial.
-    hindrance: Option<&'static str>,
+    stall: StallDetector,
+    no_trial_reason: Option<&'static str>,
 }
 
 impl Trials {
@@ -112,15 +111,15 @@ impl Trials {
             // Start as pending even if the saved state says proven: other candidates may know that the revision
             // has failed since.
             standing: RevisionStanding::Pending,
-            holds_back: true,
+            yields_to_proven: true,
             has_led: false,
             last_try: now,
             other_ready_at: now,
             last_unproven: now,
-            wants_since: None,
+            wants_trial_since: None,
             last_old_pod: None,
-            stall: Stall::default(),
-            hindrance: None,
+            stall: StallDetector::default(),
+            no_trial_reason: None,
         })
     }
 
@@ -129,7 +128,7 @@ impl Trials {
             workload: self.pod_owner.workload,
             name: self.revision.name.clone(),
             standing: self.standing,
-            wants_trial: self.wants_since.is_some(),
+            wants_trial: self.wants_trial_since.is_some(),
             awaits_trial: self.own_trial.is_awaited(),
             has_set: self.revision.has_set,
             start_s: self.timeouts.own_start_s(),
@@ -155,16 +154,16 @@ impl Trials {
         self.standing == RevisionStanding::Proven
     }
 
-    pub(super) fn holds_back(&self) -> bool {
-        self.holds_back
+    pub(super) fn yields_to_proven(&self) -> bool {
+        self.yields_to_proven
     }
 
     pub(super) fn watches_leaders(&self) -> bool {
         !self.is_proven() || self.last_old_pod.is_some()
     }
 
-    pub(super) fn hindrance(&self) -> Option<&'static str> {
-        self.hindrance
+    pub(super) fn no_trial_reason(&self) -> Option<&'static str> {
+        self.no_trial_reason
     }
 
     /// How long the work may take to get ready while the revision is not proven.
@@ -202,14 +201,14 @@ impl Trials {
         self.report().has_trials_left(self.record())
     }
 
-    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<PlannedSwitchover> {
         self.pod_owner.cluster_mark.clone_from(&facts.me.cluster);
         let before = self.record();
         self.learn(facts);
         self.record_own_work(facts);
         let eligibilities: Vec<_> =
             facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
-        self.end_stall(facts, &eligibilities);
+        self.reset_if_stalled(facts, &eligibilities);
         // Two pods of this revision have asked at the same moment, and the other has got the trial.
         if self.own_trial.is_awaited()
             && facts.own_work.is_empty()
@@ -225,16 +224,16 @@ impl Trials {
         }
         if record.is_proven() {
             self.standing = RevisionStanding::Proven;
-            self.holds_back = false;
+            self.yields_to_proven = false;
             self.has_led = false;
-            self.wants_since = None;
-            self.hindrance = Some("this revision is proven");
+            self.wants_trial_since = None;
+            self.no_trial_reason = Some("this revision is proven");
             return None;
         }
         self.last_unproven = facts.now;
         let can_take_over =
-            |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_relative(one);
-        self.holds_back = facts.others.iter().any(can_take_over);
+            |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_other_revision(one);
+        self.yields_to_proven = facts.others.iter().any(can_take_over);
         self.standing = self.unproven_standing(facts, &eligibilities);
         if self.standing == RevisionStanding::Trial {
             self.last_try = facts.now;
@@ -259,7 +258,7 @@ impl Trials {
     /// Merges the trial counts of this workload's candidates, and forgets revisions that have had no candidate for a while.
     fn learn(&mut self, facts: &Facts<'_>) {
         let now = facts.now;
-        if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP {
+        if now.observer_elapsed(std::mem::replace(&mut self.presence.last_step, now)) > MAX_STEP_GAP {
             self.presence.seen.clear();
         }
         self.ledger.record_mut(self.pod_owner.revision);
@@ -281,7 +280,7 @@ impl Trials {
                 if record.is_blank() { now } else { *self.presence.seen.get(&revision).unwrap_or(&now) };
             let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
             if has_proven && now.observer_elapsed(last_seen) >= lasts {
-                self.ledger.record_mut(revision).forget();
+                self.ledger.record_mut(revision).reset();
             }
             seen.insert(revision, last_seen);
         }
@@ -297,8 +296,10 @@ impl Trials {
             facts.results.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
         // Failed work makes a proven revision unproven only if another proven revision has a candidate. Ignore
         // candidates without a revision: they may be in another cluster, where no trial could take the work back.
-        let has_alternative =
-            facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
+        let has_alternative = facts
+            .others
+            .iter()
+            .any(|one| one.revision.is_some() && self.peers().is_proven_other_revision(one));
         let record = self.ledger.record_mut(self.pod_owner.revision);
         if has_failed && (has_alternative || !record.is_proven()) {
             record.set_proven(false);
@@ -351,7 +352,7 @@ impl Trials {
 
     /// Resets this proven revision to unproven if the rollout has stalled, so that a new trial takes the work
     /// from the last old pod.
-    fn end_stall(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
+    fn reset_if_stalled(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
         let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
         self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
         let is_waiting = self.record().is_proven()
@@ -362,7 +363,7 @@ impl Trials {
                 .iter()
                 .all(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }));
         if self.stall.is_due(if is_waiting { self.last_old_pod } else { None }, facts.now) {
-            self.ledger.record_mut(self.pod_owner.revision).forget();
+            self.ledger.record_mut(self.pod_owner.revision).reset();
         }
     }
 
@@ -407,13 +408,13 @@ impl Trials {
             eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }));
         // A revision that has failed must not replace a good one just because no trial is possible.
         let could_replace = self.ledger.iter().any(|(_, other)| other.is_proven())
-            || facts.others.iter().any(|one| self.peers().is_proven_relative(one));
+            || facts.others.iter().any(|one| self.peers().is_proven_other_revision(one));
         let may_go_untried = record.attempts == 0 || !could_replace;
         if !facts.own_work.is_empty() || eligibilities.contains(&TrialEligibility::Own) {
             RevisionStanding::Trial
         } else if may_go_untried && (is_closed || !is_open && self.standing == RevisionStanding::Untried) {
             RevisionStanding::Untried
-        } else if is_closed || !self.has_trials_left() && !self.is_verdict_open(facts) {
+        } else if is_closed || !self.has_trials_left() && !self.is_trial_pending(facts) {
             RevisionStanding::Failed
         } else {
             RevisionStanding::Pending
@@ -422,32 +423,37 @@ impl Trials {
 
     /// Whether a trial is wanted or under way. Trials are counted in advance, so no pod may report failure
     /// yet.
-    fn is_verdict_open(&self, facts: &Facts<'_>) -> bool {
+    fn is_trial_pending(&self, facts: &Facts<'_>) -> bool {
         // Ignore another status with this pod's name: it was left by an earlier process that was killed.
         let is_trying = |one: &&CandidateStatus| {
             one.identity != facts.me.identity
                 && self.peers().relation(one) == Relation::SameRevision
-                && (one.work.as_ref().is_some_and(WorkNote::is_busy)
+                && (one.work.as_ref().is_some_and(WorkNote::is_leading)
                     || one.revision.as_ref().is_some_and(|note| note.awaits_trial))
         };
         let is_under_way = self.own_trial.is_awaited()
             || facts.other_elections.iter().any(|election| election.has_request)
             || facts.others.iter().any(is_trying);
-        self.wants_since.is_some() || is_under_way && self.report().cause.is_none()
+        self.wants_trial_since.is_some() || is_under_way && self.report().cause.is_none()
     }
 
     /// Asks for a trial if one is due, and no candidate with a lower ID wants one.
-    fn request_trial(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
+    fn request_trial(
+        &mut self,
+        facts: &Facts<'_>,
+        eligibilities: &[TrialEligibility],
+    ) -> Option<PlannedSwitchover> {
         let due = self.due_trial(facts, eligibilities);
-        self.hindrance = due.err();
-        self.wants_since = due.ok().and(self.wants_since.or(Some(facts.now)));
+        self.no_trial_reason = due.err();
+        self.wants_trial_since = due.ok().and(self.wants_trial_since.or(Some(facts.now)));
         let (election, term, is_ready) = due.ok()?;
         let goes_first = |one: &&CandidateStatus| {
             one.id < facts.me.id && self.pod_owner.revision_of(one).is_some_and(|note| note.wants_trial)
         };
-        if facts.now.observer_elapsed(self.wants_since?) < ANNOUNCEMENT || facts.others.iter().any(goes_first)
+        if facts.now.observer_elapsed(self.wants_trial_since?) < TRIAL_ANNOUNCEMENT_TIME
+            || facts.others.iter().any(goes_first)
         {
-            self.hindrance = Some("another candidate that wants one may go first");
+            self.no_trial_reason = Some("another candidate that wants one may go first");
             return None;
         }
         // Request no trial while the leader is late. If it has crashed, standbys would defer to this candidate,
@@ -455,7 +461,7 @@ impl Trials {
         // leader's longest possible TTL, because rare polls can make a healthy leader look late every time.
         let may_have_crashed = |one: &OtherElection<'_>| one.is_leader_late && one.led_for < 2 * self.ttl;
         if facts.other_elections.iter().any(|one| one.election == election && may_have_crashed(one)) {
-            self.hindrance = Some("the leader has missed a renewal");
+            self.no_trial_reason = Some("the leader has missed a renewal");
             return None;
         }
         let record = self.ledger.record_mut(self.pod_owner.revision);
@@ -466,8 +472,8 @@ impl Trials {
             self.own_trial = OwnTrial::Awaited { election: election.to_owned(), since: facts.now };
         }
         self.last_try = facts.now;
-        self.wants_since = None;
-        Some(Move {
+        self.wants_trial_since = None;
+        Some(PlannedSwitchover {
             election: election.to_owned(),
             term,
             to: facts.me.clone(),
@@ -483,9 +489,10 @@ impl Trials {
     ) -> Result<(&'a str, Term, bool), &'static str> {
         let attempts = self.record().attempts;
         let has_trials_left = self.has_trials_left();
-        let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
-        let must_back_off = facts.now.observer_elapsed(self.last_try) < self.ttl * TTLS_BETWEEN * growth;
-        let hindrances = [
+        let backoff_factor = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
+        let must_back_off =
+            facts.now.observer_elapsed(self.last_try) < self.ttl * BASE_BACKOFF_TTLS * backoff_factor;
+        let blockers = [
             (self.standing == RevisionStanding::Trial, "this revision leads already"),
             (facts.me.unable.is_some(), "this candidate is unable to lead"),
             (must_back_off, "the last attempt was too recent"),
@@ -495,14 +502,14 @@ impl Trials {
                 "a free slot is won by an ordinary election",
             ),
         ];
-        if let Some((_, hindrance)) = hindrances.into_iter().find(|(applies, _)| *applies) {
-            return Err(hindrance);
+        if let Some((_, no_trial_reason)) = blockers.into_iter().find(|(applies, _)| *applies) {
+            return Err(no_trial_reason);
         }
         // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
         // interrupting each other's start.
         let unready_for = facts.now.observer_elapsed(self.other_ready_at);
         let is_overdue = |led_for: Duration| {
-            led_for.min(unready_for) >= self.timeouts.for_other_revision().saturating_mul(growth)
+            led_for.min(unready_for) >= self.timeouts.for_other_revision().saturating_mul(backoff_factor)
         };
         let open = facts.other_elections.iter().zip(eligibilities).filter_map(|(election, eligibility)| {
             let &TrialEligibility::Open { term, is_ready } = eligibility else { return None };

@@ -16,16 +16,16 @@ use crate::notes::digest::Digest;
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// The most CA certificates in a cluster's fingerprint; their digests fill a tenth of a candidate's status. A
 /// larger bundle counts as unknown, because truncating it could drop the certificate that two pods share.
-const MAX_AUTHORITIES: usize = 16;
+const MAX_CA_CERTIFICATES: usize = 16;
 
-/// The warning for candidates of which [`ClusterMark::is_ambiguous`] holds.
+/// The warning for candidates of which [`ClusterFingerprint::is_ambiguous`] holds.
 pub const AMBIGUOUS_CLUSTERS: &str = "the candidates seem to run in several clusters, so a rollout in one may take the \
     work from another. Set `cluster` to a different name in each (docs/kubernetes/rollouts.md#several-clusters)";
 
 /// The fingerprint that a candidate publishes of its Kubernetes cluster. No part comes from a secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct ClusterMark {
+pub struct ClusterFingerprint {
     /// The setting `cluster`.
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<Digest>,
@@ -50,7 +50,7 @@ pub struct InCluster {
     pub api_address: Option<IpAddr>,
 }
 
-impl ClusterMark {
+impl ClusterFingerprint {
     /// Reads the current fingerprint of this process's cluster; `None` if nothing is known.
     pub(crate) fn read(name: Option<&str>, pod: Option<InCluster>) -> Option<Box<Self>> {
         let mut mark = Self { name: name.map(Digest::of), ..Self::default() };
@@ -92,8 +92,9 @@ fn differ<T: PartialEq>(ours: Option<T>, theirs: Option<T>) -> Option<bool> {
 }
 
 fn authorities(bundle: &Path) -> Option<Vec<u16>> {
-    let certificates = files::read_certificates(bundle).ok().filter(|all| all.len() <= MAX_AUTHORITIES)?;
-    Some(certificates.iter().map(|certificate| Digest::of_bytes(certificate).short()).collect())
+    let certificates =
+        files::read_certificates(bundle).ok().filter(|all| all.len() <= MAX_CA_CERTIFICATES)?;
+    Some(certificates.iter().map(|certificate| Digest::from_bytes(certificate).short()).collect())
 }
 
 fn signing_key(token: &Path) -> Option<Digest> {

@@ -36,7 +36,7 @@ impl Announcement {
 }
 
 /// A read of candidates and operator requests at all voters. Nothing is sent until a method is awaited.
-pub(crate) struct Reading {
+pub(crate) struct ReadInFlight {
     responses: FuturesUnordered<BoxFuture<'static, (usize, Response)>>,
     read: NotesRead,
     store: NoteStore,
@@ -72,14 +72,14 @@ struct Response {
     is_split: bool,
 }
 
-impl Reading {
+impl ReadInFlight {
     pub(crate) fn start(store: &NoteStore, announcements: Vec<Announcement>) -> Self {
         let lists = announcements.iter().map(|_| Responses::default()).collect();
         let announcements: Arc<[Announcement]> = announcements.into();
-        let responses = store.asked().map(|(number, place)| {
+        let responses = store.asked().map(|(number, scoped_voter)| {
             let request = Request {
-                voter: place.voter.clone(),
-                requests_key: requests_key(&place.scope),
+                voter: scoped_voter.voter.clone(),
+                requests_key: requests_key(&scoped_voter.scope),
                 timeout: store.timeout(),
             };
             let announcements = Arc::clone(&announcements);
@@ -152,7 +152,7 @@ impl Response {
     /// Joins the responses to a request that was split into one part per list of candidates, and a read of the
     /// operator requests `alone`. Only that read can show that the voter refuses the requests: any other
     /// refusal may be about a list of candidates, and hide a pause.
-    fn of_parts(parts: Vec<Self>, alone: VoterNotes) -> Self {
+    fn from_parts(parts: Vec<Self>, alone: VoterNotes) -> Self {
         let mut lists = Vec::new();
         let mut switchovers = Vec::new();
         let mut latest = None;
@@ -181,7 +181,7 @@ impl Request {
             join_all(parts).await
         };
         let (parts, alone) = join(lists, self.send_together(&[])).await;
-        Response::of_parts(parts, alone.requests)
+        Response::from_parts(parts, alone.requests)
     }
 
     async fn send_together(&self, announcements: &[Announcement]) -> Response {
@@ -225,11 +225,14 @@ mod tests {
     #[test]
     fn a_refused_list_does_not_count_as_a_read_of_the_requests() {
         let mut read = NotesRead::default();
-        read.add(0, Response::of_parts(vec![failed(NoPerm), failed(Timeout)], Err(VoterError::new(Timeout))));
-        read.add(1, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(Timeout))));
+        read.add(
+            0,
+            Response::from_parts(vec![failed(NoPerm), failed(Timeout)], Err(VoterError::new(Timeout))),
+        );
+        read.add(1, Response::from_parts(vec![failed(NoPerm)], Err(VoterError::new(Timeout))));
         assert!(read.responded.is_empty());
-        read.add(2, Response::of_parts(vec![failed(NoPerm)], Ok(Vec::new())));
-        read.add(3, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(NoPerm))));
+        read.add(2, Response::from_parts(vec![failed(NoPerm)], Ok(Vec::new())));
+        read.add(3, Response::from_parts(vec![failed(NoPerm)], Err(VoterError::new(NoPerm))));
         assert_eq!((read.responded, read.requests.lists().len()), (vec![2, 3], 1));
     }
 }

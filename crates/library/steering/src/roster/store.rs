@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate_redis::{Audience, Note, NotesAbout, NotesKey, Scope};
+use quorate_redis::{Audience, Note, NotesKey, NotesScope, Scope};
 use quorate_runtime::{Leader, ScopedVoter};
 use ring::digest::{Context, SHA256};
 
-use super::reading::{Announcement, Reading};
-use super::{CandidateStatus, note_name, ranked};
+use super::reading::{Announcement, ReadInFlight};
+use super::{CandidateStatus, candidates_by_priority, note_name};
 use crate::notes::store::{NoteStore, Responses};
 use crate::operator_requests::store::switchover_key;
 
@@ -62,7 +62,7 @@ impl RosterStore {
 
     /// The candidates whose status has not expired, the highest priority first.
     pub async fn candidates(&self) -> Vec<CandidateStatus> {
-        ranked(self.notes.exchange(|scope| self.key(scope), &[]).await.lists())
+        candidates_by_priority(self.notes.exchange(|scope| self.key(scope), &[]).await.lists())
     }
 
     /// The name of this list of candidates in Pub/Sub notifications: the election, or the ID of the set.
@@ -71,15 +71,17 @@ impl RosterStore {
     }
 
     /// Sends a single [announcement](Self::announcement), which also reads the operator requests.
-    pub(crate) fn announce(&self, note: Option<Note>, notify: Option<Audience>) -> Reading {
-        Reading::start(&self.notes, self.announcement(note, notify).into_iter().collect())
+    pub(crate) fn announce(&self, note: Option<Note>, notify: Option<Audience>) -> ReadInFlight {
+        ReadInFlight::start(&self.notes, self.announcement(note, notify).into_iter().collect())
     }
 
     /// The part of a request that writes `note`, reads the candidates, and sends a Pub/Sub notification to `notify`.
     pub(crate) fn announcement(&self, note: Option<Note>, notify: Option<Audience>) -> Option<Announcement> {
         let scope = self.notes.scope()?;
         Some(Announcement {
-            list: self.key(scope).with_hint(notify.map(|audience| scope.hint(Some(self.topic()), audience))),
+            list: self.key(scope).with_notification(
+                notify.map(|audience| scope.change_notification(Some(self.topic()), audience)),
+            ),
             note,
             switchover_key: self.election.as_ref().map(|election| switchover_key(scope, election)),
             switchover: None,
@@ -88,19 +90,23 @@ impl RosterStore {
     }
 
     /// Adds this set to the list of sets, through which commands find the candidates of its elections.
-    pub(crate) async fn list_set(&self, lasts: Duration) {
+    pub(crate) async fn register_set(&self, ttl: Duration) {
         if self.election.is_none() {
-            let note = Note { name: self.set.clone(), text: "1".to_owned(), left: lasts };
+            let note = Note { name: self.set.clone(), text: "1".to_owned(), left: ttl };
             self.notes.exchange(set_list_key, &[note]).await;
         }
     }
 
     /// Writes the weight of one member of this set, and reads the weights of all members.
     pub(crate) async fn members(&self, note: &Note) -> Responses {
-        let at = async |place: &ScopedVoter| {
-            place.voter.members(&place.scope, &self.set, Some(note), self.notes.timeout()).await
+        let at = async |scoped_voter: &ScopedVoter| {
+            scoped_voter.voter.members(&scoped_voter.scope, &self.set, Some(note), self.notes.timeout()).await
         };
-        join_all(self.notes.asked().map(|(_, place)| at(place))).await.into_iter().enumerate().collect()
+        join_all(self.notes.asked().map(|(_, scoped_voter)| at(scoped_voter)))
+            .await
+            .into_iter()
+            .enumerate()
+            .collect()
     }
 
     fn key(&self, scope: &Scope) -> NotesKey {
@@ -113,11 +119,11 @@ pub(crate) fn election_key(scope: &Scope, election: &str) -> NotesKey {
 }
 
 pub(crate) fn set_key(scope: &Scope, set: &str) -> NotesKey {
-    scope.notes(NotesAbout::Prefix, &format!("candidates:{set}"))
+    scope.notes(NotesScope::Prefix, &format!("candidates:{set}"))
 }
 
 pub(crate) fn set_list_key(scope: &Scope) -> NotesKey {
-    scope.notes(NotesAbout::Prefix, "sets")
+    scope.notes(NotesScope::Prefix, "sets")
 }
 
 /// The ID of a set: a hash of its election names, in hexadecimal.

@@ -25,7 +25,7 @@ pub(crate) struct OwnWork<'a> {
     /// How long after the election the work was first ready.
     pub(crate) ready_after: Option<Duration>,
     /// A switchover has chosen this candidate, so an operator may be waiting for the work to get ready.
-    pub(crate) is_chosen: bool,
+    pub(crate) is_switchover_target: bool,
     /// A switchover of this election is under way.
     pub(crate) has_request: bool,
 }
@@ -61,8 +61,10 @@ pub(crate) enum Listing {
 impl WorkNote {
     pub(crate) fn new(leads: &[OwnWork<'_>]) -> Self {
         let mut sorted: Vec<_> = leads.iter().collect();
-        // `is_chosen` stays set for the whole term, so list the latest terms first.
-        sorted.sort_by_key(|work| (!work.is_chosen, work.is_ready() && !work.is_chosen, Reverse(work.term)));
+        // `is_switchover_target` stays set for the whole term, so list the latest terms first.
+        sorted.sort_by_key(|work| {
+            (!work.is_switchover_target, work.is_ready() && !work.is_switchover_target, Reverse(work.term))
+        });
         let (listed, rest) = sorted.split_at(sorted.len().min(MAX_LISTED));
         Self {
             leads: listed.iter().map(|work| (Digest::of(work.election), work.term, work.state)).collect(),
@@ -73,8 +75,7 @@ impl WorkNote {
         }
     }
 
-    /// Whether the candidate leads any election.
-    pub(crate) fn is_busy(&self) -> bool {
+    pub(crate) fn is_leading(&self) -> bool {
         !self.leads.is_empty()
     }
 
@@ -114,7 +115,7 @@ mod tests {
             state: Some(state),
             state_for: Duration::ZERO,
             ready_after: None,
-            is_chosen: false,
+            is_switchover_target: false,
             has_request: false,
         }
     }
@@ -131,7 +132,7 @@ mod tests {
         let names: Vec<_> = (0..1000).map(|number| format!("shard-{number}")).collect();
         let mut leads: Vec<_> =
             names.iter().zip(1..).map(|(name, term)| work(name, term, WorkState::Ready)).collect();
-        leads[0].is_chosen = true;
+        leads[0].is_switchover_target = true;
         leads[1].state = Some(WorkState::Unready);
         let note = WorkNote::new(&leads);
         assert_eq!(note.listing("shard-0", 1), Listing::Listed(Some(WorkState::Ready)));

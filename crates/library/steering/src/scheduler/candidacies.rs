@@ -8,18 +8,18 @@ use quorate_proto::Moment;
 use quorate_redis::{MAX_NOTES, Note};
 use quorate_runtime::SteeringHandle;
 
-use super::timetable::Timetable;
+use super::timetable::DueQueue;
 use super::{CandidacyId, uptime};
-use crate::candidacy::{Change, Need, Steering};
+use crate::candidacy::{Change, FollowUp, Steering};
 use crate::history::bucket::Bucket;
-use crate::history::recorder::{Recorded, Recorder};
+use crate::history::recorder::{Recorder, RecorderEvent};
 use crate::notes::store::Responses;
 use crate::operator_requests::known::{KnownRequests, Topics};
 use crate::pacing::{self, DEBOUNCE};
 use crate::placement::change_log::ChangeLog;
 
 /// Up to this many candidacies, each logs its own lines. With more, one line has the changes of all.
-const MAX_LOGGED_APART: usize = 100;
+const MAX_LOGGED_INDIVIDUALLY: usize = 100;
 
 pub(super) struct Candidacies {
     entries: BTreeMap<CandidacyId, Entry>,
@@ -27,8 +27,8 @@ pub(super) struct Candidacies {
     pub(super) recorder: Recorder,
     pub(super) log: ChangeLog,
     /// When each candidacy reads next. Omits candidacies whose read is under way.
-    reads: Timetable,
-    checks: Timetable,
+    reads: DueQueue,
+    checks: DueQueue,
     /// How many candidacies are recorded in [`Bucket::Singles`].
     singles: usize,
     ticks: u64,
@@ -50,7 +50,7 @@ enum ReadState {
     /// The last read ended at this instant.
     Idle(Duration),
     /// A read is running. Holds the time of the next read, if one was requested meanwhile.
-    UnderWay(Option<Duration>),
+    InProgress(Option<Duration>),
 }
 
 impl Candidacies {
@@ -60,8 +60,8 @@ impl Candidacies {
             requests: KnownRequests::default(),
             recorder,
             log: ChangeLog::default(),
-            reads: Timetable::default(),
-            checks: Timetable::default(),
+            reads: DueQueue::default(),
+            checks: DueQueue::default(),
             singles: 0,
             ticks: 0,
         }
@@ -95,7 +95,7 @@ impl Candidacies {
         call: impl FnOnce(&mut Steering, &KnownRequests, &mut ChangeLog) -> T,
     ) -> Option<T> {
         let result = call(&mut self.entries.get_mut(&id)?.steering, &self.requests, &mut self.log);
-        if self.len() <= MAX_LOGGED_APART {
+        if self.len() <= MAX_LOGGED_INDIVIDUALLY {
             self.log.flush();
         }
         Some(result)
@@ -107,14 +107,14 @@ impl Candidacies {
         if let Some(recorded) = entry.to_record(&change) {
             self.recorder.record(recorded);
         }
-        let need = entry.steering.apply(change, &self.requests);
-        entry.needs_decision |= need == Need::Decision;
+        let follow_up = entry.steering.apply(change, &self.requests);
+        entry.needs_decision |= follow_up == FollowUp::Decision;
         let now = uptime(clock::now().at);
         let earliest = entry.checked + pacing::check_gap(entry.steering.elections());
-        match need {
-            Need::Check => self.checks.add(id, earliest.max(now)),
-            Need::Decision => self.checks.add(id, earliest.max(now + DEBOUNCE)),
-            Need::Read => self.read_at(id, earliest.max(now + DEBOUNCE)),
+        match follow_up {
+            FollowUp::Check => self.checks.add(id, earliest.max(now)),
+            FollowUp::Decision => self.checks.add(id, earliest.max(now + DEBOUNCE)),
+            FollowUp::Read => self.read_at(id, earliest.max(now + DEBOUNCE)),
         }
     }
 
@@ -138,26 +138,28 @@ impl Candidacies {
     /// Forgets other elections' switchovers that no voter has any more. Their end comes without a notification,
     /// and the entry that ended them may have expired. Such a switchover must neither be restored nor count
     /// against the limit of stored requests.
-    pub(super) fn forget_vanished(&mut self, responses: &Responses) {
-        let is_own = |topics: &Topics| self.entries.values().any(|entry| entry.steering.is_called_by(topics));
-        self.requests.forget_vanished(clock::now().at, responses, is_own);
+    pub(super) fn drop_vanished_switchovers(&mut self, responses: &Responses) {
+        let is_own =
+            |topics: &Topics| self.entries.values().any(|entry| entry.steering.matches_topics(topics));
+        self.requests.drop_vanished_switchovers(clock::now().at, responses, is_own);
     }
 
     /// Schedules a status update for each candidacy that a notification names. The update shows that the
     /// candidacy is alive and knows the operator requests. Returns whether any candidacy was named.
-    pub(super) fn answer(&mut self, hinted: &Topics, now: Duration) -> bool {
-        let called = self.entries.iter().filter(|(_, entry)| entry.steering.is_called_by(hinted));
-        let called: Vec<_> = called.map(|(id, _)| *id).collect();
-        for &id in &called {
+    pub(super) fn schedule_status_updates(&mut self, notified_topics: &Topics, now: Duration) -> bool {
+        let matching_ids =
+            self.entries.iter().filter(|(_, entry)| entry.steering.matches_topics(notified_topics));
+        let matching_ids: Vec<_> = matching_ids.map(|(id, _)| *id).collect();
+        for &id in &matching_ids {
             self.read_at(id, now);
         }
-        !called.is_empty()
+        !matching_ids.is_empty()
     }
 
     pub(super) fn read_at(&mut self, id: CandidacyId, instant: Duration) {
         match self.entries.get_mut(&id).map(|entry| &mut entry.read) {
             Some(ReadState::Idle(_)) => self.reads.add(id, instant),
-            Some(ReadState::UnderWay(next)) => *next = Some(next.map_or(instant, |next| next.min(instant))),
+            Some(ReadState::InProgress(next)) => *next = Some(next.map_or(instant, |next| next.min(instant))),
             None => {}
         }
     }
@@ -169,25 +171,25 @@ impl Candidacies {
     /// The candidacy whose read has been due for longest. It is not due again before [`Self::read_ended`].
     pub(super) fn take_due_reader(&mut self, now: Duration) -> Option<CandidacyId> {
         let id = self.reads.pop_due(now)?;
-        self.entries.get_mut(&id)?.read = ReadState::UnderWay(None);
+        self.entries.get_mut(&id)?.read = ReadState::InProgress(None);
         Some(id)
     }
 
     pub(super) fn read_ended(&mut self, id: CandidacyId, now: Moment) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
-        if let ReadState::UnderWay(Some(next)) = entry.read {
+        if let ReadState::InProgress(Some(next)) = entry.read {
             self.reads.add(id, next);
         }
         entry.read = ReadState::Idle(uptime(now));
         entry.checked = uptime(now);
-        if entry.is_in_singles && entry.steering.has_earlier_rival() {
-            self.recorder.record(Recorded::EarlierRival);
+        if entry.is_in_singles && entry.steering.has_legacy_peer() {
+            self.recorder.record(RecorderEvent::LegacyPeer);
         }
         if let Some(roster) = entry.steering.pods(now) {
-            self.recorder.record(Recorded::Pods(roster));
+            self.recorder.record(RecorderEvent::Pods(roster));
         }
         if let Some(members) = entry.steering.members() {
-            self.recorder.record(Recorded::Members(members));
+            self.recorder.record(RecorderEvent::Members(members));
         }
         self.plan_read(id, now);
     }
@@ -238,7 +240,7 @@ impl Candidacies {
 }
 
 impl Entry {
-    fn to_record(&self, change: &Change) -> Option<Recorded> {
+    fn to_record(&self, change: &Change) -> Option<RecorderEvent> {
         let bucket = |handle: &SteeringHandle| {
             if self.is_in_singles {
                 Bucket::Singles
@@ -247,11 +249,11 @@ impl Entry {
             }
         };
         match change {
-            Change::Join(_, handle, _) => Some(Recorded::Joined(bucket(handle), handle.clone())),
+            Change::Join(_, handle, _) => Some(RecorderEvent::Joined(bucket(handle), handle.clone())),
             Change::Event(handle, event) => {
-                Some(Recorded::Event(bucket(handle), handle.clone(), event.clone()))
+                Some(RecorderEvent::Event(bucket(handle), handle.clone(), event.clone()))
             }
-            Change::Leave(_, handle) => Some(Recorded::Left(bucket(handle), handle.clone())),
+            Change::Leave(_, handle) => Some(RecorderEvent::Left(bucket(handle), handle.clone())),
             Change::Names(_) | Change::Withdraw => None,
         }
     }

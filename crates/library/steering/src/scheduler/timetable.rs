@@ -7,12 +7,12 @@ use super::CandidacyId;
 
 /// A priority queue of candidacies by due time, measured since boot.
 #[derive(Default)]
-pub(super) struct Timetable {
+pub(super) struct DueQueue {
     by_instant: BTreeSet<(Duration, CandidacyId)>,
     by_id: BTreeMap<CandidacyId, Duration>,
 }
 
-impl Timetable {
+impl DueQueue {
     /// Makes the candidacy due at this instant, unless it is due earlier.
     pub(super) fn add(&mut self, id: CandidacyId, instant: Duration) {
         if self.by_id.get(&id).is_none_or(|due| instant < *due) {

@@ -20,12 +20,12 @@ const MAX_WAITING: usize = 4;
 
 /// Requests a switchover from a candidacy of this process.
 #[derive(Clone)]
-pub struct SwitchoverQueue(Arc<SwitcherState>);
+pub struct SwitchoverQueue(Arc<QueueState>);
 
 /// The receiving end of a [`SwitchoverQueue`].
 pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
 
-struct SwitcherState {
+struct QueueState {
     queue: OnceLock<mpsc::Sender<Queued>>,
     /// `None` if the caller of [`switchover_channel`] handles the requests.
     candidacy: Option<Candidacy>,
@@ -50,7 +50,7 @@ struct Queued {
 #[must_use]
 pub fn switchover_channel() -> (SwitchoverQueue, SwitchoverRequests) {
     let (sender, receiver) = mpsc::channel(MAX_WAITING);
-    let state = SwitcherState { queue: OnceLock::from(sender), candidacy: None };
+    let state = QueueState { queue: OnceLock::from(sender), candidacy: None };
     (SwitchoverQueue(Arc::new(state)), SwitchoverRequests(receiver))
 }
 
@@ -59,7 +59,7 @@ impl SwitchoverQueue {
     pub(crate) fn new(roster_store: RosterStore, ended: CancellationToken) -> Self {
         let candidacy =
             Candidacy { runtime: Handle::current(), roster_store: Mutex::new(roster_store), ended };
-        Self(Arc::new(SwitcherState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
+        Self(Arc::new(QueueState { queue: OnceLock::new(), candidacy: Some(candidacy) }))
     }
 
     /// The candidacy's list of candidates, in which the next leader publishes the state of its work.
@@ -97,15 +97,15 @@ impl SwitchoverQueue {
     fn start_task(&self) -> mpsc::Sender<Queued> {
         let (sender, receiver) = mpsc::channel(MAX_WAITING);
         if let Some(Candidacy { runtime, ended, .. }) = &self.0.candidacy {
-            runtime.spawn(task::own(
-                ended.clone().run_until_cancelled_owned(follow(SwitchoverRequests(receiver))),
+            runtime.spawn(task::bind_to_process(
+                ended.clone().run_until_cancelled_owned(process_requests(SwitchoverRequests(receiver))),
             ));
         }
         sender
     }
 }
 
-async fn follow(mut requests: SwitchoverRequests) {
+async fn process_requests(mut requests: SwitchoverRequests) {
     while let Some(Queued { election, request, roster_store, mut response }) = requests.0.recv().await {
         let Some(roster_store) = roster_store else { continue };
         let info = election.candidate_info();
@@ -134,11 +134,11 @@ mod tests {
     #[test]
     fn a_request_behind_too_many_others_is_told_so() {
         let (switchovers, waiting) = switchover_channel();
-        let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
+        let request = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
         let info = quorate_runtime::CandidateInfo::example("orders", REQUEST_TTL);
         let election = quorate_runtime::DriverHandle::new(info, clock::now());
         let send_request =
-            || switchovers.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
+            || switchovers.switch(&election, request.clone()).now_or_never().map(Result::unwrap_err);
         assert!((0..MAX_WAITING).all(|_| send_request().is_none()));
         assert_eq!(send_request(), Some(SwitchoverError::Busy));
         drop(waiting);

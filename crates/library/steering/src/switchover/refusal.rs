@@ -17,7 +17,7 @@ pub enum SwitchoverError {
     #[error(
         "fewer than a quorum of voters have stored the request, so it was withdrawn; the leader may have begun to hand over already; {0}"
     )]
-    TakenBack(String),
+    Withdrawn(String),
     /// The voters store so many pauses and switchovers that another one could evict a pause.
     #[error("too many switchovers and pauses of this key prefix are under way; try again in a minute")]
     TooMany,

@@ -9,7 +9,7 @@ use quorate_redis::Audience;
 use quorate_runtime::Leader;
 
 use super::refusal::SwitchoverError;
-use crate::pacing::{all_have_read_after, slow_read};
+use crate::pacing::{max_propagation_time, max_read_time};
 use crate::roster::store::RosterStore;
 use crate::roster::{CandidateStatus, Roster, member_id};
 
@@ -17,11 +17,11 @@ use crate::roster::{CandidateStatus, Roster, member_id};
 const POLL_INTERVAL: Duration = Duration::from_millis(30);
 /// Limits the wait for a candidate that has probably crashed, because the voter timeout grows with the TTL.
 const MAX_SHORT_WAIT: Duration = Duration::from_secs(2);
-const SILENT: &str = "it does not respond: it has crashed, or does not reach the voters";
+const NO_RESPONSE_REASON: &str = "it does not respond: it has crashed, or does not reach the voters";
 
 /// The candidates that have the requested identity.
 #[derive(Default)]
-pub(super) struct Namesakes {
+pub(super) struct MatchingCandidates {
     responding: Vec<CandidateStatus>,
     silent: Vec<CandidateStatus>,
 }
@@ -48,39 +48,39 @@ pub(super) fn check_names(
 }
 
 /// Asks the candidates with this identity to write their status again, including those that start meanwhile.
-pub(super) async fn call(
+pub(super) async fn probe_candidates(
     roster_store: &RosterStore,
     mut before: Roster,
     identity: &str,
     ttl: Duration,
-) -> Namesakes {
+) -> MatchingCandidates {
     let voter_timeout = roster_store.notes.timeout();
-    let called = clock::now().at;
-    let mut deadline = called.plus(all_have_read_after(ttl, voter_timeout));
-    let mut namesakes = Namesakes::default();
+    let started_at = clock::now().at;
+    let mut deadline = started_at.plus(max_propagation_time(ttl, voter_timeout));
+    let mut matching = MatchingCandidates::default();
     let mut notified = 0;
     loop {
-        let listed: Vec<_> = before.present(called).filter(|one| one.identity == identity).collect();
+        let listed: Vec<_> = before.present(started_at).filter(|one| one.identity == identity).collect();
         let notify =
             (std::mem::replace(&mut notified, listed.len()) < listed.len()).then_some(Audience::Prefix);
         let mut latest = Roster::default();
-        latest.learn(called, roster_store.announce(None, notify).quorum().await.candidates(0));
-        namesakes.update(&listed, &latest.present(called).collect::<Vec<_>>());
+        latest.learn(started_at, roster_store.announce(None, notify).quorum().await.candidates(0));
+        matching.update(&listed, &latest.present(started_at).collect::<Vec<_>>());
         let now = clock::now().at;
         // The full wait serves a candidate that gets no notifications. Cut it short if a namesake has
         // responded, or if the silent ones were unable to lead anyway.
-        if !namesakes.responding.is_empty() || namesakes.silent.iter().all(|one| one.unable.is_some()) {
-            deadline = deadline.earliest(now.plus(slow_read(voter_timeout).min(MAX_SHORT_WAIT)));
+        if !matching.responding.is_empty() || matching.silent.iter().all(|one| one.unable.is_some()) {
+            deadline = deadline.earliest(now.plus(max_read_time(voter_timeout).min(MAX_SHORT_WAIT)));
         }
-        if namesakes.silent.is_empty() || !now.is_before(deadline) {
-            return namesakes;
+        if matching.silent.is_empty() || !now.is_before(deadline) {
+            return matching;
         }
         before.add_newcomers(&latest);
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-impl Namesakes {
+impl MatchingCandidates {
     /// Sorts the `listed` candidates by whether any read has shown a newer status.
     fn update(&mut self, listed: &[&CandidateStatus], latest: &[&CandidateStatus]) {
         let earlier = std::mem::take(self).responding;
@@ -101,8 +101,8 @@ impl Namesakes {
             |why: &str| SwitchoverError::Unable { identity: identity.to_owned(), why: why.to_owned() };
         let target = match (&responding[..], &silent[..]) {
             ([only], _) => only,
-            ([], [only]) => return Err(unable(only.unable.as_deref().unwrap_or(SILENT))),
-            ([], _) => return Err(unable(SILENT)),
+            ([], [only]) => return Err(unable(only.unable.as_deref().unwrap_or(NO_RESPONSE_REASON))),
+            ([], _) => return Err(unable(NO_RESPONSE_REASON)),
             (several, _) => return Err(SwitchoverError::Several(several.len(), identity.to_owned())),
         };
         // The lease may still belong to the crashed process that the target has replaced.
@@ -137,14 +137,14 @@ mod tests {
     fn target_is_the_only_namesake_that_responds() {
         let status = |leads| CandidateStatus { leads, ..candidate("b", None) };
         let choose = |from, responding| {
-            let namesakes = Namesakes { responding, silent: vec![status(None)] };
-            namesakes.choose(&leader(from), "b").map_or_else(|why| why.to_string(), |to| to.identity)
+            let matching = MatchingCandidates { responding, silent: vec![status(None)] };
+            matching.choose(&leader(from), "b").map_or_else(|why| why.to_string(), |to| to.identity)
         };
         let several = "2 candidates are called b; give each its own identity";
         assert_eq!(choose("a", vec![status(None)]), "b");
         assert_eq!(choose("a", vec![status(None); 2]), several);
         assert_eq!(choose("a", vec![candidate("b", Some("it is ill"))]), "b cannot lead now: it is ill");
-        assert!(choose("a", Vec::new()).ends_with(SILENT));
+        assert!(choose("a", Vec::new()).ends_with(NO_RESPONSE_REASON));
         assert_eq!(choose("b", vec![status(Some(true))]), "b leads already");
         assert_eq!(choose("b", vec![status(Some(false))]), "b");
         assert_eq!(choose("b", vec![status(None)]), several, "0.4.0 does not say whether it leads");

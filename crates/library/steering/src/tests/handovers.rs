@@ -1,26 +1,26 @@
 //! The balance hands a large set over in parts.
 
-use quorate_proto::balance::Order;
+use quorate_proto::balance::BalanceAction;
 use quorate_proto::{Ballot, EndReason, Now};
 use quorate_runtime::{DriverHandle, ElectionReason, ObservedLeader, Pause};
 
 use super::*;
 use crate::operator_requests::known::KnownRequests;
 use crate::placement::change_log::ChangeLog;
-use crate::placement::handover_limit::MAX_HANDOVERS;
+use crate::placement::handover_limit::MAX_CONCURRENT_HANDOVERS;
 use crate::placement::{DecisionInputs, SteeringEntries};
 
-const ELECTIONS: usize = 3 * MAX_HANDOVERS;
+const ELECTIONS: usize = 3 * MAX_CONCURRENT_HANDOVERS;
 
 /// A process without voters, which the balance has ordered to hand over all its elections.
-struct Leader {
+struct LeaderFixture {
     elected: Now,
     handles: Vec<DriverHandle>,
     entries: SteeringEntries,
     requests: KnownRequests,
 }
 
-impl Leader {
+impl LeaderFixture {
     fn new() -> Self {
         let elected = clock::now();
         let mut entries = SteeringEntries::default();
@@ -37,7 +37,7 @@ impl Leader {
             );
             handles.push(handle);
         }
-        entries.iter_mut().for_each(|entry| entry.order = Order::HandOver);
+        entries.iter_mut().for_each(|entry| entry.order = BalanceAction::HandOver);
         Self { elected, handles, entries, requests: KnownRequests::default() }
     }
 
@@ -57,9 +57,9 @@ impl Leader {
             awaits_roster: false,
             is_informed: true,
             min_defer: Duration::ZERO,
-            has_unlisted: false,
+            has_unlisted_members: false,
             max_propagation: Duration::ZERO,
-            holds_back: false,
+            yields_to_proven: false,
             keeps_trial: false,
         };
         self.entries.decide(&inputs, &mut ChangeLog::default());
@@ -69,13 +69,13 @@ impl Leader {
 
 #[test]
 fn a_further_handover_begins_for_each_successor_that_is_seen() {
-    let mut leader = Leader::new();
-    assert_eq!(leader.decide(Duration::ZERO), MAX_HANDOVERS);
+    let mut leader = LeaderFixture::new();
+    assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
     let now = leader.elected;
     for handle in leader.handed_over() {
         handle.withdraw(now, EndReason::Resigned);
     }
-    assert_eq!(leader.decide(Duration::from_secs(1)), MAX_HANDOVERS, "nobody leads these yet");
+    assert_eq!(leader.decide(Duration::from_secs(1)), MAX_CONCURRENT_HANDOVERS, "nobody leads these yet");
 
     for handle in leader.handed_over().take(10) {
         let leader = handle.candidate_info().leading(TERM + 1);
@@ -83,22 +83,22 @@ fn a_further_handover_begins_for_each_successor_that_is_seen() {
             ObservedLeader { ballot: Ballot(1), leader, last_seen_alive: now.at, ttl: TTL, member: None };
         handle.observe(now, Some(next));
     }
-    assert_eq!(leader.decide(Duration::from_secs(2)), MAX_HANDOVERS + 10);
+    assert_eq!(leader.decide(Duration::from_secs(2)), MAX_CONCURRENT_HANDOVERS + 10);
 }
 
 #[test]
 fn work_that_does_not_stop_holds_up_the_other_elections_for_a_ttl() {
-    let mut leader = Leader::new();
-    assert_eq!(leader.decide(Duration::ZERO), MAX_HANDOVERS);
-    assert_eq!(leader.decide(TTL / 2), MAX_HANDOVERS);
-    assert_eq!(leader.decide(TTL * 3 / 2), 2 * MAX_HANDOVERS);
+    let mut leader = LeaderFixture::new();
+    assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
+    assert_eq!(leader.decide(TTL / 2), MAX_CONCURRENT_HANDOVERS);
+    assert_eq!(leader.decide(TTL * 3 / 2), 2 * MAX_CONCURRENT_HANDOVERS);
 }
 
 #[test]
 fn a_pause_stops_all_elections_at_once() {
-    let mut leader = Leader::new();
+    let mut leader = LeaderFixture::new();
     let pause = Pause::new("ann".to_owned(), None, leader.elected.wall_us, TTL);
-    let request = OperatorRequests::default().to_pause(
+    let request = OperatorRequests::default().pause_note(
         leader.elected,
         None,
         &crate::PauseRequest::new(pause, leader.elected.at.plus(TTL)),

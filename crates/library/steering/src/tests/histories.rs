@@ -7,7 +7,7 @@ use quorate_runtime::{DriverHandle, ObservedLeader};
 use super::*;
 use crate::history::StoredTenure;
 use crate::history::bucket::Bucket;
-use crate::history::recorder::{Recorded, Recorder};
+use crate::history::recorder::{Recorder, RecorderEvent};
 
 /// Writes a leadership as another process would.
 async fn write_tenure(note_store: &NoteStore, bucket: Bucket) {
@@ -28,7 +28,7 @@ fn standby(note_store: NoteStore, bucket: Bucket) -> (SteeringHandle, Recorder) 
     let handle = handle.for_steering();
     let (recorder, recording) = Recorder::new(note_store, Admission::default());
     tokio::spawn(recording);
-    recorder.record(Recorded::Joined(bucket, handle.clone()));
+    recorder.record(RecorderEvent::Joined(bucket, handle.clone()));
     (handle, recorder)
 }
 
@@ -65,7 +65,7 @@ async fn a_standby_shows_a_leadership_that_is_recorded_in_the_other_bucket() {
     tokio::join!(
         shows(of_sets, Bucket::Singles),
         shows(Bucket::Singles, of_sets),
-        shows(Bucket::Earlier, Bucket::Singles),
-        shows(Bucket::Earlier, of_sets)
+        shows(Bucket::Legacy, Bucket::Singles),
+        shows(Bucket::Legacy, of_sets)
     );
 }

@@ -17,7 +17,7 @@ use crate::placement::{DecisionInputs, SteeringEntries};
 
 fn pause(now: Now) -> Note {
     let pause = Pause::new("ann".to_owned(), None, now.wall_us, TTL);
-    OperatorRequests::default().to_pause(
+    OperatorRequests::default().pause_note(
         now,
         Some("orders"),
         &crate::PauseRequest::new(pause, now.at.plus(TTL)),
@@ -34,14 +34,14 @@ fn join(node: &Node) -> JoinedElection {
 }
 
 /// Gives the list of candidates another type, so that each voter refuses any request that reads it.
-fn damage_list(servers: &Servers) {
+fn corrupt_roster(servers: &Servers) {
     for server in &servers.servers {
         server.command(&["HSET", "other", "field", "value"]).unwrap();
         server.command(&["RENAME", "other", "quorate:{orders}:notes:candidates"]).unwrap();
     }
 }
 
-fn scripts_run(servers: &Servers) -> u64 {
+fn script_call_count(servers: &Servers) -> u64 {
     let statistics = servers.servers[0].command(&["INFO", "commandstats"]).unwrap();
     let (_, rest) = statistics.split_once("cmdstat_evalsha:calls=").unwrap();
     rest.split(',').next().unwrap().parse().unwrap()
@@ -49,8 +49,8 @@ fn scripts_run(servers: &Servers) -> u64 {
 
 #[test]
 fn a_new_candidate_whose_list_is_refused_does_not_lead_in_a_pause() {
-    let servers = Servers::experienced(3, TTL);
-    damage_list(&servers);
+    let servers = Servers::warmed_up(3, TTL);
+    corrupt_roster(&servers);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let node = node(&servers.urls());
         publish_pause(&node).await;
@@ -75,28 +75,28 @@ async fn a_leader_whose_list_is_refused_does_not_shorten_the_propagation_of_a_pa
     eventually("it has read its list", is_listed).await;
 
     // Its roster shows no other candidate, but one may have joined since.
-    damage_list(&servers);
+    corrupt_roster(&servers);
     publish_pause(&node).await;
     eventually("it knows of the pause", || handle.is_paused()).await;
     // A read takes two scripts. The shortest propagation is over after two reads, and the full one after a hundred.
-    let enough = scripts_run(&servers) + 16;
-    eventually("it reads on", || scripts_run(&servers) >= enough || handle.is_handed_over(TERM)).await;
+    let enough = script_call_count(&servers) + 16;
+    eventually("it reads on", || script_call_count(&servers) >= enough || handle.is_handed_over(TERM)).await;
     assert!(!handle.is_handed_over(TERM));
 }
 
 /// A leader and other candidates, without voters. Times count from the election, in shortest propagations.
-struct Leader {
+struct LeaderFixture {
     elected: Now,
     handle: SteeringHandle,
     entries: SteeringEntries,
     requests: KnownRequests,
     is_roster_current: bool,
-    has_unlisted: bool,
+    has_unlisted_members: bool,
     others: usize,
     notes_version: u8,
 }
 
-impl Leader {
+impl LeaderFixture {
     const MAX_PROPAGATION: u32 = 50;
 
     fn new() -> Self {
@@ -113,7 +113,7 @@ impl Leader {
             entries,
             requests: KnownRequests::default(),
             is_roster_current: true,
-            has_unlisted: false,
+            has_unlisted_members: false,
             others: 1,
             notes_version: 0,
         }
@@ -145,9 +145,9 @@ impl Leader {
             awaits_roster: false,
             is_informed: true,
             min_defer: Duration::ZERO,
-            has_unlisted: self.has_unlisted,
+            has_unlisted_members: self.has_unlisted_members,
             max_propagation: MIN_PROPAGATION * Self::MAX_PROPAGATION,
-            holds_back: false,
+            yields_to_proven: false,
             keeps_trial: false,
         };
         self.entries.decide(&inputs, &mut ChangeLog::default());
@@ -157,10 +157,10 @@ impl Leader {
 
 #[test]
 fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause() {
-    let mut leader = Leader::new();
+    let mut leader = LeaderFixture::new();
     let to = "other-0".to_owned();
     let switchover = Switchover { identity: to.clone(), to, term: TERM, by: "bob".to_owned(), cause: None };
-    leader.learn(OperatorRequests::default().to_switch(leader.elected, "orders", &switchover, TTL));
+    leader.learn(OperatorRequests::default().switchover_note(leader.elected, "orders", &switchover, TTL));
     assert!(!leader.hands_over(0, 1));
     leader.learn(pause(leader.elected));
     assert!(!leader.hands_over(0, 2));
@@ -170,20 +170,20 @@ fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause()
 
 #[test]
 fn a_leader_without_a_current_roster_hands_over_after_the_full_propagation_of_a_pause() {
-    let mut leader = Leader { is_roster_current: false, ..Leader::new() };
+    let mut leader = LeaderFixture { is_roster_current: false, ..LeaderFixture::new() };
     leader.learn(pause(leader.elected));
     assert!(!leader.hands_over(0, 1));
-    assert!(!leader.hands_over(Leader::MAX_PROPAGATION - 1, 2));
-    assert!(leader.hands_over(Leader::MAX_PROPAGATION + 1, 2));
+    assert!(!leader.hands_over(LeaderFixture::MAX_PROPAGATION - 1, 2));
+    assert!(leader.hands_over(LeaderFixture::MAX_PROPAGATION + 1, 2));
 }
 
 #[test]
 fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
-    let servers = Servers::experienced(3, TTL);
+    let servers = Servers::warmed_up(3, TTL);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let node = node(&servers.urls());
         let note_store = note_store(&node, TEST_TIMEOUT);
-        let end = || OperatorRequests::default().to_resume(clock::now(), Some("orders"));
+        let end = || OperatorRequests::default().resume_note(clock::now(), Some("orders"));
         let overtaken = end();
         publish_pause(&node).await;
         assert_eq!(RequestStore(&note_store).publish(&overtaken).await.len(), 3);
@@ -193,13 +193,13 @@ fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
 
 #[test]
 fn pause_waits_for_a_silent_candidate_only_if_an_old_version_may_run() {
-    let recent = || Leader { notes_version: 1, ..Leader::new() };
+    let recent = || LeaderFixture { notes_version: 1, ..LeaderFixture::new() };
     for (case, mut leader, waits) in [
         ("recent version", recent(), false),
-        ("old version", Leader::new(), true),
-        ("unlisted member", Leader { has_unlisted: true, ..recent() }, true),
-        ("unread roster", Leader { is_roster_current: false, ..recent() }, true),
-        ("full roster", Leader { others: quorate_redis::MAX_NOTES, ..recent() }, true),
+        ("old version", LeaderFixture::new(), true),
+        ("unlisted member", LeaderFixture { has_unlisted_members: true, ..recent() }, true),
+        ("unread roster", LeaderFixture { is_roster_current: false, ..recent() }, true),
+        ("full roster", LeaderFixture { others: quorate_redis::MAX_NOTES, ..recent() }, true),
     ] {
         leader.learn(pause(leader.elected));
         assert!(!leader.hands_over(0, 1), "{case}");
@@ -209,7 +209,7 @@ fn pause_waits_for_a_silent_candidate_only_if_an_old_version_may_run() {
 
 #[test]
 fn leader_keeps_working_if_the_rest_of_a_pause_is_shorter_than_its_wait() {
-    let mut leader = Leader::new();
+    let mut leader = LeaderFixture::new();
     leader.learn(pause(leader.elected));
     let length = u32::try_from(TTL.as_millis() / MIN_PROPAGATION.as_millis()).unwrap();
     assert!(!leader.hands_over(0, 1));

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt;
 use quorate_proto::balance::MemberId;
-use quorate_testkit::mock::{Mock, like_redis};
+use quorate_testkit::mock::{Mock, default_redis_reply};
 use tokio::sync::mpsc;
 use tokio::task::unconstrained;
 use tokio_util::sync::CancellationToken;
@@ -36,7 +36,7 @@ impl RecordingVoter {
             calls.extend(is_call.then(|| words.to_vec()));
             let holds_back = refuses_first && calls.len() == 1;
             let response = match (is_call, holds_back) {
-                (false, _) => like_redis(words, &[], "")?,
+                (false, _) => default_redis_reply(words, &[], "")?,
                 (true, true) => "-WRONGTYPE Operation against a key of the wrong kind\r\n".to_owned(),
                 (true, false) => format!("*{}\r\n{}", words[2], "*0\r\n".repeat(words[2].parse().unwrap())),
             };

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{
-    ChangeObstacle, ChangeSettings, ChangeStep, ListStage, MAX_TTL, Mutation, ShownList, VoterChange,
+    ChangeObstacle, ChangeSettings, ChangeStep, ListStage, MAX_TTL, Mutation, VersionComparison, VoterChange,
     VoterIndex, VoterList, VoterSet,
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
@@ -17,11 +17,11 @@ use quorate_steering::{NoteStore, RequestStore, replicate_history};
 use super::refusal::{self, ChangeError};
 use crate::format_1::LegacyRecords;
 use crate::voters::VoterClients;
-use crate::wording::owned;
+use crate::wording::to_strings;
 
 /// The election name used in requests if none is configured. Its lease is never requested, so the voters store
 /// nothing for this name.
-const ELECTION: &str = "quorate-change-voters";
+const PLACEHOLDER_ELECTION: &str = "quorate-change-voters";
 /// The minimum request timeout. No lease depends on these requests, so a slow voter can be given more time.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -36,12 +36,12 @@ pub(super) struct ChangeClient {
     change: VoterChange,
     randomness: SystemRandomness,
     /// The latest responses, by voter index.
-    pub(super) seen: Vec<SeenVoter>,
+    pub(super) latest_responses: Vec<VoterSnapshot>,
 }
 
 /// The latest responses of one voter.
 #[derive(Default)]
-pub(super) struct SeenVoter {
+pub(super) struct VoterSnapshot {
     /// The voter's reply to the last request of the `VoterChange` state machine.
     pub(super) reply: Option<Reply>,
     /// The voter's stored data, as of the last poll.
@@ -49,7 +49,7 @@ pub(super) struct SeenVoter {
     /// The election records in the storage format of Quorate 0.1.0-pre1, listed once at the first successful poll.
     legacy: Option<LegacyRecords>,
     /// Whether the Redis user lacks the permission to list keys, which is needed to find records in the old storage format 1.
-    pub(super) hides_keys: bool,
+    pub(super) lacks_scan_permission: bool,
 }
 
 impl ChangeClient {
@@ -63,11 +63,12 @@ impl ChangeClient {
         gone: &[String],
         max_ttl: Option<Duration>,
     ) -> Result<Self, ChangeError> {
-        let clients = VoterClients::new(config).of(config.named_election().unwrap_or(ELECTION));
+        let clients =
+            VoterClients::new(config).for_election(config.named_election().unwrap_or(PLACEHOLDER_ELECTION));
         let lists = clients.all().first().map(|one| Arc::clone(one.scope.lists()));
         let lists = lists.ok_or(ChangeError::NoFormerVoters)?;
         let voters = lists.list();
-        let gone = refusal::of_gone(&lists, gone)?;
+        let gone = refusal::resolve_gone_voters(&lists, gone)?;
         let first = voters.former().without(gone).iter().min_by_key(|&voter| &lists.names()[voter]);
         let first = first.ok_or(ChangeError::NoFormerVoters)?;
         let ttl = config.timing.core.ttl;
@@ -82,7 +83,7 @@ impl ChangeClient {
                 planted: Mutation::none(),
             }),
             randomness: SystemRandomness::new().map_err(|error| ChangeError::System(error.into()))?,
-            seen: clients.all().iter().map(|_| SeenVoter::default()).collect(),
+            latest_responses: clients.all().iter().map(|_| VoterSnapshot::default()).collect(),
             clients,
             lists,
             gone,
@@ -100,23 +101,23 @@ impl ChangeClient {
     /// # Errors
     ///
     /// If the voters' stored data forbids the change.
-    pub(super) async fn look(&mut self) -> Result<(), ChangeError> {
+    pub(super) async fn poll(&mut self) -> Result<(), ChangeError> {
         // Repeat the round whenever a voter reports a newer version of the voter list.
         loop {
             let version = self.list().version();
-            self.round().await;
+            self.run_round().await;
             if self.list().version() == version {
                 break;
             }
         }
-        let surveys = self.seen.iter_mut().zip(self.clients.all());
-        join_all(surveys.map(|(seen, voter)| seen.read(voter, self.timeout))).await;
-        refusal::of_surveys(self)?;
-        refusal::of_round(self)
+        let surveys = self.latest_responses.iter_mut().zip(self.clients.all());
+        join_all(surveys.map(|(latest_responses, voter)| latest_responses.read(voter, self.timeout))).await;
+        refusal::check_stored_data(self)?;
+        refusal::check_obstacles(self)
     }
 
     /// Sends the voters the requests that the `VoterChange` state machine needs next, and passes their responses back to it.
-    pub(super) async fn round(&mut self) {
+    pub(super) async fn run_round(&mut self) {
         let requests = self.change.requests(clock::now().at, &mut self.randomness);
         let replies = join_all(requests.iter().map(async |(index, request)| {
             let ScopedVoter { voter, scope } = &self.clients.all()[*index];
@@ -126,7 +127,7 @@ impl ChangeClient {
         let responses: Vec<_> = replies.iter().map(|(voter, reply)| (*voter, reply.response)).collect();
         self.change.on_round(clock::now().at, &responses);
         for (voter, reply) in replies {
-            self.seen[voter].reply = Some(reply);
+            self.latest_responses[voter].reply = Some(reply);
         }
     }
 
@@ -163,9 +164,8 @@ impl ChangeClient {
         self.change.obstacles()
     }
 
-    /// The voters that block the change for the reason `wanted`.
-    pub(super) fn hindered_by(&self, wanted: ChangeObstacle) -> VoterSet {
-        self.obstacles().filter(|(_, obstacle)| *obstacle == wanted).map(|(voter, _)| voter).collect()
+    pub(super) fn blocked_by(&self, reason: ChangeObstacle) -> VoterSet {
+        self.obstacles().filter(|(_, obstacle)| *obstacle == reason).map(|(voter, _)| voter).collect()
     }
 
     pub(super) fn voters(&self) -> &[ScopedVoter] {
@@ -178,25 +178,26 @@ impl ChangeClient {
 
     /// The names of these voters, in alphabetical order.
     pub(super) fn names(&self, voters: VoterSet) -> Vec<String> {
-        owned(self.lists.sorted(voters))
+        to_strings(self.lists.sorted(voters))
     }
 
     /// The names of the former voters whose responses to the last poll satisfy the predicate.
-    pub(super) fn former_voters_where(&self, test: fn(&SeenVoter) -> bool) -> Vec<String> {
-        self.names(self.list().former().iter().filter(|&voter| test(&self.seen[voter])).collect())
+    pub(super) fn former_voters_where(&self, predicate: fn(&VoterSnapshot) -> bool) -> Vec<String> {
+        self.names(
+            self.list().former().iter().filter(|&voter| predicate(&self.latest_responses[voter])).collect(),
+        )
     }
 
     /// The voters that could be read at the last poll.
     pub(super) fn surveys(&self) -> impl Iterator<Item = (VoterIndex, &Survey)> + Clone {
-        self.seen
-            .iter()
-            .enumerate()
-            .filter_map(|(voter, seen)| Some((voter, seen.survey.as_ref()?.as_ref().ok()?)))
+        self.latest_responses.iter().enumerate().filter_map(|(voter, latest_responses)| {
+            Some((voter, latest_responses.survey.as_ref()?.as_ref().ok()?))
+        })
     }
 
-    /// The voters whose stored list of voters satisfied `test` at the last poll.
-    pub(super) fn storing(&self, test: impl Fn(&str) -> bool) -> VoterSet {
-        let passes = |survey: &Survey| survey.owners.keys().any(|owner| test(&owner.voters));
+    /// The voters whose stored list of voters satisfied `predicate` at the last poll.
+    pub(super) fn voters_with_stored_list(&self, predicate: impl Fn(&str) -> bool) -> VoterSet {
+        let passes = |survey: &Survey| survey.owners.keys().any(|owner| predicate(&owner.voters));
         self.surveys().filter(|(_, survey)| passes(survey)).map(|(voter, _)| voter).collect()
     }
 
@@ -204,7 +205,9 @@ impl ChangeClient {
     /// outdated list.
     pub(super) fn is_done(&self) -> bool {
         let version = self.list().version();
-        let behind = self.storing(|value| version.compare(value, self.lists.text()) == ShownList::Earlier);
+        let behind = self.voters_with_stored_list(|value| {
+            version.compare(value, self.lists.text()) == VersionComparison::Earlier
+        });
         version.stage == ListStage::Present && behind.without(self.gone).is_empty()
     }
 
@@ -213,8 +216,8 @@ impl ChangeClient {
         self.change.longest_ttl()
     }
 
-    pub(super) fn assuming_voters(&self) -> VoterSet {
-        self.change.assuming_voters()
+    pub(super) fn voters_assuming_max_ttl(&self) -> VoterSet {
+        self.change.voters_assuming_max_ttl()
     }
 
     /// Returns the longest TTL that a client has actually used, the voter that reports it, and the election's name
@@ -222,22 +225,22 @@ impl ChangeClient {
     /// an assumed maximum.
     pub(super) fn longest_used_ttl(&self) -> Option<(Duration, VoterIndex, Option<&str>)> {
         let used = self.surveys().flat_map(|(voter, survey)| {
-            let told = survey.longest_ttl.filter(|&ttl| ttl < MAX_TTL).map(|ttl| (ttl, voter, None));
+            let reported = survey.longest_ttl.filter(|&ttl| ttl < MAX_TTL).map(|ttl| (ttl, voter, None));
             let records =
                 survey.records().filter_map(move |(name, record)| Some((record.ttl?, voter, Some(name))));
-            records.chain(told)
+            records.chain(reported)
         });
         used.max_by_key(|&(ttl, _, name)| (ttl, name.is_some()))
     }
 }
 
-impl SeenVoter {
+impl VoterSnapshot {
     async fn read(&mut self, ScopedVoter { voter, scope }: &ScopedVoter, timeout: Duration) {
         if self.legacy.is_none() {
             self.legacy = match LegacyRecords::list(voter, scope, timeout).await {
                 Ok(legacy) => Some(legacy),
-                Err(error) if is_forbidden(&error) => {
-                    self.hides_keys = true;
+                Err(error) if is_permission_error(&error) => {
+                    self.lacks_scan_permission = true;
                     Some(LegacyRecords::default())
                 }
                 Err(error) => return self.survey = Some(Err(error)),
@@ -251,17 +254,17 @@ impl SeenVoter {
     /// The error of the last attempt to read this voter's data, unless only the permission to list election names
     /// was missing.
     pub(super) fn survey_error(&self) -> Option<&VoterError> {
-        self.survey.as_ref()?.as_ref().err().filter(|error| !is_forbidden(error))
+        self.survey.as_ref()?.as_ref().err().filter(|error| !is_permission_error(error))
     }
 
     /// Whether the Redis user lacks the permission to list the election and lock names that this voter stores.
-    pub(super) fn hides_names(&self) -> bool {
+    pub(super) fn lacks_hscan_permission(&self) -> bool {
         self.survey
             .as_ref()
-            .is_some_and(|read| read.as_ref().map_or_else(is_forbidden, |all| !all.is_complete))
+            .is_some_and(|read| read.as_ref().map_or_else(is_permission_error, |all| !all.is_complete))
     }
 }
 
-fn is_forbidden(error: &VoterError) -> bool {
+fn is_permission_error(error: &VoterError) -> bool {
     error.kind == VoterErrorKind::NoPerm || error.is_disabled_command()
 }

@@ -95,7 +95,7 @@ pub struct AssumedTtl {
 impl AssumedTtl {
     /// Returns `None` unless an assumed TTL prolongs the change.
     pub(super) fn of(client: &ChangeClient) -> Option<Self> {
-        let assuming = client.assuming_voters();
+        let assuming = client.voters_assuming_max_ttl();
         let longest_seen = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
         if assuming.is_empty()
             || longest_seen >= MAX_TTL
@@ -107,7 +107,7 @@ impl AssumedTtl {
         // Estimate one wait, not two. By the time that emptied voters are old enough to vote, they have dropped the
         // assumed TTL, so the following wait for old leases is usually short.
         let young = client.obstacles().filter_map(|(_, obstacle)| match obstacle {
-            ChangeObstacle::Young(missing) => Some(missing),
+            ChangeObstacle::DataTooRecent(missing) => Some(missing),
             _ => None,
         });
         let wait = young.max().unwrap_or(observer_wait(MAX_TTL));
@@ -137,7 +137,7 @@ pub struct ChangeSummary {
 impl ChangeSummary {
     pub(super) fn of(client: &ChangeClient) -> Self {
         let list = client.list().at(ListVersion::first(true));
-        let staying = list.former().among(list.present());
+        let staying = list.former().intersection(list.present());
         Self {
             from: client.names(list.former()),
             to: client.names(list.present()),

@@ -19,24 +19,24 @@ use quorate_runtime::{HolderInfo, ScopedVoter};
 use super::client::ChangeClient;
 use super::event::Wait;
 use super::text;
-use crate::voters::AT_ONCE;
+use crate::voters::POLL_BATCH_SIZE;
 use crate::wording::holder_name;
 
 /// How long a holder without both voter lists keeps blocking the change after it was last seen. Its program
 /// may be between two locks, or may hand over to another process without both lists.
-const AFTER_LAST_SEEN: Duration = Duration::from_secs(2);
+const OUTDATED_HOLDER_RETENTION: Duration = Duration::from_secs(2);
 /// Grace period for a holder that appears after all voters are ready: it blocks the change only after lacking
 /// a majority of the new list for this long. Otherwise a stream of short locks could block the change
 /// forever.
-const HOLDS_FOR_LONG: Duration = Duration::from_millis(500);
+const NEW_HOLDER_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
-pub(super) struct Holders {
+pub(super) struct HolderTracker {
     /// The configured election names, which are polled even if the Redis user may not list names.
     configured: BTreeSet<String>,
     /// Holders without both voter lists, each with an election or lock that it held and the time when it was last seen.
     outdated: BTreeMap<String, (String, Moment)>,
     /// Holders whose lease is not yet at a majority of the new voters, and the time from which each holder blocks the change.
-    lacking: HashMap<Ballot, Moment>,
+    without_new_majority: HashMap<Ballot, Moment>,
     /// How many consecutive polls have found no obstacle at the voters.
     ready_polls: usize,
     count: usize,
@@ -48,11 +48,17 @@ struct Holder {
     voters: VoterSet,
 }
 
-impl Holders {
+impl HolderTracker {
     pub(super) fn new(config: &Config) -> Self {
         let of_set = config.election_set.iter().flat_map(|set| set.names.iter().cloned());
         let configured = of_set.chain(config.named_election().map(str::to_owned)).collect();
-        Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_polls: 0, count: 0 }
+        Self {
+            configured,
+            outdated: BTreeMap::new(),
+            without_new_majority: HashMap::new(),
+            ready_polls: 0,
+            count: 0,
+        }
     }
 
     /// Reads the holders of the elections and locks found by the client's last poll, and returns the holders that
@@ -61,34 +67,40 @@ impl Holders {
         let (holders, unread) = self.read(client).await;
         let now = clock::now().at;
         let list = client.list();
-        let counts_from = if self.ready_polls == 0 { now } else { now.plus(HOLDS_FOR_LONG) };
+        let blocks_from = if self.ready_polls == 0 { now } else { now.plus(NEW_HOLDER_GRACE_PERIOD) };
         self.ready_polls = if client.obstacles().next().is_none() { self.ready_polls + 1 } else { 0 };
         self.count = holders.len();
-        let before = std::mem::take(&mut self.lacking);
-        let mut lacking = BTreeMap::new();
+        let before = std::mem::take(&mut self.without_new_majority);
+        let mut without_new_majority = BTreeMap::new();
         for (ballot, Holder { name, who, voters }) in holders {
             let holder =
                 holder_name(who.identity.as_deref(), [who.cluster.as_deref(), who.address.as_deref()]);
             if who.lists.as_deref() != Some(client.lists.text()) {
                 self.outdated.insert(holder, (name, now));
             } else if !list.at(list.version().next()).is_quorum(voters) {
-                let from = before.get(&ballot).copied().unwrap_or(counts_from);
-                self.lacking.insert(ballot, from);
+                let from = before.get(&ballot).copied().unwrap_or(blocks_from);
+                self.without_new_majority.insert(ballot, from);
                 // While the voters are not ready, report the voters as the cause, not the holder.
                 if from.is_at_or_before(now) && self.ready_polls > 0 {
-                    lacking.insert(holder, name);
+                    without_new_majority.insert(holder, name);
                 }
             }
         }
-        self.outdated.retain(|_, (_, seen)| now.observer_elapsed(*seen) < AFTER_LAST_SEEN);
-        let outdated = self.outdated.iter().map(|(holder, (name, _))| text::outdated_holder(holder, name));
-        let lacking = lacking.iter().map(|(holder, name)| text::lacking_holder(client, holder, name));
-        let unread = unread.without(client.hindered_by(ChangeObstacle::Silent)).iter();
-        outdated.chain(lacking).chain(unread.map(|voter| text::unread_holders(client, voter))).collect()
+        self.outdated.retain(|_, (_, seen)| now.observer_elapsed(*seen) < OUTDATED_HOLDER_RETENTION);
+        let outdated =
+            self.outdated.iter().map(|(holder, (name, _))| text::outdated_holder_wait(holder, name));
+        let without_new_majority = without_new_majority
+            .iter()
+            .map(|(holder, name)| text::missing_majority_wait(client, holder, name));
+        let unread = unread.without(client.blocked_by(ChangeObstacle::Silent)).iter();
+        outdated
+            .chain(without_new_majority)
+            .chain(unread.map(|voter| text::incomplete_poll_wait(client, voter)))
+            .collect()
     }
 
     /// Whether the last two polls have found the voters ready.
-    pub(super) fn has_polled_twice(&self) -> bool {
+    pub(super) fn were_voters_ready_twice(&self) -> bool {
         self.ready_polls >= 2
     }
 
@@ -103,15 +115,17 @@ impl Holders {
         let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
         let names: BTreeSet<&str> = held.chain(self.configured.iter().map(String::as_str)).collect();
         let names: Vec<&str> = names.into_iter().collect();
-        let asked = client.list().all().without(client.gone).iter();
-        let replies = join_all(asked.map(async |voter| (voter, poll(client, voter, &names).await))).await;
+        let polled_voters = client.list().all().without(client.gone).iter();
+        let replies =
+            join_all(polled_voters.map(async |voter| (voter, poll(client, voter, &names).await))).await;
         let unread = replies.iter().filter(|(_, replies)| replies.len() < names.len());
         let mut holders = HashMap::new();
         let unread = unread.map(|(voter, _)| *voter).collect();
         for (voter, replies) in replies {
             for (name, Reply { response, details, .. }) in names.iter().zip(replies) {
-                if let VoterResponse::Observed(shown) = response
-                    && let (Some(ballot), LeaseKey::Holders { .. }) = (shown.seen.holder, shown.key)
+                if let VoterResponse::Observed(observation) = response
+                    && let (Some(ballot), LeaseKey::Holders { .. }) =
+                        (observation.seen.holder, observation.key)
                 {
                     let holder = holders.entry(ballot).or_insert_with(|| Holder {
                         name: (*name).to_owned(),
@@ -136,7 +150,7 @@ async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<R
         voter.send_request(&scope, &request, "", voter.adapted_timeout(client.timeout)).await
     };
     let mut replies = Vec::with_capacity(names.len());
-    for batch in names.chunks(AT_ONCE) {
+    for batch in names.chunks(POLL_BATCH_SIZE) {
         let batch = join_all(batch.iter().map(send_request)).await;
         // Stop only for transport errors. Waiting would not fix an error about one name, such as a damaged
         // record.

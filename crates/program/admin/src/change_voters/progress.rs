@@ -13,19 +13,18 @@ use super::text;
 
 /// The minimum delay between two rounds of requests. A slower round is followed by a delay of its own length, so
 /// that voters with many records are not read continuously.
-const PAUSE: Duration = Duration::from_millis(100);
-/// The maximum delay between two rounds of requests.
-const MAX_PAUSE: Duration = Duration::from_secs(1);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How many blocking conditions are reported at a time. Thousands of lease holders may block a change.
-const MAX_LISTED: usize = 10;
+const MAX_REPORTED_WAITS: usize = 10;
 
 pub(super) struct Progress<'a> {
     operator: &'a mut dyn Operator,
     timeout: Duration,
-    /// The part of `timeout` that had been used up at the moment `counted`.
-    used: Duration,
-    counted: Moment,
-    shown: BTreeSet<String>,
+    /// The part of `timeout` that had been used up at the moment `last_checkpoint`.
+    elapsed: Duration,
+    last_checkpoint: Moment,
+    reported_waits: BTreeSet<String>,
     is_assumed_ttl_explained: bool,
 }
 
@@ -34,9 +33,9 @@ impl<'a> Progress<'a> {
         Self {
             operator,
             timeout,
-            used: Duration::ZERO,
-            counted: clock::now().at,
-            shown: BTreeSet::new(),
+            elapsed: Duration::ZERO,
+            last_checkpoint: clock::now().at,
+            reported_waits: BTreeSet::new(),
             is_assumed_ttl_explained: false,
         }
     }
@@ -51,30 +50,33 @@ impl<'a> Progress<'a> {
         waits: &[Wait],
         client: &ChangeClient,
     ) -> Result<(), ChangeError> {
-        let round = self.restart();
-        let pause = round.clamp(PAUSE, MAX_PAUSE);
+        let round = self.restart_stopwatch();
+        let pause = round.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
         // New voters become old enough to vote after the longest TTL in use. The timeout does not apply to
         // that wait.
-        let is_aging =
-            waits.len() == 1 && client.obstacles().any(|(_, why)| matches!(why, ChangeObstacle::Young(_)));
-        let used = self.used;
-        self.used += round;
-        let (listed, more) = waits.split_at(waits.len().min(MAX_LISTED));
-        if !waits.is_empty() && !is_aging && self.used >= self.timeout {
+        let is_aging = waits.len() == 1
+            && client.obstacles().any(|(_, why)| matches!(why, ChangeObstacle::DataTooRecent(_)));
+        let elapsed = self.elapsed;
+        self.elapsed += round;
+        let (listed, more) = waits.split_at(waits.len().min(MAX_REPORTED_WAITS));
+        if !waits.is_empty() && !is_aging && self.elapsed >= self.timeout {
             let lines = listed.iter().map(Wait::to_string);
             let lines = lines.chain((!more.is_empty()).then(|| format!("and {} more", more.len())));
-            let silent = client.hindered_by(ChangeObstacle::Silent).with(client.gone);
-            let message = text::gave_up(client, self.timeout, &lines.collect::<Vec<_>>());
-            return Err(ChangeError::GaveUp { message, has_quorum: !client.list().blocks(silent) });
+            let silent = client.blocked_by(ChangeObstacle::Silent).with(client.gone);
+            let message = text::timeout_message(client, self.timeout, &lines.collect::<Vec<_>>());
+            return Err(ChangeError::TimedOut {
+                message,
+                has_quorum: !client.list().can_block_quorum(silent),
+            });
         }
         for wait in listed {
-            if self.shown.insert(wait.what.clone()) {
+            if self.reported_waits.insert(wait.what.clone()) {
                 self.notify(ChangeEvent::Waiting(wait))?;
             }
         }
         tokio::time::sleep(pause).await;
-        let paused = self.restart();
-        self.used = if is_aging { used } else { self.used + paused };
+        let paused = self.restart_stopwatch();
+        self.elapsed = if is_aging { elapsed } else { self.elapsed + paused };
         Ok(())
     }
 
@@ -101,20 +103,20 @@ impl<'a> Progress<'a> {
     pub(super) async fn wait_for_leases(&mut self, wait: Duration) -> Result<(), ChangeError> {
         self.notify(ChangeEvent::WaitingForLeases(wait))?;
         tokio::time::sleep(wait).await;
-        self.restart();
+        self.restart_stopwatch();
         Ok(())
     }
 
     /// Asks the operator for confirmation. Time at the prompt does not count towards the timeout.
     pub(super) fn is_confirmed(&mut self) -> Result<bool, ChangeError> {
         let is_confirmed = self.operator.confirm()?;
-        self.restart();
+        self.restart_stopwatch();
         Ok(is_confirmed)
     }
 
     /// Restarts the stopwatch, and returns the time since the previous restart.
-    fn restart(&mut self) -> Duration {
+    fn restart_stopwatch(&mut self) -> Duration {
         let now = clock::now().at;
-        now.observer_elapsed(std::mem::replace(&mut self.counted, now))
+        now.observer_elapsed(std::mem::replace(&mut self.last_checkpoint, now))
     }
 }

@@ -5,14 +5,14 @@ use std::io;
 
 use quorate_config::duration;
 use quorate_proto::{ChangeObstacle, ListStage, ListVersion, VoterIndex, VoterResponse, VoterSet};
-use quorate_redis::{Details, Reply, VoterErrorKind, VoterLists};
+use quorate_redis::{Reply, ReplyDetails, VoterErrorKind, VoterLists};
 use quorate_runtime::printable;
 
 use super::client::ChangeClient;
-use super::text::{self, listed};
+use super::text::{self, format_voters};
 use crate::format_1;
-use crate::voters::duplicates;
-use crate::wording::{DELETE_DATA, with_causes};
+use crate::voters::duplicate_voters;
+use crate::wording::{DELETE_DATA_REMEDY, format_error_chain};
 
 /// Why a change has stopped. Elections continue, and the change can be run again.
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +32,7 @@ pub enum ChangeError {
     Refused(String),
     /// The timeout has passed, or a dry run would have to wait for a voter.
     #[error("{message}")]
-    GaveUp {
+    TimedOut {
         /// How far the change has come, and what it has waited for.
         message: String,
         /// Whether a quorum of voters responded.
@@ -47,12 +47,12 @@ pub enum ChangeError {
     #[error(transparent)]
     Operator(#[from] io::Error),
     /// A system error, such as a failure to get random numbers.
-    #[error("{}", with_causes(.0.as_ref()))]
+    #[error("{}", format_error_chain(.0.as_ref()))]
     System(Box<dyn Error + Send + Sync>),
 }
 
 /// Resolves and validates the voter names given to `--gone`.
-pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
+pub(super) fn resolve_gone_voters(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
     let list = lists.list();
     let refused = |why| Err(ChangeError::Refused(format!("nothing was changed: {why}")));
     if list.former().is_empty() {
@@ -62,7 +62,7 @@ pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, 
         match lists.index_of(name) {
             None => {
                 let name = printable(name);
-                let former = listed(lists, list.former());
+                let former = format_voters(lists, list.former());
                 return refused(format!("--gone {name}: there is no such voter; formerVoters has {former}"));
             }
             Some(voter) if list.present().contains(voter) => {
@@ -75,47 +75,51 @@ pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, 
         }
     }
     let gone = lists.set_of(names.iter().map(String::as_str));
-    if list.blocks(gone) {
+    if list.can_block_quorum(gone) {
         return refused(format!(
             "--gone is for a minority of formerVoters, and without {} no majority is left; start an empty server in the \
              place of each, or stop all candidates and use `quorate reset`",
-            listed(lists, gone)
+            format_voters(lists, gone)
         ));
     }
     Ok(gone)
 }
 
 /// Refuses the change if the voters' stored data forbids it.
-pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
-    let why = same_server(client)
-        .or_else(|| gone_answers(client))
-        .or_else(|| legacy_record(client))
-        .or_else(|| second_installation(client))
-        .or_else(|| nothing_stored(client))
-        .or_else(|| longer_ttl(client));
+pub(super) fn check_stored_data(client: &ChangeClient) -> Result<(), ChangeError> {
+    let why = duplicate_server_problem(client)
+        .or_else(|| responding_gone_voter_problem(client))
+        .or_else(|| legacy_record_problem(client))
+        .or_else(|| second_installation_problem(client))
+        .or_else(|| empty_former_voters_problem(client))
+        .or_else(|| short_max_ttl_problem(client));
     why.map_or(Ok(()), |why| Err(refused(client, &why)))
 }
 
 /// Refuses the change if the last round found an obstacle that waiting cannot remove.
-pub(super) fn of_round(client: &ChangeClient) -> Result<(), ChangeError> {
+pub(super) fn check_obstacles(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = client.obstacles().find_map(|(voter, obstacle)| match obstacle {
-        ChangeObstacle::Odd => Some(odd(client, voter)),
-        ChangeObstacle::SameServer(other) => Some(one_server(client.name(voter), client.name(other))),
-        ChangeObstacle::Silent | ChangeObstacle::NoFloor | ChangeObstacle::Young(_) => None,
+        ChangeObstacle::ConfigMismatch => Some(mismatch_message(client, voter)),
+        ChangeObstacle::SameServer(other) => {
+            Some(duplicate_server_message(client.name(voter), client.name(other)))
+        }
+        ChangeObstacle::Silent | ChangeObstacle::NoFloor | ChangeObstacle::DataTooRecent(_) => None,
     });
     why.map_or(Ok(()), |why| Err(refused(client, &why)))
 }
 
 fn refused(client: &ChangeClient, why: &str) -> ChangeError {
-    ChangeError::Refused(format!("{}: {why}", text::outcome(client)))
+    ChangeError::Refused(format!("{}: {why}", text::progress_summary(client)))
 }
 
-fn same_server(client: &ChangeClient) -> Option<String> {
+fn duplicate_server_problem(client: &ChangeClient) -> Option<String> {
     let all = client.surveys().map(|(voter, survey)| (client.name(voter), Some(survey.run.process)));
-    all.clone().find_map(|(name, _)| Some(one_server(name, duplicates(name, all.clone()).first()?)))
+    all.clone().find_map(|(name, _)| {
+        Some(duplicate_server_message(name, duplicate_voters(name, all.clone()).first()?))
+    })
 }
 
-fn one_server(name: &str, other: &str) -> String {
+fn duplicate_server_message(name: &str, other: &str) -> String {
     format!(
         "{name} and {other} are the same server; give each voter a server of its own, and a server that stays the same \
          name in both lists"
@@ -124,11 +128,11 @@ fn one_server(name: &str, other: &str) -> String {
 
 /// Refuses `--gone` for a server that still responds. That server would keep the former list, and could give
 /// outdated candidates a majority.
-fn gone_answers(client: &ChangeClient) -> Option<String> {
+fn responding_gone_voter_problem(client: &ChangeClient) -> Option<String> {
     use VoterErrorKind::{
         Busy, Loading, MaxClients, Misconf, NoAuth, NoPerm, Protected, ReadOnly, Replica, WrongPass,
     };
-    let answers = |&voter: &VoterIndex| match &client.seen[voter].survey {
+    let responds = |&voter: &VoterIndex| match &client.latest_responses[voter].survey {
         Some(Err(error)) => {
             [Busy, Loading, MaxClients, Misconf, NoAuth, NoPerm, Protected, ReadOnly, Replica, WrongPass]
                 .contains(&error.kind)
@@ -138,14 +142,14 @@ fn gone_answers(client: &ChangeClient) -> Option<String> {
     if client.stage() == ListStage::Present {
         return None;
     }
-    let name = client.name(client.gone.iter().find(answers)?);
+    let name = client.name(client.gone.iter().find(responds)?);
     Some(format!(
         "--gone {name}: its server still answers; run the command without that, or make the server unreachable for all candidates"
     ))
 }
 
-fn legacy_record(client: &ChangeClient) -> Option<String> {
-    let mut needed = client.surveys().filter(|(voter, _)| client.list().asked().contains(*voter));
+fn legacy_record_problem(client: &ChangeClient) -> Option<String> {
+    let mut needed = client.surveys().filter(|(voter, _)| client.list().active_voters().contains(*voter));
     needed.find_map(|(voter, survey)| {
         format_1::obstacle_to_change(client.name(voter), &client.voters()[voter].scope, survey)
     })
@@ -154,7 +158,7 @@ fn legacy_record(client: &ChangeClient) -> Option<String> {
 /// Detects that the former and the new voters run separate elections: a majority of the voters that should not
 /// decide now believes that it does. `VoterChange` would not notice, because it would overwrite their stored list
 /// or never poll them.
-fn second_installation(client: &ChangeClient) -> Option<String> {
+fn second_installation_problem(client: &ChangeClient) -> Option<String> {
     let list = client.list();
     let lists = &client.lists;
     let stage = if client.stage() == ListStage::Present { ListStage::Former } else { ListStage::Present };
@@ -162,29 +166,29 @@ fn second_installation(client: &ChangeClient) -> Option<String> {
         ListVersion::parse(value, lists.text())
             .is_some_and(|theirs| theirs.stage == stage && theirs.number <= list.version().number)
     };
-    let voters = client.storing(is_other);
+    let voters = client.voters_with_stored_list(is_other);
     if !list.at(ListVersion { stage, ..list.version() }).is_quorum(voters) {
         return None;
     }
-    let at = listed(lists, voters);
+    let at = format_voters(lists, voters);
     Some(if stage == ListStage::Present {
         format!(
             "the list that you gave as voters already decides at {at}: are voters and formerVoters swapped? If not, the \
-             data at {at} belongs to another installation with the same names of voters; {START_EMPTY}"
+             data at {at} belongs to another installation with the same names of voters; {EMPTY_VOTERS_REMEDY}"
         )
     } else {
         format!(
             "a new voter shows that the new list decides, but the old list is still stored at {at}, so each list may \
              have a leader. If the change was finished before, stop the candidates that have only the old list, and \
              lock them out of the retired voters. If not, the new voters hold the data of another installation; \
-             {START_EMPTY}"
+             {EMPTY_VOTERS_REMEDY}"
         )
     })
 }
 
 /// Refuses the change if the former voters store nothing. With a wrong key prefix the change would succeed,
 /// and the operator would turn off voters that are in use.
-fn nothing_stored(client: &ChangeClient) -> Option<String> {
+fn empty_former_voters_problem(client: &ChangeClient) -> Option<String> {
     let empty = client.surveys().filter(|(_, survey)| survey.owners.is_empty()).map(|(voter, _)| voter);
     let others = client.list().former().without(client.gone).without(empty.collect());
     (client.stage() == ListStage::Former && others.is_empty()).then(|| {
@@ -196,7 +200,7 @@ fn nothing_stored(client: &ChangeClient) -> Option<String> {
 
 /// Refuses a `--max-ttl` below a TTL in use. With too short a wait, the former and the new list could each
 /// have a leader.
-fn longer_ttl(client: &ChangeClient) -> Option<String> {
+fn short_max_ttl_problem(client: &ChangeClient) -> Option<String> {
     if client.stage() == ListStage::Present {
         return None;
     }
@@ -222,23 +226,23 @@ fn longer_ttl(client: &ChangeClient) -> Option<String> {
     })
 }
 
-const START_EMPTY: &str = "new voters must be empty for this key prefix: use other servers or another database, or \
+const EMPTY_VOTERS_REMEDY: &str = "new voters must be empty for this key prefix: use other servers or another database, or \
                            remove that data with `quorate reset` and the configuration that wrote it";
 
-fn odd(client: &ChangeClient, voter: VoterIndex) -> String {
+fn mismatch_message(client: &ChangeClient, voter: VoterIndex) -> String {
     let name = client.name(voter);
     let list = client.list();
-    match &client.seen[voter].reply {
+    match &client.latest_responses[voter].reply {
         Some(Reply {
             response: VoterResponse::Mismatch { electorate_differs: true, .. },
-            details: Some(Details { electorate: Some(value), foreign_format: None, .. }),
+            details: Some(ReplyDetails { electorate: Some(value), foreign_format: None, .. }),
             ..
         }) => {
             let theirs = printable(ListVersion::split(value).map_or(value, |(_, lists)| lists));
             match (list.former().contains(voter), theirs.split_once('>'), client.stage()) {
                 (false, ..) => {
                     format!(
-                        "the new voter {name} holds the data of another installation (voters {theirs}); {START_EMPTY}"
+                        "the new voter {name} holds the data of another installation (voters {theirs}); {EMPTY_VOTERS_REMEDY}"
                     )
                 }
                 (true, Some((from, to)), ListStage::Former) => format!(
@@ -251,7 +255,7 @@ fn odd(client: &ChangeClient, voter: VoterIndex) -> String {
                 ),
                 (true, None, _) => format!(
                     "the data at {name} belongs to the voters {theirs}; formerVoters must be the list that decides now. \
-                     If only this voter differs, {DELETE_DATA}"
+                     If only this voter differs, {DELETE_DATA_REMEDY}"
                 ),
             }
         }

@@ -2,15 +2,15 @@
 
 use quorate_redis::{Inspection, VoterError, VoterErrorKind};
 
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Findings, Severity, Topic};
 
-const LOOK_INTO_LOG: &str = "read the server's log";
-const WITHOUT_NOTIFICATIONS: &str = "a clean handover then waits for the next poll";
-const WITHOUT_CLEANUP: &str =
+const READ_LOG_REMEDY: &str = "read the server's log";
+const NO_NOTIFICATIONS_IMPACT: &str = "a clean handover then waits for the next poll";
+const NO_CLEANUP_IMPACT: &str =
     "elections work nevertheless, but voters keep records of names that nobody holds any more";
 
-pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
+pub(super) fn report_voter_error(error: &VoterError, findings: &mut Findings<'_>) {
     let topic = match error.kind {
         _ if error.is_disabled_command() => Topic::Commands,
         VoterErrorKind::NoPerm => Topic::Rights,
@@ -23,17 +23,17 @@ pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
     let (what, remedy) = error.advice();
     // This wording must also fit a server that is reachable but rejects the request.
     let why = "the voter does not vote until this is fixed";
-    findings.failure(topic, what, why, &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()));
+    findings.failure(topic, what, why, &remedy.unwrap_or_else(|| READ_LOG_REMEDY.to_owned()));
 }
 
 /// The Redis command that grants permissions to the user as which Quorate logs in to this voter.
-pub(super) fn grant(voter: &Examined, rights: &str) -> String {
+pub(super) fn acl_grant_command(voter: &ExaminedVoter, rights: &str) -> String {
     format!("ACL SETUSER {} {rights}", voter.username)
 }
 
-pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_>) {
-    let Inspection { failing, subscription_error: deaf, .. } = inspection;
-    let lacking = inspection.lacking_to_vote();
+pub(super) fn check_permissions(voter: &ExaminedVoter, inspection: &Inspection, findings: &mut Findings<'_>) {
+    let Inspection { failing, subscription_error: subscribe_error, .. } = inspection;
+    let lacking = inspection.missing_voting_permissions();
     if !lacking.is_empty() {
         let warning = if lacking.iter().any(|right| right.starts_with('~')) {
             "if this user was locked out after a change of voters, grant nothing, and use the new configuration instead. Otherwise: "
@@ -46,7 +46,7 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
             "Quorate's Lua scripts need these rights, and without them the voter does not vote",
             &format!(
                 "{warning}{}; the complete ACL rule is in docs/operate/redis.md",
-                grant(voter, &lacking.join(" "))
+                acl_grant_command(voter, &lacking.join(" "))
             ),
         );
     }
@@ -54,40 +54,42 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
         findings.note(
             Topic::Rights,
             "the user lacks +hdel or +hscan",
-            WITHOUT_CLEANUP,
-            &grant(voter, "+hdel +hscan"),
+            NO_CLEANUP_IMPACT,
+            &acl_grant_command(voter, "+hdel +hscan"),
         );
     }
     // Skip replicas: they are expected to refuse writes, and get a separate finding.
-    let is_primary = voter.fact("role").is_none_or(|role| role == "master");
+    let is_primary = voter.info_field("role").is_none_or(|role| role == "master");
     let unexplained = if is_primary && lacking.is_empty() { failing.as_slice() } else { &[] };
     for (command, error) in unexplained {
         let (what, remedy) = error.advice();
         if error.is_disabled_command() {
-            disabled(command, error, findings);
+            report_disabled_command(command, error, findings);
             continue;
         }
         if error.kind == VoterErrorKind::Unsuitable {
-            unreachable(error, findings);
+            report_voter_error(error, findings);
             continue;
         }
         findings.failure(
             Topic::Writes,
             format!("{command}: {what}"),
             "a voter that cannot write does not vote",
-            &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()),
+            &remedy.unwrap_or_else(|| READ_LOG_REMEDY.to_owned()),
         );
     }
-    let why = WITHOUT_NOTIFICATIONS;
+    let why = NO_NOTIFICATIONS_IMPACT;
     if !inspection.may_notify() {
-        let remedy =
-            format!("{}; the complete ACL rule is in docs/operate/redis.md", grant(voter, "+publish"));
+        let remedy = format!(
+            "{}; the complete ACL rule is in docs/operate/redis.md",
+            acl_grant_command(voter, "+publish")
+        );
         let what = "release notifications are not sent: the user lacks +publish";
         findings.warning(Topic::Hints, what, why, &remedy);
     }
-    if let Some(error) = deaf.as_ref().filter(|error| error.is_disabled_command()) {
-        disabled("SUBSCRIBE", error, findings);
-    } else if let Some(error) = deaf {
+    if let Some(error) = subscribe_error.as_ref().filter(|error| error.is_disabled_command()) {
+        report_disabled_command("SUBSCRIBE", error, findings);
+    } else if let Some(error) = subscribe_error {
         let (what, _) = error.advice();
         findings.warning(
             Topic::Hints,
@@ -95,37 +97,37 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
             why,
             &format!(
                 "{}; the complete ACL rule is in docs/operate/redis.md",
-                grant(voter, &format!("&{}* +subscribe +unsubscribe", voter.prefix))
+                acl_grant_command(voter, &format!("&{}* +subscribe +unsubscribe", voter.prefix))
             ),
         );
     }
 }
 
 /// The severity of the finding if the server has disabled this Redis command, and the consequence for elections.
-fn without(command: &str) -> (Severity, &'static str) {
+fn impact_if_disabled(command: &str) -> (Severity, &'static str) {
     match command {
-        "PUBLISH" | "SUBSCRIBE" => (Severity::Warning, WITHOUT_NOTIFICATIONS),
+        "PUBLISH" | "SUBSCRIBE" => (Severity::Warning, NO_NOTIFICATIONS_IMPACT),
         "UNSUBSCRIBE" => {
             (Severity::Warning, "a process then keeps its subscriptions for elections that have ended")
         }
-        "HDEL" | "HSCAN" => (Severity::Note, WITHOUT_CLEANUP),
+        "HDEL" | "HSCAN" => (Severity::Note, NO_CLEANUP_IMPACT),
         _ => (Severity::Failure, "an election needs this command, and without it the voter does not vote"),
     }
 }
 
-/// Whether [`rights`] or [`unreachable`] reports why the voter does not vote.
-pub(super) fn explains_silence(voter: &Examined) -> bool {
+/// Whether [`check_permissions`] or [`report_voter_error`] reports why the voter does not vote.
+pub(super) fn explains_missing_vote(voter: &ExaminedVoter) -> bool {
     let is_cause = |(command, error): &(String, VoterError)| {
         error.kind == VoterErrorKind::Unsuitable
-            || (error.is_disabled_command() && without(command).0 == Severity::Failure)
+            || (error.is_disabled_command() && impact_if_disabled(command).0 == Severity::Failure)
     };
     voter.inspection.as_ref().map_or(true, |inspection| {
-        !inspection.lacking_to_vote().is_empty() || inspection.failing.iter().any(is_cause)
+        !inspection.missing_voting_permissions().is_empty() || inspection.failing.iter().any(is_cause)
     })
 }
 
-fn disabled(command: &str, error: &VoterError, findings: &mut Findings<'_>) {
-    let (severity, why) = without(command);
+fn report_disabled_command(command: &str, error: &VoterError, findings: &mut Findings<'_>) {
+    let (severity, why) = impact_if_disabled(command);
     let (what, remedy) = error.advice();
     findings.add(severity, Topic::Commands, what, why, &remedy.unwrap_or_default());
 }

@@ -1,17 +1,17 @@
 //! Findings about a voter's address: whether it leads to exactly one server, and whether a replica could
 //! replace that server.
 
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Findings, Topic};
 
-pub(super) fn check(voter: &Examined, findings: &mut Findings<'_>) {
-    several_servers(voter, findings);
+pub(super) fn check(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
+    check_single_backend(voter, findings);
     if voter.group.is_none() {
-        replicas(voter, findings);
+        check_replicas(voter, findings);
     }
 }
 
-fn several_servers(voter: &Examined, findings: &mut Findings<'_>) {
+fn check_single_backend(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
     let servers = &voter.servers;
     if servers.len() < 2 {
         return;
@@ -43,8 +43,8 @@ fn several_servers(voter: &Examined, findings: &mut Findings<'_>) {
     findings.failure(Topic::Distinct, what, why, remedy);
 }
 
-fn replicas(voter: &Examined, findings: &mut Findings<'_>) {
-    let Some(count @ 1..) = voter.number("connected_slaves") else { return };
+fn check_replicas(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
+    let Some(count @ 1..) = voter.info_number("connected_slaves") else { return };
     findings.warning(
         Topic::Role,
         format!("{count} replica{} attached, and no witnesses (Sentinels or cluster nodes) confirm the primary", if count == 1 { "" } else { "s" }),

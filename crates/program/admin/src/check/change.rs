@@ -8,12 +8,12 @@ use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse, VoterSet, q
 use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
 use quorate_steering::{CandidateStatus, NoteStore, RosterStore};
 
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Findings, Topic};
-use crate::status::change::from_to;
+use crate::status::change::format_voter_change;
 use crate::status::report::Report;
-use crate::status::voter::Condition;
-use crate::wording::{LOCK_OUT, some_of};
+use crate::status::voter::VoterCondition;
+use crate::wording::{LOCK_OUT_REMEDY, abbreviate_names};
 
 /// The candidates of the configured elections that have responded recently.
 pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
@@ -24,48 +24,48 @@ pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<Candida
 }
 
 /// Whether a retired voter still responds, so that outdated candidates could use it.
-fn runs(voter: &Examined) -> bool {
+fn is_reachable(voter: &ExaminedVoter) -> bool {
     voter.poll.round_trip.is_some()
 }
 
 /// The stage of the change that this voter stores; `None` if it did not respond, or stores other lists of voters.
-fn stored(voter: &Examined) -> Option<ListVersion> {
+fn stored_list_version(voter: &ExaminedVoter) -> Option<ListVersion> {
     let VoterResponse::Observed(_) = voter.poll.response else { return None };
     ListVersion::parse(voter.poll.details.as_ref()?.electorate.as_ref()?, voter.poll.lists.text())
 }
 
 /// Reports a retired voter that still runs. No other check applies to retired voters.
-pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
-    if stored(voter).is_some_and(|version| version.stage == ListStage::Former) {
+pub(super) fn check_retired(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
+    if stored_list_version(voter).is_some_and(|version| version.stage == ListStage::Former) {
         findings.failure(
             Topic::VoterChange,
             "is retired, but still runs and stores the former list",
             "it has no record of the change, so candidates with only the former list can use it. With a majority of that \
              list they lead next to the real leader",
-            &format!("{LOCK_OUT}; give all candidates the new list"),
+            &format!("{LOCK_OUT_REMEDY}; give all candidates the new list"),
         );
-    } else if runs(voter) {
+    } else if is_reachable(voter) {
         findings.warning(
             Topic::VoterChange,
             "is retired, but still runs",
             "once a majority of the former voters have lost their data, a candidate with only the former list can lead \
              next to the real leader",
-            LOCK_OUT,
+            LOCK_OUT_REMEDY,
         );
     }
 }
 
 /// Findings about the change as a whole.
 pub(super) fn check_all(
-    voters: &[Examined],
+    voters: &[ExaminedVoter],
     candidates: &[CandidateStatus],
     report: &Report,
     findings: &mut Findings<'_>,
 ) {
     let Some(change) = &report.voter_change else { return };
-    let what = |stage: &str| format!("the change {} {stage}", from_to(change));
+    let what = |stage: &str| format!("the change {} {stage}", format_voter_change(change));
     if change.stage == VoterChangeStage::Prepared {
-        new_majority(report, findings);
+        check_new_majority(report, findings);
     }
     match change.stage {
         VoterChangeStage::Prepared => findings.note(
@@ -81,17 +81,17 @@ pub(super) fn check_all(
             "a leader needs a majority of each list, so fewer failures are tolerated",
             "wait for `quorate change-voters`; if it has ended, run it again",
         ),
-        VoterChangeStage::Finished => return finished(voters, report, &what("has finished"), findings),
+        VoterChangeStage::Finished => return check_finished_change(voters, report, &what("has finished"), findings),
     }
-    without_both_lists(voters, candidates, findings);
+    warn_of_outdated_processes(voters, candidates, findings);
 }
 
 /// Reports a failure if no majority of the new voters responds. The general quorum check counts only the former
 /// voters, but candidates that are configured with both lists need both majorities.
-fn new_majority(report: &Report, findings: &mut Findings<'_>) {
+fn check_new_majority(report: &Report, findings: &mut Findings<'_>) {
     let present = report.list.present();
     let answering: VoterSet =
-        present.iter().filter(|&voter| report.voter[voter].state.is_answering()).collect();
+        present.iter().filter(|&voter| report.voter[voter].state.is_responding()).collect();
     if !report.list.is_present_majority(answering) {
         let count = answering.len();
         let all = present.len();
@@ -105,20 +105,21 @@ fn new_majority(report: &Report, findings: &mut Findings<'_>) {
 }
 
 /// Reports whether `formerVoters` can be removed after a finished change.
-fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Findings<'_>) {
+fn check_finished_change(voters: &[ExaminedVoter], report: &Report, what: &str, findings: &mut Findings<'_>) {
     let list = report.list;
-    let names = |is_it: &dyn Fn(&Examined, Condition) -> bool| -> Vec<&str> {
+    let names = |predicate: &dyn Fn(&ExaminedVoter, VoterCondition) -> bool| -> Vec<&str> {
         let all = voters.iter().zip(&report.voter);
-        all.filter(|(voter, polled)| is_it(voter, polled.state))
+        all.filter(|(voter, polled)| predicate(voter, polled.state))
             .map(|(voter, _)| voter.name.as_str())
             .collect()
     };
     // A voter without data accepts any list of voters, so it does not count as outdated.
     let behind = names(&|voter, state| {
-        !matches!(state, Condition::Retired | Condition::Amnesia) && stored(voter) != Some(list.version())
+        !matches!(state, VoterCondition::Retired | VoterCondition::Amnesia)
+            && stored_list_version(voter) != Some(list.version())
     });
-    let running = names(&|voter, state| state == Condition::Retired && runs(voter));
-    let staying = list.former().among(list.present());
+    let running = names(&|voter, state| state == VoterCondition::Retired && is_reachable(voter));
+    let staying = list.former().intersection(list.present());
     if !behind.is_empty() {
         findings.warning(
             Topic::VoterChange,
@@ -152,12 +153,16 @@ fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Fin
     }
 }
 
-fn without_both_lists(voters: &[Examined], candidates: &[CandidateStatus], findings: &mut Findings<'_>) {
+fn warn_of_outdated_processes(
+    voters: &[ExaminedVoter],
+    candidates: &[CandidateStatus],
+    findings: &mut Findings<'_>,
+) {
     let mut warn = |what: &str, names: BTreeSet<String>| {
         if !names.is_empty() {
             findings.warning(
                 Topic::VoterChange,
-                format!("{what}: {}", some_of(&names.iter().map(String::as_str).collect::<Vec<_>>())),
+                format!("{what}: {}", abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())),
                 "with only the former list a process is inert once the change begins, and may lead next to the real leader \
                  if former voters lose their data later. With only the new list it may do so now",
                 "restart them with `voters` and `formerVoters` as here. A process that has ended is listed for a few TTLs",
@@ -171,8 +176,8 @@ fn without_both_lists(voters: &[Examined], candidates: &[CandidateStatus], findi
 
 /// The identities of holders that lack one of the two voter lists. Covers all elections and locks of the key
 /// prefix that the Redis user may list.
-fn holders_without_both_lists(voter: &Examined) -> impl Iterator<Item = String> {
-    let survey = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref());
+fn holders_without_both_lists(voter: &ExaminedVoter) -> impl Iterator<Item = String> {
+    let survey = voter.survey.as_ref().ok().or(voter.election_only_survey.as_ref());
     let records = survey.into_iter().flat_map(|survey| survey.records().map(|(_, record)| record));
     let held =
         records.filter(|record| !record.is_released && !record.holder.is_empty()).map(|record| record.who);

@@ -8,35 +8,36 @@ use quorate_proto::{ListStage, Observation, VoterResponse, whole_ms};
 use quorate_redis::VoterErrorKind;
 
 use super::access;
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Findings, Severity, Topic};
 use crate::format_1;
-use crate::status::change::{Part, is_lone_and_misnamed, needed, remedy_for_other_list};
+use crate::status::change::{ChangeRole, format_quorum, is_misnamed_single_voter, remedy_for_other_list};
 use crate::status::long_ttl::LongTtl;
 use crate::status::report::{Report, SharedNode, State};
-use crate::status::voter::{Condition, VoterReport};
-use crate::voters::duplicates;
-use crate::wording::DELETE_DATA;
+use crate::status::voter::{VoterCondition, VoterReport};
+use crate::voters::duplicate_voters;
+use crate::wording::DELETE_DATA_REMEDY;
 
 /// A leader and a candidate may differ in TTL by this factor at most.
-const TTL_FACTOR: u64 = 2;
+const MAX_TTL_RATIO: u64 = 2;
 
-/// Findings about one voter. `is_first` is true if no voter has kept data for long enough to vote, as at a
+/// Findings about one voter. `is_first_start` is true if no voter has kept data for long enough to vote, as at a
 /// first start.
 pub(super) fn check(
-    voter: &Examined,
+    voter: &ExaminedVoter,
     report: &VoterReport,
     electorate: &str,
-    is_first: bool,
+    is_first_start: bool,
     ttl: Duration,
     findings: &mut Findings<'_>,
 ) {
-    let is_awaited = report.part == Part::New && voter.poll.lists.list().version().stage == ListStage::Former;
+    let is_awaited =
+        report.part == ChangeRole::New && voter.poll.lists.list().version().stage == ListStage::Former;
     let is_only_voter = voter.poll.is_only_voter();
     match report.state {
         _ if super::trust::check(voter, report.state, findings) => {}
-        Condition::Member if !report.is_back => findings.add(
-            if is_first { Severity::Note } else { Severity::Warning },
+        VoterCondition::Member if !report.is_back => findings.add(
+            if is_first_start { Severity::Note } else { Severity::Warning },
             Topic::Standing,
             "is not back yet: it is new, lost its data, or has missed a release".to_owned(),
             if is_only_voter {
@@ -51,53 +52,53 @@ pub(super) fn check(
             },
         ),
         // Replicas, duplicates and errors of the connection have findings of their own.
-        Condition::Member | Condition::Duplicate | Condition::Replica | Condition::Retired => {}
-        Condition::Amnesia | Condition::Joining if is_awaited => findings.note(
+        VoterCondition::Member | VoterCondition::Duplicate | VoterCondition::Replica | VoterCondition::Retired => {}
+        VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => findings.note(
             Topic::Standing,
             "is new, and has not joined yet",
             "`quorate change-voters` waits until it may vote",
             "run a candidate with both lists, and wait for up to one TTL",
         ),
-        Condition::Silent if access::explains_silence(voter) => {}
-        Condition::Silent => {
+        VoterCondition::Silent if access::explains_missing_vote(voter) => {}
+        VoterCondition::Silent => {
             let unknown = || ("does not respond to requests about the election".to_owned(), None);
             let (what, remedy) = voter.poll.advice.clone().unwrap_or_else(unknown);
             let remedy = remedy.as_deref().unwrap_or("see what the server's log says");
             findings.failure(Topic::Standing, what, "candidates treat it as unreachable", remedy);
         }
-        Condition::Mismatch => mismatch(voter, findings),
-        Condition::Joining => findings.add(
-            if is_first { Severity::Note } else { Severity::Warning },
+        VoterCondition::Mismatch => report_mismatch(voter, findings),
+        VoterCondition::Joining => findings.add(
+            if is_first_start { Severity::Note } else { Severity::Warning },
             Topic::Standing,
             "has not joined yet: it is new, or lost its data".to_owned(),
-            why_joining(&voter.poll.response, ttl),
+            joining_reason(&voter.poll.response, ttl),
             if is_only_voter {
                 "run a candidate and wait for about one TTL"
             } else {
                 "run a candidate and wait for about one TTL; do not restart other voters meanwhile"
             },
         ),
-        Condition::Amnesia if is_first && voter.poll.trust == quorate_proto::TrustServers::Data => findings.note(
+        VoterCondition::Amnesia if is_first_start && voter.poll.trust == quorate_proto::TrustServers::Data => findings.note(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate",
             "nothing if no candidate has run yet; otherwise find out why the data was lost",
         ),
-        Condition::Amnesia if is_first => findings.note(
+        VoterCondition::Amnesia if is_first_start => findings.note(
             Topic::Standing,
             "no data for this key prefix",
             "it may vote about one TTL after the first request of a candidate. Locks need not wait if Quorate has used none of the \
              servers, and all have been running for a TTL and 3 s",
             "nothing if no candidate has run yet; otherwise find out why the data was lost",
         ),
-        Condition::Amnesia => findings.warning(
+        VoterCondition::Amnesia => findings.warning(
             Topic::Standing,
             "no data for this key prefix, which other voters have: it is new, or lost its data",
             "it may vote about one TTL after the first request of a candidate",
             "find out why the data was lost; run a candidate, and do not restart other voters meanwhile",
         ),
     }
-    other_lists(voter, electorate, findings);
+    check_other_voter_lists(voter, electorate, findings);
     let Some(foreign) = report.foreign_key else { return };
     match foreign.ttl_ms {
         None => findings.failure(
@@ -115,10 +116,10 @@ pub(super) fn check(
     }
 }
 
-fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
+fn report_mismatch(voter: &ExaminedVoter, findings: &mut Findings<'_>) {
     if let (VoterResponse::Mismatch { electorate_differs, .. }, Some((what, Some(remedy)))) =
         (&voter.poll.response, &voter.poll.advice)
-        && (!electorate_differs || is_lone_and_misnamed(&voter.poll))
+        && (!electorate_differs || is_misnamed_single_voter(&voter.poll))
     {
         let why = "it does not vote for this configuration: a server counts under one name only";
         return findings.failure(Topic::Electorate, what.clone(), why, remedy);
@@ -131,7 +132,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
          holder of their election, or while no majority stores their list of voters",
         &format!(
             "{change} both lists of voters are meant to stay in use: stop all candidates of one list, give them a `keyPrefix` of \
-             their own, start them. If a stray client wrote to this voter alone: stop that client, and {DELETE_DATA}. \
+             their own, start them. If a stray client wrote to this voter alone: stop that client, and {DELETE_DATA_REMEDY}. \
              Else give the configuration that wrote it; or stop all candidates and run `quorate reset`, which erases all \
              elections of the key prefix"
         ),
@@ -139,7 +140,7 @@ fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
 }
 
 /// Explains why a new or restarted voter may not vote yet for a candidate with this TTL (protocol.md §4.2).
-fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
+fn joining_reason(response: &VoterResponse, ttl: Duration) -> &'static str {
     match response {
         VoterResponse::Observed(Observation { memory, .. }) if memory.has_floor => {
             if memory.unused_for >= memory.missing_age(ttl) {
@@ -156,14 +157,14 @@ fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
 
 /// Reports stored voter lists that differ from the configured list. A voter keeps all elections of a key
 /// prefix in one hash, so they need the same list.
-fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
+fn check_other_voter_lists(voter: &ExaminedVoter, electorate: &str, findings: &mut Findings<'_>) {
     let why = "a voter stores one list of voters for all elections of a key prefix, so candidates with two lists of voters cannot run side by side";
     let survey = match &voter.survey {
         Ok(survey) => survey,
         Err(error) if voter.inspection.is_ok() => {
             let by_hand = "compare the voters in all configurations with this `keyPrefix`";
             let (what, remedy) = if error.kind == VoterErrorKind::NoPerm {
-                let grant = access::grant(voter, "+scan");
+                let grant = access::acl_grant_command(voter, "+scan");
                 ("the user lacks +scan".to_owned(), format!("{grant}, for this check alone; or {by_hand}"))
             } else {
                 let (what, remedy) = error.advice();
@@ -179,39 +180,43 @@ fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) 
 
 /// Findings about all voters together.
 pub(super) fn check_all(
-    voters: &[Examined],
+    voters: &[ExaminedVoter],
     report: &Report,
     ttl: Duration,
     found: &mut Vec<super::finding::Finding>,
 ) {
     for voter in voters {
-        if let Some((other, (shared, why, remedy))) = same_server(voter, voters) {
-            let findings = &mut Findings::info(Some(&voter.name), found);
+        if let Some((other, (shared, why, remedy))) = find_duplicate_voter(voter, voters) {
+            let findings = &mut Findings::new(Some(&voter.name), found);
             findings.failure(Topic::Distinct, format!("the same {shared} as {other}"), why, remedy);
         }
     }
-    let findings = &mut Findings::info(None, found);
+    let findings = &mut Findings::new(None, found);
     // Compare only the voters of the new list: a new voter may share a host with the voter that it replaces.
     let present = voters.get(..report.list.present().len()).unwrap_or(voters);
-    domain(present, findings);
+    check_failure_domains(present, findings);
     if let Some(shared) = &report.shared_node {
         findings.warning(Topic::Domain, shared.finding(), SharedNode::RISK, SharedNode::REMEDY);
     }
-    quorum(report, findings);
-    leader(report, ttl, findings);
+    check_quorum(report, findings);
+    check_leader_ttl(report, ttl, findings);
     if let Some(long) = report.long_ttl {
         findings.note(Topic::Ttl, long.finding(), LongTtl::COST, LongTtl::REMEDY);
     }
 }
 
 /// What two voters share, why that matters, and the remedy.
-type Shared = (&'static str, &'static str, &'static str);
+type DuplicateExplanation = (&'static str, &'static str, &'static str);
 
 /// Finds another voter that shares a cluster, a server or a replication history with `voter`.
-fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, Shared)> {
-    let other = |id: fn(&Examined) -> Option<&str>, shared: Shared| {
+fn find_duplicate_voter<'a>(
+    voter: &ExaminedVoter,
+    voters: &'a [ExaminedVoter],
+) -> Option<(&'a str, DuplicateExplanation)> {
+    let other = |id: fn(&ExaminedVoter) -> Option<&str>, shared: DuplicateExplanation| {
         let name =
-            *duplicates(&voter.name, voters.iter().map(|other| (other.name.as_str(), id(other)))).first()?;
+            *duplicate_voters(&voter.name, voters.iter().map(|other| (other.name.as_str(), id(other))))
+                .first()?;
         Some((name, shared))
     };
     let cluster = (
@@ -227,17 +232,17 @@ fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str,
         "replace one of them with a new, empty server",
     );
     other(owner_in_cluster, cluster)
-        .or_else(|| other(|voter| voter.fact("run_id"), server))
-        .or_else(|| other(|voter| voter.fact("master_replid"), history))
+        .or_else(|| other(|voter| voter.info_field("run_id"), server))
+        .or_else(|| other(|voter| voter.info_field("master_replid"), history))
 }
 
 /// The ID of the Redis Cluster node that owns the keys.
-fn owner_in_cluster(voter: &Examined) -> Option<&str> {
+fn owner_in_cluster(voter: &ExaminedVoter) -> Option<&str> {
     let survey = voter.group.as_ref().filter(|survey| survey.group.primary_name.is_none())?;
     Some(&survey.verdict.as_ref().ok()?.witness_report.primary.server)
 }
 
-fn domain(voters: &[Examined], findings: &mut Findings<'_>) {
+fn check_failure_domains(voters: &[ExaminedVoter], findings: &mut Findings<'_>) {
     let mut hosts: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for voter in voters {
         let host = voter.host.as_deref().unwrap_or("this machine");
@@ -253,9 +258,9 @@ fn domain(voters: &[Examined], findings: &mut Findings<'_>) {
     }
 }
 
-fn quorum(report: &Report, findings: &mut Findings<'_>) {
+fn check_quorum(report: &Report, findings: &mut Findings<'_>) {
     let Report { voters, voters_answering: answering, .. } = report;
-    let quorum = needed(report);
+    let quorum = format_quorum(report);
     let what =
         format!("{answering} of {voters} voters answer as voters of this election, and {quorum} are needed");
     if !report.has_quorum() {
@@ -277,7 +282,7 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
             },
             "use three or more voters for high availability (docs/operate/redis.md#change-the-list-of-voters)",
         );
-    } else if answering < voters && report.list.spare(report.answering) == Some(0) {
+    } else if answering < voters && report.list.tolerated_failures(report.answering) == Some(0) {
         findings.warning(
             Topic::Quorum,
             what,
@@ -289,22 +294,23 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
 
 /// Compares the configured TTL with the leader's. A candidate whose TTL differs too much is inert (cannot be
 /// elected).
-fn leader(report: &Report, ttl: Duration, findings: &mut Findings<'_>) {
-    let (State::Leading, Some(theirs)) = (report.state, report.ttl_ms) else { return };
-    let ours = whole_ms(ttl);
+fn check_leader_ttl(report: &Report, ttl: Duration, findings: &mut Findings<'_>) {
+    let (State::Leading, Some(leader_ttl_ms)) = (report.state, report.ttl_ms) else { return };
+    let configured_ttl_ms = whole_ms(ttl);
     let what = format!(
         "the leader's TTL is {}, and timing.ttl here is {}",
-        duration::format(Duration::from_millis(theirs)),
+        duration::format(Duration::from_millis(leader_ttl_ms)),
         duration::format(ttl)
     );
-    if theirs > TTL_FACTOR * ours || TTL_FACTOR * theirs < ours {
+    if leader_ttl_ms > MAX_TTL_RATIO * configured_ttl_ms || MAX_TTL_RATIO * leader_ttl_ms < configured_ttl_ms
+    {
         findings.failure(
             Topic::Ttl,
             what,
             "a candidate that differs by more than a factor of two is inert (cannot be elected)",
             "change the TTL in steps of at most a factor of two, restarting all candidates between them",
         );
-    } else if theirs != ours {
+    } else if leader_ttl_ms != configured_ttl_ms {
         findings.note(
             Topic::Ttl,
             what,

@@ -12,7 +12,7 @@ use crate::status::voter::PollResult;
 use crate::voters::{ConnectTimes, VoterClients};
 
 /// How many round trips are measured at each voter; the median counts.
-const POLLS: usize = 5;
+const ROUND_TRIP_SAMPLES: usize = 5;
 /// The minimum timeout of an inspection. Exceeds the voter timeout, so that a slow voter can be reported as
 /// slow.
 const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(3);
@@ -23,7 +23,7 @@ const INSPECTION_ROUND_TRIPS: u32 = 20;
 const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The data collected from one voter.
-pub(crate) struct Examined {
+pub(crate) struct ExaminedVoter {
     pub(crate) name: String,
     /// The host of the voter's server; `None` for a Unix socket.
     pub(crate) host: Option<String>,
@@ -32,14 +32,14 @@ pub(crate) struct Examined {
     pub(crate) survey: Result<Survey, VoterError>,
     /// The voter's stored data for the configured election only. Read if the Redis user may not list other
     /// elections.
-    pub(crate) narrow_survey: Option<Survey>,
+    pub(crate) election_only_survey: Option<Survey>,
     /// The servers that the voter's address leads to, by `run_id`.
     pub(crate) servers: BTreeMap<String, Backend>,
     /// The responses of the voter's Sentinels or cluster nodes.
     pub(crate) group: Option<GroupSurvey>,
     /// The voter's response to a poll of the election.
     pub(crate) poll: PollResult,
-    /// The median round-trip time of [`POLLS`] polls.
+    /// The median round-trip time of [`ROUND_TRIP_SAMPLES`] polls.
     pub(crate) round_trip: Option<Duration>,
     /// How long the look-up of the voter's host name took.
     pub(crate) look_up: Duration,
@@ -49,19 +49,19 @@ pub(crate) struct Examined {
     pub(crate) prefix: String,
 }
 
-impl Examined {
+impl ExaminedVoter {
     /// A field of the server's `INFO`.
-    pub(crate) fn fact(&self, name: &str) -> Option<&str> {
+    pub(crate) fn info_field(&self, name: &str) -> Option<&str> {
         self.inspection.as_ref().ok()?.facts.get(name).map(String::as_str)
     }
 
-    pub(crate) fn number(&self, name: &str) -> Option<u64> {
-        self.fact(name)?.parse().ok()
+    pub(crate) fn info_number(&self, name: &str) -> Option<u64> {
+        self.info_field(name)?.parse().ok()
     }
 }
 
 /// Examines all voters, and returns the results in the order of the configuration.
-pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
+pub(crate) async fn examine(mut voters: VoterClients) -> Vec<ExaminedVoter> {
     let voter_timeout = voters.timeout;
     let connect_times = voters.connect().await;
     let farthest =
@@ -74,8 +74,8 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let surveying = voters.send_request(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
             Ok(inspection) => {
-                let (survey, narrow_survey) = survey(voter, scope, timeout).await;
-                Some(Ok((survey, narrow_survey, servers(voter, inspection, timeout).await)))
+                let (survey, election_only_survey) = survey(voter, scope, timeout).await;
+                Some(Ok((survey, election_only_survey, list_backends(voter, inspection, timeout).await)))
             }
             Err(error) => Some(Err(error.clone())),
         }
@@ -86,18 +86,18 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
     voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
     voters.timeout = voter_timeout.max(MIN_POLL_TIMEOUT);
-    let mut looks = Vec::with_capacity(POLLS);
-    for _ in 0..POLLS {
-        looks.extend(voters.poll().await);
+    let mut samples = Vec::with_capacity(ROUND_TRIP_SAMPLES);
+    for _ in 0..ROUND_TRIP_SAMPLES {
+        samples.extend(voters.poll().await);
     }
     let examined = first.into_iter().zip(inspections).zip(surveys).zip(info);
     examined
         .map(|(((poll, inspection), survey), info)| {
-            let of_it = looks.iter().filter(|look| look.name == poll.name);
-            let round_trip = middle(of_it.filter_map(|look| look.round_trip).collect());
-            let (survey, narrow_survey, servers) =
+            let voter_samples = samples.iter().filter(|sample| sample.name == poll.name);
+            let round_trip = median(voter_samples.filter_map(|sample| sample.round_trip).collect());
+            let (survey, election_only_survey, servers) =
                 survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
-            let About { host, username, prefix, connecting } = info;
+            let ConnectionInfo { host, username, prefix, connecting } = info;
             let mut inspection = inspection.result;
             if let Ok(inspection) = &mut inspection {
                 inspection.connect += connecting.handshake;
@@ -106,12 +106,12 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
             let group = groups.iter().find(|(voter, _)| *voter == name).map(|(_, group)| group.clone());
             let primary = group.as_ref().and_then(|group| group.verdict.as_ref().ok());
             let host = primary.map_or(host, |primary| host_of(&primary.address));
-            Examined {
+            ExaminedVoter {
                 name,
                 host,
                 inspection,
                 survey,
-                narrow_survey,
+                election_only_survey,
                 servers,
                 group,
                 poll,
@@ -124,7 +124,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
         .collect()
 }
 
-/// Reads the values of [`Examined::survey`] and [`Examined::narrow_survey`].
+/// Reads the values of [`ExaminedVoter::survey`] and [`ExaminedVoter::election_only_survey`].
 async fn survey(
     voter: &Voter,
     scope: &Scope,
@@ -140,7 +140,11 @@ async fn survey(
 
 /// Lists the servers behind a voter's address: the inspected server, and all servers that new connections
 /// reach.
-async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> BTreeMap<String, Backend> {
+async fn list_backends(
+    voter: &Voter,
+    inspection: &Inspection,
+    timeout: Duration,
+) -> BTreeMap<String, Backend> {
     let Some(id) = inspection.facts.get("run_id") else { return BTreeMap::new() };
     let mut servers = voter.backends(timeout).await;
     servers.entry(id.clone()).or_default().is_replica =
@@ -149,16 +153,21 @@ async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> B
 }
 
 /// The facts about a voter that are known without contacting it.
-struct About {
+struct ConnectionInfo {
     host: Option<String>,
     username: String,
     prefix: String,
     connecting: ConnectTimes,
 }
 
-fn info((ScopedVoter { voter, scope }, connecting): (&ScopedVoter, ConnectTimes)) -> About {
+fn info((ScopedVoter { voter, scope }, connecting): (&ScopedVoter, ConnectTimes)) -> ConnectionInfo {
     let host = host_of(voter.address());
-    About { host, username: voter.username().to_owned(), prefix: scope.prefix().to_owned(), connecting }
+    ConnectionInfo {
+        host,
+        username: voter.username().to_owned(),
+        prefix: scope.prefix().to_owned(),
+        connecting,
+    }
 }
 
 fn host_of(address: &Address) -> Option<String> {
@@ -169,7 +178,7 @@ fn host_of(address: &Address) -> Option<String> {
     }
 }
 
-fn middle(mut times: Vec<Duration>) -> Option<Duration> {
+fn median(mut times: Vec<Duration>) -> Option<Duration> {
     times.sort_unstable();
     times.get(times.len() / 2).copied()
 }

@@ -17,7 +17,7 @@ pub enum Severity {
 impl Severity {
     /// The name of the severity, as in the JSON output.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Note => "note",
             Self::Warning => "warning",
@@ -105,7 +105,7 @@ pub(crate) struct Findings<'a> {
 }
 
 impl<'a> Findings<'a> {
-    pub(crate) fn info(voter: Option<&'a str>, found: &'a mut Vec<Finding>) -> Self {
+    pub(crate) fn new(voter: Option<&'a str>, found: &'a mut Vec<Finding>) -> Self {
         Self { found, voter }
     }
 

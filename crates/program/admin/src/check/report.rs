@@ -1,18 +1,18 @@
 //! The report of `quorate check`, from which its table and its JSON are printed.
 
-use quorate_config::Loaded;
+use quorate_config::LoadedConfig;
 use quorate_runtime::{ForeignKey, HolderInfo, VoterChangeStatus, printable};
 use quorate_steering::CandidateStatus;
 use serde::Serialize;
 
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Finding, Findings, Severity, Topic};
 use super::{change, election, server};
 use crate::format_1;
-use crate::status::change::Part;
+use crate::status::change::ChangeRole;
 use crate::status::groups::GroupReport;
 use crate::status::report::{LeaderReport, Report, State};
-use crate::status::voter::Condition;
+use crate::status::voter::VoterCondition;
 
 /// The measurements and settings of one voter. A value that the voter did not report is null.
 #[derive(Debug, Serialize)]
@@ -22,11 +22,11 @@ pub struct VoterFacts {
     pub name: String,
     /// Whether a change of voters adds, keeps or retires this voter.
     #[serde(skip)]
-    pub part: Part,
+    pub part: ChangeRole,
     /// Whether the server could be inspected.
     pub reachable: bool,
     /// Whether the voter can vote now.
-    pub state: Condition,
+    pub state: VoterCondition,
     /// The server's product and version, such as `Redis 7.0.15`.
     pub server: Option<String>,
     /// The replication role that the server reports: `master` or `slave`.
@@ -108,42 +108,46 @@ pub struct CheckReport {
 }
 
 impl CheckReport {
-    pub(super) fn new(loaded: &Loaded, voters: &[Examined], candidates: &[CandidateStatus]) -> Self {
-        let Loaded { config, file: _, warnings, shows_password: _ } = loaded;
+    pub(super) fn new(
+        loaded: &LoadedConfig,
+        voters: &[ExaminedVoter],
+        candidates: &[CandidateStatus],
+    ) -> Self {
+        let LoadedConfig { config, file: _, warnings, has_password_in_argv: _ } = loaded;
         let polls: Vec<_> = voters.iter().map(|voter| voter.poll.clone()).collect();
         let report = Report::new(&config.election, &polls);
         let mut findings = Vec::new();
         for warning in warnings {
             let why = "the setting may not do what is meant";
-            let found = &mut Findings::info(None, &mut findings);
+            let found = &mut Findings::new(None, &mut findings);
             found.warning(Topic::Configuration, warning, why, "correct or remove it");
         }
-        if let Some(several) = config.election_set.as_ref().filter(|several| !several.names.is_empty()) {
-            let found = &mut Findings::info(None, &mut findings);
+        if let Some(set) = config.election_set.as_ref().filter(|set| !set.names.is_empty()) {
+            let found = &mut Findings::new(None, &mut findings);
             let what = format!(
                 "{} elections are configured, and the voters were asked about {}",
-                several.names.len(),
+                set.names.len(),
                 config.election
             );
             let why = "the requirements for a voter are the same for all elections of a key prefix";
             found.note(Topic::Configuration, what, why, "`quorate status` shows who leads each");
         }
-        let is_first = report.voter.iter().all(|voter| voter.state != Condition::Member);
+        let is_first_start = report.voter.iter().all(|voter| voter.state != VoterCondition::Member);
         for (voter, polled) in voters.iter().zip(&report.voter) {
-            let found = &mut Findings::info(Some(&voter.name), &mut findings);
-            if polled.state == Condition::Retired {
+            let found = &mut Findings::new(Some(&voter.name), &mut findings);
+            if polled.state == VoterCondition::Retired {
                 change::check_retired(voter, found);
                 continue;
             }
             let electorate = &voter.poll.lists.electorate();
             server::check(voter, &config.timing.core, found);
-            election::check(voter, polled, electorate, is_first, config.timing.core.ttl, found);
+            election::check(voter, polled, electorate, is_first_start, config.timing.core.ttl, found);
             format_1::check_records(voter, electorate, found);
         }
         // Leave out the retired voters, which are at the end of the list.
-        let asked = voters.get(..report.list.asked().len()).unwrap_or(voters);
+        let asked = voters.get(..report.list.active_voters().len()).unwrap_or(voters);
         election::check_all(asked, &report, config.timing.core.ttl, &mut findings);
-        change::check_all(voters, candidates, &report, &mut Findings::info(None, &mut findings));
+        change::check_all(voters, candidates, &report, &mut Findings::new(None, &mut findings));
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
@@ -157,10 +161,14 @@ impl CheckReport {
             state: report.state,
             leader: report.leader.clone(),
             last_holder: report.last_holder.clone(),
-            seen: seen(asked),
+            seen: recorded_holders(asked),
             failures: count(Severity::Failure),
             warnings: count(Severity::Warning),
-            voter: voters.iter().zip(&report.voter).map(|(voter, polled)| facts(voter, polled)).collect(),
+            voter: voters
+                .iter()
+                .zip(&report.voter)
+                .map(|(voter, polled)| voter_facts(voter, polled))
+                .collect(),
             groups: voters
                 .iter()
                 .filter_map(|voter| Some(GroupReport::new(&voter.name, voter.group.as_ref()?)))
@@ -171,26 +179,26 @@ impl CheckReport {
     }
 }
 
-fn facts(voter: &Examined, polled: &crate::status::VoterReport) -> VoterFacts {
+fn voter_facts(voter: &ExaminedVoter, polled: &crate::status::VoterReport) -> VoterFacts {
     let inspection = voter.inspection.as_ref().ok();
     let ms = |took: std::time::Duration| (took.as_secs_f64() * 1e5).round() / 1e2;
-    let shown = |name: &str| voter.fact(name).map(printable);
+    let printable_field = |name: &str| voter.info_field(name).map(printable);
     VoterFacts {
         name: voter.name.clone(),
         part: polled.part,
         reachable: inspection.is_some(),
         state: polled.state,
-        server: server::server(voter).map(|server| printable(&server)),
-        role: shown("role"),
+        server: server::product_and_version(voter).map(|server| printable(&server)),
+        role: printable_field("role"),
         round_trip_ms: voter.round_trip.map(ms),
         connect_ms: inspection.map(|inspection| ms(inspection.connect)),
         #[expect(clippy::cast_precision_loss, reason = "for people, and exact below 285 years")]
         clock_offset_ms: inspection
             .and_then(|inspection| inspection.clock_offset_us)
             .map(|us| (us as f64 / 10.0).round() / 100.0),
-        eviction_policy: shown("maxmemory_policy"),
+        eviction_policy: printable_field("maxmemory_policy"),
         persistence: persistence(voter),
-        replicas: voter.number("connected_slaves"),
+        replicas: voter.info_number("connected_slaves"),
         lacking_rights: inspection.map(|inspection| inspection.lacking.clone()).unwrap_or_default(),
         electorate: voter
             .poll
@@ -204,8 +212,8 @@ fn facts(voter: &Examined, polled: &crate::status::VoterReport) -> VoterFacts {
 
 /// Infers the persistence mode. A server does not report whether it will ever write a snapshot, only whether
 /// it has written one since its start.
-fn persistence(voter: &Examined) -> Option<&'static str> {
-    match (voter.fact("aof_enabled")?, voter.number("rdb_last_bgsave_time_sec")) {
+fn persistence(voter: &ExaminedVoter) -> Option<&'static str> {
+    match (voter.info_field("aof_enabled")?, voter.info_number("rdb_last_bgsave_time_sec")) {
         ("1", _) => Some("aof"),
         (_, Some(_)) => Some("rdb"),
         (_, None) => Some("none"),
@@ -213,19 +221,19 @@ fn persistence(voter: &Examined) -> Option<&'static str> {
 }
 
 /// Collects every current or last lease holder that any voter stores for the election.
-fn seen(voters: &[Examined]) -> Vec<RecordedHolder> {
+fn recorded_holders(voters: &[ExaminedVoter]) -> Vec<RecordedHolder> {
     let mut seen: Vec<RecordedHolder> = Vec::new();
     for voter in voters {
         let Some(details) = voter.poll.details.as_ref().filter(|details| !details.who.is_empty()) else {
             continue;
         };
         let HolderInfo { identity, cluster, address, .. } = HolderInfo::parse(&details.who);
-        let mut one = RecordedHolder { identity, cluster, address, voters: Vec::new() };
-        if let Some(known) = seen.iter_mut().find(|known| known.is_same(&one)) {
+        let mut holder = RecordedHolder { identity, cluster, address, voters: Vec::new() };
+        if let Some(known) = seen.iter_mut().find(|known| known.is_same(&holder)) {
             known.voters.push(voter.name.clone());
         } else {
-            one.voters.push(voter.name.clone());
-            seen.push(one);
+            holder.voters.push(voter.name.clone());
+            seen.push(holder);
         }
     }
     seen

@@ -2,12 +2,12 @@
 
 use quorate_proto::{TRUST_REMEDY, TrustServers, trust_of_format};
 
-use super::examine::Examined;
+use super::examine::ExaminedVoter;
 use super::finding::{Findings, Topic};
-use crate::status::voter::Condition;
+use crate::status::voter::VoterCondition;
 
 /// Adds the findings about the trust mode. Returns `true` if the voter's state needs no further finding.
-pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
+pub(super) fn check(voter: &ExaminedVoter, state: VoterCondition, findings: &mut Findings<'_>) -> bool {
     let poll = &voter.poll;
     let trust = voter.poll.trust;
     if trust != TrustServers::None && voter.inspection.as_ref().is_ok_and(|found| found.facts.is_empty()) {
@@ -20,17 +20,17 @@ pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<
     }
     let format = poll.details.as_ref().and_then(|details| details.foreign_format.as_deref());
     match (state, &poll.advice) {
-        (Condition::Mismatch, Some((what, _))) if format.and_then(trust_of_format).is_some() => {
+        (VoterCondition::Mismatch, Some((what, _))) if format.and_then(trust_of_format).is_some() => {
             let why = "it does not vote for clients with another value of trustServers";
             findings.failure(Topic::Configuration, what, why, TRUST_REMEDY);
             true
         }
-        (Condition::Silent, Some((_, Some(remedy)))) if poll.is_info_hidden => {
+        (VoterCondition::Silent, Some((_, Some(remedy)))) if poll.is_info_denied => {
             let why = "`trustServers: none` needs INFO to notice a restart or a failover";
             findings.note(Topic::Configuration, "scripts may not call INFO", why, remedy);
             false
         }
-        (Condition::Amnesia, _) => trust == TrustServers::All,
+        (VoterCondition::Amnesia, _) => trust == TrustServers::All,
         _ => false,
     }
 }

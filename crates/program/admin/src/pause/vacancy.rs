@@ -16,21 +16,21 @@ use crate::status::report::Report;
 pub(super) type PollTime = Range<Moment>;
 
 /// Tracks across polls how long ago each voter was first seen emptied, and how long each unreleased lease has gone unrenewed.
-pub(super) struct Vacancy {
+pub(super) struct VacancyTracker {
     ttl: Duration,
     /// For each voter whose data is missing or too young, when it was first seen in that state.
-    young: BTreeMap<VoterIndex, Moment>,
+    first_seen_young: BTreeMap<VoterIndex, Moment>,
     /// For each unreleased lease at each voter: the version of its record, and when that version was first seen.
     held: BTreeMap<(String, VoterIndex), (RecordVersion, Moment)>,
 }
 
-impl Vacancy {
+impl VacancyTracker {
     pub(super) fn new(ttl: Duration) -> Self {
-        Self { ttl, young: BTreeMap::new(), held: BTreeMap::new() }
+        Self { ttl, first_seen_young: BTreeMap::new(), held: BTreeMap::new() }
     }
 
     pub(super) fn is_free(&mut self, report: &Report, polled: &PollTime) -> bool {
-        let complete = self.complete_voters(report, polled);
+        let complete = self.voters_with_complete_data(report, polled);
         let is_free = |&voter: &VoterIndex| {
             let Some((version, ttl)) = report.voter[voter].held_record else {
                 // An emptied voter counts as able to vote after waiting out at most twice this command's TTL. If it
@@ -53,7 +53,7 @@ impl Vacancy {
     }
 
     /// The voters that cannot have lost a lease that is still valid, because their data is older than any such lease.
-    pub(super) fn complete_voters(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
+    pub(super) fn voters_with_complete_data(&mut self, report: &Report, polled: &PollTime) -> VoterSet {
         let own_wait = observer_wait(self.ttl);
         let needed_age = |voter: VoterIndex| {
             let memory = report.voter[voter].memory;
@@ -63,10 +63,10 @@ impl Vacancy {
         let is_young = |voter: VoterIndex| {
             report.voter[voter].memory.is_none_or(|memory| memory.age_ms < whole_ms(needed_age(voter)))
         };
-        self.young.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
+        self.first_seen_young.retain(|&voter, _| report.answering.contains(voter) && is_young(voter));
         let is_complete = |&voter: &VoterIndex| {
             !is_young(voter)
-                || polled.start.observer_elapsed(*self.young.entry(voter).or_insert(polled.end))
+                || polled.start.observer_elapsed(*self.first_seen_young.entry(voter).or_insert(polled.end))
                     >= needed_age(voter)
         };
         report.answering.iter().filter(is_complete).collect()

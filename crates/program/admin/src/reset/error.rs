@@ -5,7 +5,7 @@ use std::io;
 use quorate_proto::Term;
 
 use crate::client::VoterFailure;
-use crate::wording::names;
+use crate::wording::join_names;
 
 /// Why a reset has stopped.
 #[derive(Debug, thiserror::Error)]
@@ -25,21 +25,21 @@ pub enum ResetRefusal {
     /// Too few of the configured voters can be read.
     #[error(
         "{read} of {all} voters can be read, and {quorum} are needed to know that nobody leads{}",
-        lines(unread)
+        format_failures(unread)
     )]
     NoQuorum { read: usize, all: usize, quorum: usize, unread: Vec<VoterFailure> },
     /// Too few of the former voters can be read.
     #[error(
         "{read} of {all} former voters can be read, and {quorum} are needed to know that nobody leads{}\n\
          If they are gone for good, remove formerVoters from all configurations, and reset again",
-        lines(unread)
+        format_failures(unread)
     )]
     NoFormerQuorum { read: usize, all: usize, quorum: usize, unread: Vec<VoterFailure> },
     /// The configuration still has the former voters of a finished change.
     #[error(
         "the change to {} has finished, and with formerVoters a reset would let the former voters decide again; remove \
          formerVoters from all configurations, and reset again",
-        names(voters)
+        join_names(voters)
     )]
     ChangeFinished { voters: Vec<String> },
     /// Two voters are one server.
@@ -68,10 +68,10 @@ pub enum ResetRefusal {
     #[error(
         "the data at {} belongs to the voters {}, and those that can be read with this configuration are {}; a leader may still \
          hold a lease at {}. Reset with {configuration} first; or, if those servers are gone for good, add --gone {}",
-        names(stored_at),
-        names(list),
-        names(readable),
-        names(hidden),
+        join_names(stored_at),
+        join_names(list),
+        join_names(readable),
+        join_names(hidden),
         hidden.join(" --gone ")
     )]
     HiddenLeader {
@@ -86,7 +86,7 @@ pub enum ResetRefusal {
         "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), from which terms start after \
          a reset, so terms would decrease; correct the clocks. If somebody wrote that term by hand and no resource has \
          seen it, correct it by hand first (the field `:highest` of `{{keyPrefix}}:memory`)",
-        names(stored_at)
+        join_names(stored_at)
     )]
     TermAheadOfClocks { term: Term, stored_at: Vec<String>, clocks_ms: u64 },
     /// Candidates are subscribed to release notifications.
@@ -94,16 +94,16 @@ pub enum ResetRefusal {
         "{} at {voter} for releases of an election with this key prefix; stop {} first, because a \
          candidate that remembers the old data would begin the election anew next to the new ones. (The connection of a host that died \
          is closed by the server after its tcp-keepalive, five minutes by default.)",
-        if *is_one { "one candidate listens" } else { "candidates listen" },
-        if *is_one { "it" } else { "them" }
+        if *is_single_candidate { "one candidate listens" } else { "candidates listen" },
+        if *is_single_candidate { "it" } else { "them" }
     )]
-    CandidatesListen { voter: String, is_one: bool },
+    CandidatesSubscribed { voter: String, is_single_candidate: bool },
     /// The record of a held election changed during the wait before the removal, so a candidate still runs.
     #[error(
         "the record of {election} at {voter} changes, so {holder} leads or is being elected; stop all candidates of every election with \
          this key prefix and reset again"
     )]
-    Led { voter: String, election: String, holder: String },
+    LeaderActive { voter: String, election: String, holder: String },
     /// Other data of the key prefix has changed during the wait before the removal.
     #[error(
         "something changed at {voter} while it was watched: a candidate runs, or the server was restarted; stop all \
@@ -129,7 +129,7 @@ pub enum Leftover {
     #[error(
         "something changed at {} at the last moment, so its data was not removed: a candidate still runs; stop \
          all of them and reset again",
-        names(.0)
+        join_names(.0)
     )]
     Changed(Vec<String>),
     /// The removal has failed at a voter.
@@ -139,7 +139,7 @@ pub enum Leftover {
     #[error(
         "not removed from {}, which could not be read: if its data belongs to other voters, candidates become inert \
          as soon as they read it. Reset again when it answers, before you start them",
-        names(.0)
+        join_names(.0)
     )]
     Unread(Vec<String>),
     /// A running candidate has written new data to this voter since the removal.
@@ -147,10 +147,10 @@ pub enum Leftover {
         "a candidate still runs and has begun the election anew at {0}; stop all candidates and reset again before you \
          start any with other voters"
     )]
-    BegunAnew(String),
+    Recreated(String),
 }
 
 /// Formats each failure on a new line, for appending to a message.
-fn lines(failures: &[VoterFailure]) -> String {
+fn format_failures(failures: &[VoterFailure]) -> String {
     failures.iter().flat_map(|failure| ["\n".to_owned(), failure.to_string()]).collect()
 }

@@ -8,7 +8,7 @@ use quorate_runtime::printable;
 
 use super::error::ResetRefusal;
 use crate::client::VoterFailure;
-use crate::wording::owned;
+use crate::wording::to_strings;
 
 /// A list of voters that may have a leader, and where it is stored.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ pub struct StoredList {
 }
 
 /// Yields each stored list of voters as unparsed text, after the name of the voter that stores it.
-fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a str, &'a str)> {
+fn raw_stored_lists<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a str, &'a str)> {
     let values =
         read.iter().flat_map(|(name, survey)| survey.owners.keys().map(|owner| (*name, &*owner.voters)));
     values.filter(|(_, value)| !value.is_empty())
@@ -30,15 +30,16 @@ fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a st
 /// voters, so the former voters decide again. So with `formerVoters` a majority of each list must be read, and the
 /// change must not have finished: candidates that have dropped `formerVoters` already would elect a leader of their
 /// own.
-pub(super) fn refuse_configured(
+pub(super) fn check_configured_quorums(
     lists: &VoterLists,
     read: &[(&str, &Survey)],
     unread: &[VoterFailure],
 ) -> Result<(), ResetRefusal> {
     let list = lists.list();
     let readable = lists.set_of(read.iter().map(|(name, _)| *name));
-    let counts =
-        |list: VoterList| (readable.among(list.deciding()).len(), list.deciding().len(), list.quorum_size());
+    let counts = |list: VoterList| {
+        (readable.intersection(list.deciding()).len(), list.deciding().len(), list.quorum_size())
+    };
     let present = list.at(ListVersion::first(false));
     if !present.is_quorum(readable) {
         let (read, all, quorum) = counts(present);
@@ -47,10 +48,10 @@ pub(super) fn refuse_configured(
     if list.former().is_empty() {
         return Ok(());
     }
-    let versions = stored(read).filter_map(|(_, value)| ListVersion::parse(value, lists.text()));
+    let versions = raw_stored_lists(read).filter_map(|(_, value)| ListVersion::parse(value, lists.text()));
     let latest = versions.max_by_key(|version| version.number);
     if latest.is_some_and(|version| version.stage == ListStage::Present && version.number > 1) {
-        return Err(ResetRefusal::ChangeFinished { voters: owned(lists.sorted(list.present())) });
+        return Err(ResetRefusal::ChangeFinished { voters: to_strings(lists.sorted(list.present())) });
     }
     let former = list.at(ListVersion::first(true));
     if !former.is_quorum(readable) {
@@ -62,13 +63,13 @@ pub(super) fn refuse_configured(
 
 /// Collects the stored voter lists, keyed by their voters' names. An unfinished change has two lists, and
 /// each may have a leader.
-pub(super) fn remembered(
+pub(super) fn stored_lists(
     read: &[(&str, &Survey)],
 ) -> Result<BTreeMap<Vec<String>, StoredList>, ResetRefusal> {
     let values: BTreeSet<(u32, &str)> =
-        stored(read).filter_map(|(_, value)| ListVersion::split(value)).collect();
-    let mut remembered: BTreeMap<Vec<String>, StoredList> = BTreeMap::new();
-    for (name, value) in stored(read) {
+        raw_stored_lists(read).filter_map(|(_, value)| ListVersion::split(value)).collect();
+    let mut stored_lists: BTreeMap<Vec<String>, StoredList> = BTreeMap::new();
+    for (name, value) in raw_stored_lists(read) {
         let Some((number, lists)) = ListVersion::split(value) else {
             return Err(ResetRefusal::UnknownList { voter: name.to_owned(), stored: printable(value) });
         };
@@ -85,14 +86,14 @@ pub(super) fn remembered(
             None => (vec![lists], "the old list of voters".to_owned()),
         };
         for list in lists {
-            let stored = remembered.entry(list.split(',').map(printable).collect()).or_default();
+            let stored = stored_lists.entry(list.split(',').map(printable).collect()).or_default();
             stored.configuration.clone_from(&configuration);
             if stored.at.last().is_none_or(|last| last != name) {
                 stored.at.push(name.to_owned());
             }
         }
     }
-    Ok(remembered)
+    Ok(stored_lists)
 }
 
 /// Refuses the reset if a stored list could have an unseen leader. A leader needs a quorum of its own list,
@@ -125,8 +126,8 @@ pub(super) fn refuse_hidden_leader(
     Err(ResetRefusal::HiddenLeader {
         stored_at: stored.at.clone(),
         list: electorate.to_vec(),
-        readable: owned(read.iter().map(|(name, _)| *name)),
-        hidden: owned(hidden),
+        readable: to_strings(read.iter().map(|(name, _)| *name)),
+        hidden: to_strings(hidden),
         configuration: stored.configuration.clone(),
     })
 }

@@ -8,12 +8,12 @@ use quorate_redis::{Survey, VoterLists};
 use quorate_runtime::printable;
 
 use super::error::ResetRefusal;
-use super::lists::{StoredList, refuse_configured, refuse_hidden_leader, remembered};
-use super::survey::Surveyed;
+use super::lists::{StoredList, check_configured_quorums, refuse_hidden_leader, stored_lists};
+use super::survey::SurveyResponse;
 use crate::client::VoterFailure;
 use crate::format_1::expected_format;
-use crate::voters::duplicates;
-use crate::wording::owned;
+use crate::voters::duplicate_voters;
+use crate::wording::to_strings;
 
 /// What a reset will remove, and what it has found.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub struct Plan {
     /// Whether `wait` is based on the TTL that voters assume after data loss, which `--max-ttl` can replace.
     pub is_ttl_assumed: bool,
     /// Each list of voters that occurs in the stored data, and the voters that store it.
-    pub remembered: BTreeMap<Vec<String>, StoredList>,
+    pub stored_lists: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
     pub largest_term: Term,
     /// The elections whose lease has not been released, whether or not it has expired.
@@ -46,7 +46,7 @@ pub(super) fn validate(
     gone: &[String],
     own_ttl: Duration,
     max_ttl: Option<Duration>,
-    surveys: &[Surveyed],
+    surveys: &[SurveyResponse],
 ) -> Result<Plan, ResetRefusal> {
     let read: Vec<(&str, &Survey)> = surveys
         .iter()
@@ -61,12 +61,12 @@ pub(super) fn validate(
             })
         })
         .collect();
-    refuse_configured(lists, &read, &unread)?;
+    check_configured_quorums(lists, &read, &unread)?;
     refuse_duplicates(&read)?;
     refuse_other_formats(&read)?;
-    let remembered = remembered(&read)?;
-    refuse_wrong_gone(gone, &read, surveys, &remembered)?;
-    for (electorate, stored) in &remembered {
+    let stored_lists = stored_lists(&read)?;
+    check_gone_voters(gone, &read, surveys, &stored_lists)?;
+    for (electorate, stored) in &stored_lists {
         refuse_hidden_leader(electorate, stored, gone, &read)?;
     }
     let records = || read.iter().flat_map(|(_, survey)| survey.records());
@@ -83,7 +83,7 @@ pub(super) fn validate(
     let removable: Vec<String> =
         read.iter().filter(|(_, survey)| !survey.is_clean()).map(|(name, _)| (*name).to_owned()).collect();
     let held = held.collect();
-    Ok(Plan { removable, unread, wait, is_ttl_assumed, remembered, largest_term, held })
+    Ok(Plan { removable, unread, wait, is_ttl_assumed, stored_lists, largest_term, held })
 }
 
 fn largest_term(survey: &Survey) -> Term {
@@ -94,7 +94,8 @@ fn largest_term(survey: &Survey) -> Term {
 fn refuse_duplicates(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     for (name, _) in read {
         if let Some(other) =
-            duplicates(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process)))).first()
+            duplicate_voters(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process))))
+                .first()
         {
             return Err(ResetRefusal::SameServer { voter: (*name).to_owned(), other: (*other).to_owned() });
         }
@@ -121,17 +122,17 @@ fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     Ok(())
 }
 
-fn refuse_wrong_gone(
+fn check_gone_voters(
     gone: &[String],
     read: &[(&str, &Survey)],
-    surveys: &[Surveyed],
-    remembered: &BTreeMap<Vec<String>, StoredList>,
+    surveys: &[SurveyResponse],
+    stored_lists: &BTreeMap<Vec<String>, StoredList>,
 ) -> Result<(), ResetRefusal> {
     for name in gone {
         if read.iter().any(|(read, _)| read == name) {
             return Err(ResetRefusal::GoneResponds { voter: name.clone() });
         }
-        let is_known = remembered.keys().any(|list| list.contains(name))
+        let is_known = stored_lists.keys().any(|list| list.contains(name))
             || surveys.iter().any(|surveyed| surveyed.name == *name);
         if !is_known {
             return Err(ResetRefusal::GoneUnknown { voter: printable(name) });
@@ -141,7 +142,7 @@ fn refuse_wrong_gone(
 }
 
 /// With `trustServers: all`, an empty voter starts its terms this many milliseconds ahead of its clock.
-const AHEAD_WITH_ALL_MS: u64 = 500;
+const TRUST_ALL_TERM_OFFSET_MS: u64 = 500;
 
 /// Refuses the reset if a stored term is ahead of the voters' clocks. Terms after the reset start from those
 /// clocks, and must exceed all earlier terms.
@@ -153,10 +154,10 @@ fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Resu
     // while the reset watches for running candidates.
     let mut owners = read.iter().flat_map(|(_, survey)| survey.owners.keys());
     let is_ahead = owners.any(|owner| trust_of_format(&owner.format) == Some(TrustServers::All));
-    if largest < median + if is_ahead { AHEAD_WITH_ALL_MS } else { 0 } {
+    if largest < median + if is_ahead { TRUST_ALL_TERM_OFFSET_MS } else { 0 } {
         return Ok(());
     }
     let is_there = |(_, survey): &&(&str, &Survey)| largest_term(survey) == largest;
-    let stored_at = owned(read.iter().filter(is_there).map(|(name, _)| *name));
+    let stored_at = to_strings(read.iter().filter(is_there).map(|(name, _)| *name));
     Err(ResetRefusal::TermAheadOfClocks { term: largest, stored_at, clocks_ms: median })
 }

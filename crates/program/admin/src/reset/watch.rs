@@ -9,7 +9,7 @@ use quorate_runtime::{HolderInfo, printable};
 use super::ResetEvent;
 use super::error::{ResetError, ResetRefusal};
 use super::plan::Plan;
-use super::survey::{ResetClient, Surveyed};
+use super::survey::{ResetClient, SurveyResponse};
 
 /// How many request timeouts a reset waits for a voter that has stopped responding, after the planned wait is over.
 const GRACE_TIMEOUTS: u32 = 4;
@@ -20,10 +20,10 @@ const GRACE_TIMEOUTS: u32 = 4;
 /// # Errors
 ///
 /// If a voter shows other data, or does not respond any more.
-pub(super) async fn stays_unchanged(
+pub(super) async fn verify_data_unchanged(
     client: &ResetClient,
     plan: &Plan,
-    first: &[Surveyed],
+    first: &[SurveyResponse],
     progress: &mut impl FnMut(ResetEvent<'_>) -> io::Result<()>,
 ) -> Result<(), ResetError> {
     let begun: Vec<_> = first.iter().filter(|surveyed| surveyed.result.is_ok()).collect();
@@ -31,30 +31,30 @@ pub(super) async fn stays_unchanged(
     let mut took = Duration::ZERO;
     loop {
         let now = quorate_host::clock::now().at;
-        let still: Vec<Duration> =
+        let unchanged_for: Vec<Duration> =
             waiting.iter().map(|surveyed| now.observer_elapsed(surveyed.received)).collect();
-        let shortest = still.iter().min().copied().unwrap_or_default();
+        let shortest = unchanged_for.iter().min().copied().unwrap_or_default();
         progress(ResetEvent::Watching(plan.wait.saturating_sub(shortest)))?;
         // Shorten the last delay, so that the final poll happens as soon as the wait is over.
-        let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MOMENT);
+        let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MIN_POLL_DELAY);
         tokio::time::sleep(pause).await;
-        let asked = quorate_host::clock::now().at;
+        let poll_started = quorate_host::clock::now().at;
         let surveys = client.survey().await;
         // The next delay is at least as long as this read, so that voters with many records are not read continuously.
-        took = quorate_host::clock::now().at.observer_elapsed(asked);
+        took = quorate_host::clock::now().at.observer_elapsed(poll_started);
         for before in &begun {
             let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };
             if let (Ok(before), Ok(survey)) = (&before.result, &now.result)
                 && before.fingerprint() != survey.fingerprint()
             {
-                return Err(changed(now.name.clone(), before, survey).into());
+                return Err(refusal_for_change(now.name.clone(), before, survey).into());
             }
         }
         waiting.retain(|before| {
-            let stood = surveys.iter().find(|surveyed| surveyed.name == before.name).is_some_and(|now| {
+            let is_stable = surveys.iter().find(|surveyed| surveyed.name == before.name).is_some_and(|now| {
                 now.result.is_ok() && now.sent.observer_elapsed(before.received) >= plan.wait
             });
-            !stood
+            !is_stable
         });
         if waiting.is_empty() {
             return Ok(());
@@ -70,12 +70,11 @@ pub(super) async fn stays_unchanged(
 }
 
 /// The minimum delay between polls, so that the end of the wait is not a busy loop.
-const MOMENT: Duration = Duration::from_millis(2);
+const MIN_POLL_DELAY: Duration = Duration::from_millis(2);
 
-/// The refusal if the data of this voter has changed.
-fn changed(voter: String, before: &Survey, now: &Survey) -> ResetRefusal {
+fn refusal_for_change(voter: String, before: &Survey, now: &Survey) -> ResetRefusal {
     match now.changed_since(before).filter(|(_, record)| !record.holder.is_empty() && !record.is_released) {
-        Some((election, record)) => ResetRefusal::Led {
+        Some((election, record)) => ResetRefusal::LeaderActive {
             voter,
             election: printable(election),
             holder: HolderInfo::parse(&record.who).identity.unwrap_or_else(|| "somebody".to_owned()),

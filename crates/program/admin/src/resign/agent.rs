@@ -14,28 +14,28 @@ use url::form_urlencoded;
 
 use super::error::ResignError;
 use super::status::AgentStatus;
-use crate::wording::with_causes;
+use crate::wording::format_error_chain;
 
 /// The timeout of `/resign`. Exceeds the time after which an agent responds that its work is still stopping.
-const RESIGN_LIMIT: Duration = Duration::from_secs(70);
+const RESIGN_TIMEOUT: Duration = Duration::from_secs(70);
 /// The connect timeout: enough for the DNS lookup and three TCP attempts.
-const CONNECT_LIMIT: Duration = Duration::from_secs(8);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 /// The timeout of `/status`. A busy agent takes seconds to write the status of 10,000 elections.
-const STATUS_LIMIT: Duration = Duration::from_secs(5);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum response size. With names of maximum length, a status has up to 2 KiB for each of 10,000
 /// elections. A server that is not an agent may send more.
-const BODY_LIMIT: usize = 32 * 1024 * 1024;
+const MAX_BODY_BYTES: usize = 32 * 1024 * 1024;
 
 /// An agent's response to a request to resign.
-pub(super) struct Answer {
-    pub(super) outcome: Outcome,
+pub(super) struct ResignResponse {
+    pub(super) outcome: ResignOutcome,
     /// The agent's own explanation.
     pub(super) explanation: String,
     /// The term that the agent led when it was asked.
     pub(super) term: Option<u64>,
 }
 
-pub(super) enum Outcome {
+pub(super) enum ResignOutcome {
     /// The agent does not lead any more.
     Done,
     /// The agent has asked its work to stop, but the work is still running.
@@ -61,44 +61,49 @@ impl Agent {
         Self { address, token: bearer }
     }
 
-    /// Sends `POST /resign`. `named` are the elections to hand over, if the agent takes part in several;
+    /// Sends `POST /resign`. `named_elections` are the elections to hand over, if the agent takes part in several;
     /// empty for all.
     ///
     /// # Errors
     ///
     /// If there is no response from an agent.
-    pub(super) async fn resign(&self, stand_back: Duration, named: &[String]) -> Result<Answer, ResignError> {
-        let mut path = format!("/resign?forMs={}", stand_back.as_millis());
-        for name in named {
+    pub(super) async fn resign(
+        &self,
+        campaign_delay: Duration,
+        named_elections: &[String],
+    ) -> Result<ResignResponse, ResignError> {
+        let mut path = format!("/resign?forMs={}", campaign_delay.as_millis());
+        for name in named_elections {
             path.push_str("&election=");
             path.extend(form_urlencoded::byte_serialize(name.as_bytes()));
         }
-        let AgentResponse { code, term, body } = self.send_request(Method::POST, &path, RESIGN_LIMIT).await?;
+        let AgentResponse { code, term, body } =
+            self.send_request(Method::POST, &path, RESIGN_TIMEOUT).await?;
         let outcome = match code {
-            StatusCode::OK => Outcome::Done,
-            StatusCode::ACCEPTED => Outcome::Stopping,
+            StatusCode::OK => ResignOutcome::Done,
+            StatusCode::ACCEPTED => ResignOutcome::Stopping,
             StatusCode::BAD_REQUEST if body.starts_with(r#"forMs="0""#) => {
                 return Err(ResignError::CannotCancel { address: self.address.clone() });
             }
-            StatusCode::FORBIDDEN | StatusCode::BAD_REQUEST => Outcome::Refused,
+            StatusCode::FORBIDDEN | StatusCode::BAD_REQUEST => ResignOutcome::Refused,
             _ => {
                 return Err(ResignError::CannotResign { address: self.address.clone(), code: code.as_u16() });
             }
         };
-        Ok(Answer { outcome, explanation: printable(body.lines().next().unwrap_or_default()), term })
+        Ok(ResignResponse { outcome, explanation: printable(body.lines().next().unwrap_or_default()), term })
     }
 
     /// # Errors
     ///
     /// If there is no response, or the response is not an agent's status.
     pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
-        let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_LIMIT).await?;
+        let AgentResponse { body, .. } = self.send_request(Method::GET, "/status", STATUS_TIMEOUT).await?;
         AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
     }
 
     /// Whether the agent's process has exited or never ran. A suspended process still accepts connections.
     pub(super) async fn is_gone(&self) -> bool {
-        let connected = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address)).await;
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address)).await;
         // Only these two errors show that no process listens; a lost route, for example, does not.
         // `AddrNotAvailable` occurs on a host without IPv6.
         let nobody_listens = [ErrorKind::ConnectionRefused, ErrorKind::AddrNotAvailable];
@@ -111,21 +116,21 @@ impl Agent {
         path: &str,
         limit: Duration,
     ) -> Result<AgentResponse, ResignError> {
-        let asked = tokio::time::timeout(limit, self.converse(method, path)).await;
-        let cause = match asked {
+        let result = tokio::time::timeout(limit, self.connect_and_send(method, path)).await;
+        let cause = match result {
             Ok(Ok(response)) => return Ok(response),
-            Ok(Err(error)) => with_causes(&*error),
+            Ok(Err(error)) => format_error_chain(&*error),
             Err(_) => "not in time".to_owned(),
         };
         Err(ResignError::Unreachable { address: self.address.clone(), cause })
     }
 
-    async fn converse(
+    async fn connect_and_send(
         &self,
         method: Method,
         path: &str,
     ) -> Result<AgentResponse, Box<dyn Error + Send + Sync>> {
-        let connecting = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address));
+        let connecting = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address));
         let stream = connecting.await.map_err(|elapsed| format!("no connection in time: {elapsed}"))??;
         let mut request = Request::builder().method(method).uri(path).header(HOST, &self.address);
         if let Some(token) = &self.token {
@@ -134,7 +139,7 @@ impl Agent {
         let response = client::send(stream, request).await?;
         let code = response.status();
         let term = response.headers().get("quorate-term").and_then(|term| term.to_str().ok()?.parse().ok());
-        let body = to_bytes(Body::new(response.into_body()), BODY_LIMIT).await?;
+        let body = to_bytes(Body::new(response.into_body()), MAX_BODY_BYTES).await?;
         Ok(AgentResponse { code, term, body: String::from_utf8_lossy(&body).into_owned() })
     }
 }

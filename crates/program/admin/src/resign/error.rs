@@ -57,10 +57,10 @@ pub enum ResignError {
     CannotCancel { address: String },
     /// The agent's elections or identity differ from the expected ones.
     #[error(
-        "the process at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
+        "the process at {address} has the election {elections} and the identity {identity}, not the {criteria}, so it was not asked to resign; start the \
          right one, or give its --address, which its log has in the line \"listening\". --all asks every quorate process on this host"
     )]
-    OtherAgent { address: String, elections: String, identity: String, wanted: String },
+    AgentMismatch { address: String, elections: String, identity: String, criteria: String },
     /// The agent lacks one of the named elections.
     #[error(
         "the process at {address} takes no part in the election {election}, so it was not asked to resign"
@@ -77,16 +77,16 @@ pub enum ResignError {
     #[error(
         "cannot list the quorate processes on this host: {SOCKET_TABLE}: {0}; mount /proc, or give each --address"
     )]
-    NotListed(#[source] io::Error),
+    AgentDiscovery(#[source] io::Error),
     /// The agent does not accept the request.
     #[error("{address} refuses: {explanation}")]
     Refused { address: String, explanation: String },
     /// The agent still leads after the longest time allowed for stopping work.
     #[error("its work has still not stopped; check its log")]
-    NotStopped,
+    WorkNotStopped,
     /// The agent has stopped responding before it has shown that its work has stopped.
     #[error("the process at {address} does not answer any more, so its work may still run; check its log")]
-    FellSilent { address: String },
+    StoppedResponding { address: String },
     /// The caller's progress callback has failed.
     #[error(transparent)]
     Progress(#[from] io::Error),

@@ -11,18 +11,18 @@ use super::agent::Agent;
 use super::error::ResignError;
 use super::status::AgentStatus;
 use super::target::{AgentFilter, ResignTarget};
-use crate::wording::some_of;
+use crate::wording::abbreviate_names;
 
-pub(super) struct Found {
+pub(super) struct FoundAgent {
     pub(super) agent: Agent,
     /// The agent's response to `/status`.
     pub(super) status: AgentStatus,
 }
 
-impl Found {
+impl FoundAgent {
     /// The agent's elections and address, for messages.
     pub(super) fn label(&self) -> String {
-        let elections = Some(what(&self.status)).filter(|names| !names.is_empty());
+        let elections = Some(format_election_names(&self.status)).filter(|names| !names.is_empty());
         format!("{} at {}", elections.as_deref().unwrap_or("the agent"), self.agent.address)
     }
 }
@@ -31,23 +31,23 @@ impl AgentFilter {
     fn accepts(&self, status: &AgentStatus) -> bool {
         let takes_part =
             self.elections.is_empty() || status.names().any(|name| self.elections.contains(name));
-        let is_it = |wanted: &String| status.identity == *wanted;
-        takes_part && self.identity.as_ref().is_none_or(is_it)
+        let has_identity = |criteria: &String| status.identity == *criteria;
+        takes_part && self.identity.as_ref().is_none_or(has_identity)
     }
 }
 
 /// # Errors
 ///
 /// If no agent matches the target, or more than one does.
-pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<Found, ResignError> {
-    let ResignTarget { agent, wanted, named, may_have_moved } = target;
-    let expected = identify(agent, &wanted).await;
+pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
+    let ResignTarget { agent, criteria, named_elections, may_use_fallback_port } = target;
+    let expected = identify(agent, &criteria).await;
     let mut others = Vec::new();
-    if may_have_moved {
-        others = discover(PortChoice::Moved, &wanted).await;
+    if may_use_fallback_port {
+        others = discover(PortChoice::Moved, &criteria).await;
         // Also try agents on explicitly configured ports: a systemd unit may set a port that the configuration file lacks.
-        if expected.is_err() && others.is_empty() && !wanted.elections.is_empty() {
-            others = discover(PortChoice::Configured, &wanted).await;
+        if expected.is_err() && others.is_empty() && !criteria.elections.is_empty() {
+            others = discover(PortChoice::Configured, &criteria).await;
         }
     }
     let found = match expected {
@@ -56,7 +56,7 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
         Err(_) => choose(others, prefers_leader)?,
     };
     let known: BTreeSet<_> = found.status.names().collect();
-    match named.iter().find(|name| !known.contains(name.as_str())) {
+    match named_elections.iter().find(|name| !known.contains(name.as_str())) {
         None => Ok(found),
         Some(name) => {
             Err(ResignError::UnknownElection { address: found.agent.address, election: printable(name) })
@@ -64,51 +64,56 @@ pub(super) async fn find(target: ResignTarget, prefers_leader: bool) -> Result<F
     }
 }
 
-/// Returns the agents of this host that advertise their address and match `wanted`.
-async fn discover(choice: PortChoice, wanted: &AgentFilter) -> Vec<Found> {
+/// Returns the agents of this host that advertise their address and match `criteria`.
+async fn discover(choice: PortChoice, criteria: &AgentFilter) -> Vec<FoundAgent> {
     let addresses = agent_discovery::agents(choice).unwrap_or_default();
     // Send the token only to the configured address, because any process can advertise an address.
-    let asked = addresses.iter().map(|address| identify(Agent::new(address.to_string(), None), wanted));
-    join_all(asked).await.into_iter().flatten().collect()
+    let requests = addresses.iter().map(|address| identify(Agent::new(address.to_string(), None), criteria));
+    join_all(requests).await.into_iter().flatten().collect()
 }
 
-/// Reads the status of an agent, and fails unless the agent matches `wanted`.
-async fn identify(agent: Agent, wanted: &AgentFilter) -> Result<Found, ResignError> {
+/// Reads the status of an agent, and fails unless the agent matches `criteria`.
+async fn identify(agent: Agent, criteria: &AgentFilter) -> Result<FoundAgent, ResignError> {
     let status = agent.status().await?;
-    if wanted.accepts(&status) { Ok(Found { agent, status }) } else { Err(other(agent, &status, wanted)) }
+    if criteria.accepts(&status) {
+        Ok(FoundAgent { agent, status })
+    } else {
+        Err(mismatch_error(agent, &status, criteria))
+    }
 }
 
 /// Picks the agent to ask: the only one found, or with `prefers_leader` the only leader, if all take part in the same election.
-fn choose(mut found: Vec<Found>, prefers_leader: bool) -> Result<Found, ResignError> {
-    let is_one_election = found.iter().all(|other| what(&other.status) == what(&found[0].status));
-    let leads = |found: &Found| found.status.term.is_some();
+fn choose(mut found: Vec<FoundAgent>, prefers_leader: bool) -> Result<FoundAgent, ResignError> {
+    let is_one_election = found
+        .iter()
+        .all(|other| format_election_names(&other.status) == format_election_names(&found[0].status));
+    let leads = |found: &FoundAgent| found.status.term.is_some();
     if prefers_leader && is_one_election && found.iter().filter(|one| leads(one)).count() == 1 {
         found.retain(leads);
     }
-    match <[Found; 1]>::try_from(found) {
+    match <[FoundAgent; 1]>::try_from(found) {
         Ok([only]) => Ok(only),
         Err(found) => Err(ResignError::SeveralAgents {
-            agents: found.iter().map(Found::label).collect(),
+            agents: found.iter().map(FoundAgent::label).collect(),
             is_one_election,
         }),
     }
 }
 
-fn other(agent: Agent, status: &AgentStatus, wanted: &AgentFilter) -> ResignError {
-    let AgentFilter { elections, identity } = wanted;
+fn mismatch_error(agent: Agent, status: &AgentStatus, criteria: &AgentFilter) -> ResignError {
+    let AgentFilter { elections, identity } = criteria;
     let names: Vec<_> = elections.iter().map(String::as_str).collect();
-    let election = (!names.is_empty()).then(|| format!("election {}", some_of(&names)));
+    let election = (!names.is_empty()).then(|| format!("election {}", abbreviate_names(&names)));
     let identity = identity.as_ref().map(|name| format!("identity {name}"));
-    ResignError::OtherAgent {
+    ResignError::AgentMismatch {
         address: agent.address,
-        elections: what(status),
+        elections: format_election_names(status),
         identity: printable(&status.identity),
-        wanted: election.into_iter().chain(identity).collect::<Vec<_>>().join(" and the "),
+        criteria: election.into_iter().chain(identity).collect::<Vec<_>>().join(" and the "),
     }
 }
 
-/// The names of an agent's elections, for messages.
-fn what(status: &AgentStatus) -> String {
+fn format_election_names(status: &AgentStatus) -> String {
     let names: Vec<_> = status.names().map(printable).collect();
-    some_of(&names.iter().map(String::as_str).collect::<Vec<_>>())
+    abbreviate_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
 }

@@ -9,10 +9,10 @@ use quorate_runtime::printable;
 use serde::Serialize;
 
 use super::ResignEvent;
-use super::agent::{Agent, Answer, Outcome};
+use super::agent::{Agent, ResignOutcome, ResignResponse};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, leaderless, next_leaders, stopped, with_progress_notice};
+use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
 
 /// The handover of a single election.
 #[derive(Debug, Serialize)]
@@ -37,37 +37,39 @@ pub struct SingleResignReport {
 pub(super) async fn resign(
     agent: &Agent,
     status: &AgentStatus,
-    stand_back: Duration,
+    campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<SingleResignReport, ResignError> {
     let name = status.election.as_deref().unwrap_or_default();
     let election = printable(name);
-    let asked = clock::now().at;
-    let Answer { outcome, explanation, term } =
-        with_progress_notice(agent.resign(stand_back, &[]), progress).await?;
+    let requested_at = clock::now().at;
+    let ResignResponse { outcome, explanation, term } =
+        with_progress_notice(agent.resign(campaign_delay, &[]), progress).await?;
     let terms: Terms<'_> = term.or(status.term).map(|term| (name, term)).into_iter().collect();
     match outcome {
-        Outcome::Refused => return Err(ResignError::Refused { address: agent.address.clone(), explanation }),
-        Outcome::Done => {
+        ResignOutcome::Refused => {
+            return Err(ResignError::Refused { address: agent.address.clone(), explanation });
+        }
+        ResignOutcome::Done => {
             progress(ResignEvent::Resigned { election: Some(&election), explanation: &explanation })?;
         }
-        Outcome::Stopping => {
+        ResignOutcome::Stopping => {
             progress(ResignEvent::Stopping(&explanation))?;
-            stopped(agent, &terms).await?;
+            wait_until_stopped(agent, &terms).await?;
         }
     }
     let leader = match term {
-        Some(_) => next_leaders(agent, &terms).await.remove(name),
+        Some(_) => wait_for_next_leaders(agent, &terms).await.remove(name),
         // The agent did not lead, so there is no successor to wait for. Report the current leader.
         None => agent.status().await.ok().and_then(|status| status.leader),
     };
-    let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(asked)));
-    let unled = (leader.is_none() && !stand_back.is_zero()).then_some(name);
+    let took_ms = term.and(leader.as_ref()).map(|_| whole_ms(clock::now().at.observer_elapsed(requested_at)));
+    let unled = (leader.is_none() && !campaign_delay.is_zero()).then_some(name);
     Ok(SingleResignReport {
         agent: agent.address.clone(),
         election,
         released: term,
-        stand_back_ms: whole_ms(stand_back),
+        stand_back_ms: whole_ms(campaign_delay),
         leader,
         took_ms,
         leaderless: leaderless(agent, unled.into_iter().collect()).await,

@@ -14,9 +14,9 @@ use serde::Serialize;
 
 use super::agent::Agent;
 use super::error::ResignError;
-use super::find::Found;
+use super::find::FoundAgent;
 use super::target::Host;
-use super::{ResignEvent, ResignReport, resign_found};
+use super::{ResignEvent, ResignReport, resign_agent};
 
 /// The handovers of all agents of a host.
 #[derive(Debug, Serialize)]
@@ -71,33 +71,34 @@ impl HostSurvey {
 /// If the agents cannot be listed. Errors of individual agents are in the report.
 pub async fn resign_all(
     host: &Host,
-    stand_back: Duration,
+    campaign_delay: Duration,
     progress: impl FnMut(&str, ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<HostReport, ResignError> {
     let progress = RefCell::new(progress);
-    let ask = async |found: &Found| {
+    let resign_one = async |found: &FoundAgent| {
         let label = found.label();
         let mut progress = |event: ResignEvent<'_>| (progress.borrow_mut())(&label, event);
-        let report = resign_found(found, &[], stand_back, &mut progress).await;
-        outcome(&found.agent, report).await
+        let report = resign_agent(found, &[], campaign_delay, &mut progress).await;
+        classify_result(&found.agent, report).await
     };
     let (found, mut failures) = read_agents(host, &[]).await?;
     let (leaders, standbys): (Vec<_>, Vec<_>) =
-        found.iter().partition(|one| one.status.led().next().is_some());
+        found.iter().partition(|one| one.status.led_elections().next().is_some());
     let mut agents = Vec::new();
     // Ask the standbys first. Otherwise a standby of this host could take over, and start its work for a
     // moment.
     for group in [standbys, leaders] {
-        for outcome in join_all(group.into_iter().map(&ask)).await.into_iter().flatten() {
+        for outcome in join_all(group.into_iter().map(&resign_one)).await.into_iter().flatten() {
             match outcome {
                 Ok(report) => agents.push(report),
                 Err(failure) => failures.push(failure),
             }
         }
     }
-    // Check again: a service may have restarted meanwhile, or a short `stand_back` may have expired.
+    // Check again: a service may have restarted meanwhile, or a short `campaign_delay` may have expired.
     let failed: Vec<_> = failures.iter().map(|failure| failure.agent.as_str()).collect();
-    let mut left = if stand_back.is_zero() { HostSurvey::default() } else { survey(host, &failed).await? };
+    let mut left =
+        if campaign_delay.is_zero() { HostSurvey::default() } else { survey(host, &failed).await? };
     left.failures.append(&mut failures);
     Ok(HostReport { agents, left })
 }
@@ -109,25 +110,28 @@ pub async fn resign_all(
 /// If the agents cannot be listed.
 pub async fn survey(host: &Host, skipped: &[&str]) -> Result<HostSurvey, ResignError> {
     let (found, failures) = read_agents(host, skipped).await?;
-    let leading = found.into_iter().map(|Found { agent, status }| StillLeading {
+    let leading = found.into_iter().map(|FoundAgent { agent, status }| StillLeading {
         agent: agent.address,
-        elections: status.led().map(printable).collect(),
+        elections: status.led_elections().map(printable).collect(),
     });
     Ok(HostSurvey { still_leading: leading.filter(|one| !one.elections.is_empty()).collect(), failures })
 }
 
-async fn read_agents(host: &Host, skipped: &[&str]) -> Result<(Vec<Found>, Vec<AgentFailure>), ResignError> {
+async fn read_agents(
+    host: &Host,
+    skipped: &[&str],
+) -> Result<(Vec<FoundAgent>, Vec<AgentFailure>), ResignError> {
     let mut agents = BTreeMap::new();
     for choice in [PortChoice::Configured, PortChoice::Moved] {
-        for address in agent_discovery::agents(choice).map_err(ResignError::NotListed)? {
+        for address in agent_discovery::agents(choice).map_err(ResignError::AgentDiscovery)? {
             agents.insert(address.to_string(), Agent::new(address.to_string(), None));
         }
     }
     agents.extend(host.configured.iter().map(|agent| (agent.address.clone(), agent.clone())));
     agents.retain(|address, _| !skipped.contains(&address.as_str()));
     let read = async |agent: Agent| {
-        let status = outcome(&agent, agent.status().await).await?;
-        Some(status.map(|status| Found { agent, status }))
+        let status = classify_result(&agent, agent.status().await).await?;
+        Some(status.map(|status| FoundAgent { agent, status }))
     };
     let mut found = Vec::new();
     let mut failures = Vec::new();
@@ -142,7 +146,10 @@ async fn read_agents(host: &Host, skipped: &[&str]) -> Result<(Vec<Found>, Vec<A
 
 /// Converts an error to an [`AgentFailure`]. Returns `None` if no agent is at the address, which is normal
 /// because a job may exit at any time.
-async fn outcome<T>(agent: &Agent, result: Result<T, ResignError>) -> Option<Result<T, AgentFailure>> {
+async fn classify_result<T>(
+    agent: &Agent,
+    result: Result<T, ResignError>,
+) -> Option<Result<T, AgentFailure>> {
     let address = &agent.address;
     let error = match result {
         Ok(value) => return Some(Ok(value)),

@@ -11,14 +11,14 @@ use quorate_redis::without_slot;
 use serde::Serialize;
 
 use super::ResignEvent;
-use super::agent::{Agent, Answer, Outcome};
+use super::agent::{Agent, ResignOutcome, ResignResponse};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, leaderless, next_leaders, stopped, with_progress_notice};
+use super::waiting::{Terms, leaderless, wait_for_next_leaders, wait_until_stopped, with_progress_notice};
 
 /// How many election names go into one request. The request line fits this many URL-encoded names of maximum
 /// length.
-const MAX_CONCURRENT_NAMES: usize = 20;
+const MAX_NAMES_PER_REQUEST: usize = 20;
 
 /// The handover of elections of a set.
 #[derive(Debug, Serialize)]
@@ -49,27 +49,34 @@ pub struct Handover {
 pub(super) async fn resign(
     agent: &Agent,
     status: &AgentStatus,
-    named: &[String],
-    stand_back: Duration,
+    named_elections: &[String],
+    campaign_delay: Duration,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<SetResignReport, ResignError> {
-    let led = if stand_back.is_zero() { Terms::new() } else { led(status, named) };
-    let asked = clock::now().at;
+    let led = if campaign_delay.is_zero() { Terms::new() } else { led_elections(status, named_elections) };
+    let requested_at = clock::now().at;
     // A single request without names resigns from all elections.
-    let requests = if named.is_empty() { vec![named] } else { named.chunks(MAX_CONCURRENT_NAMES).collect() };
-    let responses = requests.into_iter().map(|names| agent.resign(stand_back, names));
-    for Answer { outcome, explanation, .. } in with_progress_notice(try_join_all(responses), progress).await?
+    let requests = if named_elections.is_empty() {
+        vec![named_elections]
+    } else {
+        named_elections.chunks(MAX_NAMES_PER_REQUEST).collect()
+    };
+    let responses = requests.into_iter().map(|names| agent.resign(campaign_delay, names));
+    for ResignResponse { outcome, explanation, .. } in
+        with_progress_notice(try_join_all(responses), progress).await?
     {
         match outcome {
-            Outcome::Refused => {
+            ResignOutcome::Refused => {
                 return Err(ResignError::Refused { address: agent.address.clone(), explanation });
             }
-            Outcome::Done => progress(ResignEvent::Resigned { election: None, explanation: &explanation })?,
-            Outcome::Stopping => progress(ResignEvent::Stopping(&explanation))?,
+            ResignOutcome::Done => {
+                progress(ResignEvent::Resigned { election: None, explanation: &explanation })?;
+            }
+            ResignOutcome::Stopping => progress(ResignEvent::Stopping(&explanation))?,
         }
     }
-    stopped(agent, &led).await?;
-    let mut leaders = next_leaders(agent, &led).await;
+    wait_until_stopped(agent, &led).await?;
+    let mut leaders = wait_for_next_leaders(agent, &led).await;
     let handover = |(name, released): (&str, u64)| Handover {
         election: name.to_owned(),
         released,
@@ -77,17 +84,19 @@ pub(super) async fn resign(
     };
     let elections: Vec<_> = led.into_iter().map(handover).collect();
     let is_done = elections.iter().all(|election| election.leader.is_some());
-    let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(asked)));
+    let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(requested_at)));
     let unled = elections.iter().filter(|one| one.leader.is_none()).map(|one| one.election.as_str());
     let leaderless = leaderless(agent, unled.collect()).await;
     Ok(SetResignReport { agent: agent.address.clone(), elections, took_ms, leaderless })
 }
 
-/// The terms of the elections that the agent leads, limited to `named` unless that is empty.
-fn led<'a>(status: &'a AgentStatus, named: &[String]) -> Terms<'a> {
-    let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
-    let meant = status
-        .elections()
-        .filter(|(name, _)| named.is_empty() || named.contains(name) || named.contains(without_slot(name)));
+/// The terms of the elections that the agent leads, limited to `named_elections` unless that is empty.
+fn led_elections<'a>(status: &'a AgentStatus, named_elections: &[String]) -> Terms<'a> {
+    let named_elections: BTreeSet<&str> = named_elections.iter().map(String::as_str).collect();
+    let meant = status.elections().filter(|(name, _)| {
+        named_elections.is_empty()
+            || named_elections.contains(name)
+            || named_elections.contains(without_slot(name))
+    });
     meant.filter_map(|(name, election)| Some((name, election.term?))).collect()
 }

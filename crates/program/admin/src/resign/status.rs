@@ -51,8 +51,7 @@ impl AgentStatus {
         all.filter_map(|status| Some((status.election.as_deref()?, status)))
     }
 
-    /// The elections that the agent leads.
-    pub(super) fn led(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn led_elections(&self) -> impl Iterator<Item = &str> {
         self.elections().filter(|(_, election)| election.term.is_some()).map(|(name, _)| name)
     }
 

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use hyper::header::HeaderValue;
-use quorate_config::{Environment, Flags, Http, LIST, OwnAgent, election_names, keys, load_own_agent};
+use quorate_config::{
+    Environment, Flags, Http, LIST_SEPARATOR, LocalAgentConfig, election_names, keys, load_local_agent,
+};
 use quorate_host::files;
 use quorate_http::agent_discovery::reachable;
 
@@ -22,11 +24,11 @@ pub(super) struct AgentFilter {
 pub struct ResignTarget {
     /// The agent at the expected address.
     pub(super) agent: Agent,
-    pub(super) wanted: AgentFilter,
+    pub(super) criteria: AgentFilter,
     /// The elections that the command line names.
-    pub(super) named: BTreeSet<String>,
+    pub(super) named_elections: BTreeSet<String>,
     /// No port is configured, so the agent may have fallen back from the default port to a free port.
-    pub(super) may_have_moved: bool,
+    pub(super) may_use_fallback_port: bool,
 }
 
 /// All agents of this host.
@@ -61,7 +63,7 @@ impl ResignTarget {
     /// Whether the command line or the configuration gives the agent's port.
     #[must_use]
     pub fn has_port(&self) -> bool {
-        !self.may_have_moved
+        !self.may_use_fallback_port
     }
 
     /// The agent at `HOST:PORT`, which must take part in these elections. Reads no configuration.
@@ -70,10 +72,10 @@ impl ResignTarget {
     ///
     /// If a name or the token is invalid.
     pub fn at(address: String, elections: &[String], token_file: Option<&Path>) -> Result<Self, TargetError> {
-        let named = named(elections)?;
+        let named_elections = named_elections(elections)?;
         let agent = Agent::new(address, token_file.map(bearer).transpose()?);
-        let wanted = AgentFilter { elections: named.clone(), identity: None };
-        Ok(Self { agent, wanted, named, may_have_moved: false })
+        let criteria = AgentFilter { elections: named_elections.clone(), identity: None };
+        Ok(Self { agent, criteria, named_elections, may_use_fallback_port: false })
     }
 
     /// The agent of this host, as the configuration file and the environment describe it. `elections` and
@@ -87,21 +89,26 @@ impl ResignTarget {
         elections: &[String],
         token_file: Option<&Path>,
     ) -> Result<Self, TargetError> {
-        let named = named(elections)?;
-        let given = (!elections.is_empty()).then(|| elections.join(LIST));
+        let named_elections = named_elections(elections)?;
+        let given = (!elections.is_empty()).then(|| elections.join(LIST_SEPARATOR));
         let values = keys::find("election").zip(given).into_iter().collect();
         let flags = Flags { file: config_file, values, ..Flags::default() };
-        let OwnAgent { http, elections, identity } =
-            load_own_agent(&flags, &Environment::for_this_process())?;
-        let address = own_address(&http).ok_or(TargetError::UnknownPort)?;
+        let LocalAgentConfig { http, elections, identity } =
+            load_local_agent(&flags, &Environment::for_this_process())?;
+        let address = local_agent_address(&http).ok_or(TargetError::UnknownPort)?;
         let bearer = token_file.or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
-        let wanted = AgentFilter { elections, identity };
-        Ok(Self { agent: Agent::new(address, bearer), wanted, named, may_have_moved: !http.is_listen_given })
+        let criteria = AgentFilter { elections, identity };
+        Ok(Self {
+            agent: Agent::new(address, bearer),
+            criteria,
+            named_elections,
+            may_use_fallback_port: !http.is_listen_given,
+        })
     }
 }
 
 /// Expands name patterns to election names.
-fn named(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
+fn named_elections(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
     if patterns.is_empty() {
         return Ok(BTreeSet::new());
     }
@@ -120,7 +127,7 @@ fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
 }
 
 /// Where the configured agent of this host can be reached; `None` if the kernel chooses its port.
-fn own_address(http: &Http) -> Option<String> {
+fn local_agent_address(http: &Http) -> Option<String> {
     (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
 }
 
@@ -133,7 +140,12 @@ mod tests {
     fn the_local_agent_is_asked_over_loopback_where_it_listens_there() {
         let own = |listen: &str| {
             let listen = listen.parse().unwrap();
-            own_address(&Http { listen, is_listen_given: true, resign_token_file: None, socket: None })
+            local_agent_address(&Http {
+                listen,
+                is_listen_given: true,
+                resign_token_file: None,
+                socket: None,
+            })
         };
         assert_eq!(own("[::]:9797").as_deref(), Some("127.0.0.1:9797"));
         assert_eq!(own("0.0.0.0:80").as_deref(), Some("127.0.0.1:80"));

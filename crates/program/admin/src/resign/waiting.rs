@@ -20,12 +20,12 @@ use crate::client::REPORT_WAIT_AFTER;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long to wait for the next leader. The handover takes a few round trips; the agent sees its result when it next
 /// polls the voters.
-const NEXT_LEADER_LIMIT: Duration = Duration::from_secs(2);
-/// The wait for the next leader is extended by `ttl / OBSERVATIONS`. In that time an agent with the default
+const NEXT_LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The wait for the next leader is extended by `ttl / EXTRA_WAIT_TTL_DIVISOR`. In that time an agent with the default
 /// `timing.observeInterval` polls the voters twice.
-const OBSERVATIONS: u32 = 10;
+const EXTRA_WAIT_TTL_DIVISOR: u32 = 10;
 /// How long to wait for work to stop: the maximum `timing.drainTimeout` plus a TTL.
-const STOP_LIMIT: Duration = Duration::from_mins(70);
+const WORK_STOP_TIMEOUT: Duration = Duration::from_mins(70);
 /// Consecutive failed polls before giving up. One failed poll proves little: the agent may be busy, or about
 /// to close its port.
 const MAX_FAILED_POLLS: u32 = 3;
@@ -50,8 +50,8 @@ pub(super) async fn with_progress_notice<T>(
 ///
 /// # Errors
 ///
-/// If the work does not stop within [`STOP_LIMIT`], or the agent runs but does not respond.
-pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
+/// If the work does not stop within [`WORK_STOP_TIMEOUT`], or the agent runs but does not respond.
+pub(super) async fn wait_until_stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &AgentStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
     };
@@ -65,13 +65,13 @@ pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), Resi
             }
             sleep(POLL_INTERVAL).await;
         }
-        Err(ResignError::FellSilent { address: agent.address.clone() })
+        Err(ResignError::StoppedResponding { address: agent.address.clone() })
     };
-    timeout(STOP_LIMIT, polling).await.map_err(|_| ResignError::NotStopped)?
+    timeout(WORK_STOP_TIMEOUT, polling).await.map_err(|_| ResignError::WorkNotStopped)?
 }
 
 /// Polls the agent for a limited time, and returns the successors that it has seen, by election.
-pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
+pub(super) async fn wait_for_next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
     let begun = clock::now().at;
     let mut leaders = BTreeMap::new();
     // Stop polling if the agent does not respond: it has exited at the end of its leadership.
@@ -82,7 +82,7 @@ pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<S
                 election.leader.as_ref().filter(is_later).map(|leader| (name.to_owned(), leader.clone())),
             );
         }
-        let limit = NEXT_LEADER_LIMIT + Duration::from_millis(status.ttl_ms) / OBSERVATIONS;
+        let limit = NEXT_LEADER_TIMEOUT + Duration::from_millis(status.ttl_ms) / EXTRA_WAIT_TTL_DIVISOR;
         if leaders.len() == terms.len() || clock::now().at.observer_elapsed(begun) >= limit {
             break;
         }

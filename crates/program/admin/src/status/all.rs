@@ -12,24 +12,24 @@ use std::time::Duration;
 
 use quorate_config::Config;
 
-use self::inventory::{Inventory, SCAN_LIMIT};
+use self::inventory::{Inventory, SCAN_TIMEOUT};
 pub use self::listing::{ElectionSummary, Listing, SetSummary};
 use super::Report;
 use crate::client::AdminClient;
-use crate::wording::owned;
+use crate::wording::to_strings;
 
 impl Listing {
     /// Reads the voters of this configuration.
     pub async fn read(config: &Config) -> Self {
         let client = AdminClient::new(config).await;
         let first = client.poll().await;
-        let inventory = Inventory::read(&client, &first, SCAN_LIMIT).await;
+        let inventory = Inventory::read(&client, &first, SCAN_TIMEOUT).await;
         let elections: Vec<ElectionSummary> = client.voters.reports(&inventory.elections()).await;
         let locks = client.voters.reports(&inventory.locks()).await;
         // Describe the voters by polling an election that has a leader, if there is one. A new voter can vote in
         // such an election sooner than in a leaderless one, so the first poll may understate how many voters work.
         let voters = match elections.iter().find(|election| election.leader.is_some()) {
-            Some(led) => Report::new(&led.election, &client.voters.of(&led.election).poll().await),
+            Some(led) => Report::new(&led.election, &client.voters.for_election(&led.election).poll().await),
             None => first,
         };
         Self::new(voters, &inventory, elections, locks)
@@ -46,5 +46,5 @@ pub(crate) async fn namespaces(client: &AdminClient, voters: &Report) -> Vec<Str
     let of_sets = inventory.sets.iter().flat_map(|set| &set.candidates);
     let candidates = inventory.candidates.values().flatten().chain(of_sets);
     let of_candidates = candidates.filter_map(|one| one.owner.as_deref()?.split('/').next());
-    owned(of_leaders.chain(of_candidates).collect::<BTreeSet<_>>())
+    to_strings(of_leaders.chain(of_candidates).collect::<BTreeSet<_>>())
 }

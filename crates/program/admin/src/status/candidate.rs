@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_steering::{AMBIGUOUS_CLUSTERS, CandidateStatus, ClusterMark, RevisionStatus};
+use quorate_steering::{AMBIGUOUS_CLUSTERS, CandidateStatus, ClusterFingerprint, RevisionStatus};
 use serde::Serialize;
 
 /// A candidate, as it describes itself.
@@ -24,7 +24,7 @@ pub struct CandidateReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<RevisionStatus>,
     #[serde(skip)]
-    cluster: Option<Box<ClusterMark>>,
+    cluster: Option<Box<ClusterFingerprint>>,
 }
 
 impl CandidateReport {

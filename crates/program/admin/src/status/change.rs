@@ -5,11 +5,11 @@ use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
 
 use super::report::Report;
 use super::voter::PollResult;
-use crate::wording::DELETE_DATA;
+use crate::wording::DELETE_DATA_REMEDY;
 
 /// The role of a voter in a change of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum ChangeRole {
     /// The voter is in both lists, or there is no change.
     Stays,
     /// The voter is not among the former voters.
@@ -20,7 +20,7 @@ pub enum Part {
     Retired,
 }
 
-impl Part {
+impl ChangeRole {
     pub(super) fn of(voter: VoterIndex, list: VoterList) -> Self {
         match (list.former().contains(voter), list.present().contains(voter)) {
             (false, _) if !list.former().is_empty() => Self::New,
@@ -33,13 +33,13 @@ impl Part {
 
 /// Formats a change as `from a,b,c to d,e,f`.
 #[must_use]
-pub fn from_to(change: &VoterChangeStatus) -> String {
+pub fn format_voter_change(change: &VoterChangeStatus) -> String {
     format!("from {} to {}", change.from.join(","), change.to.join(","))
 }
 
 /// The voters that a quorum needs: `2`, or `2 of a,b,c plus 2 of d,e,f`.
 #[must_use]
-pub fn needed(report: &Report) -> String {
+pub fn format_quorum(report: &Report) -> String {
     let of = |list: &[String]| format!("{} of {}", quorum_of(list.len()), list.join(","));
     match &report.voter_change {
         Some(change) if change.stage == VoterChangeStage::Joint => {
@@ -51,7 +51,7 @@ pub fn needed(report: &Report) -> String {
 
 /// Whether the only configured voter stores a single-voter list with a different name. The voter's error
 /// message already has the remedy.
-pub(crate) fn is_lone_and_misnamed(poll: &PollResult) -> bool {
+pub(crate) fn is_misnamed_single_voter(poll: &PollResult) -> bool {
     let details = poll.details.as_ref().filter(|details| details.foreign_format.is_none());
     let stored = details.and_then(|details| ListVersion::split(details.electorate.as_ref()?));
     let is_one = |list: &str| !list.contains([',', '>']);
@@ -72,14 +72,14 @@ pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
         ),
         None if is_new_list => format!(
             "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, and may lead \
-             next to the real leader: give that candidate `formerVoters`, then {DELETE_DATA}. If nobody uses the former \
+             next to the real leader: give that candidate `formerVoters`, then {DELETE_DATA_REMEDY}. If nobody uses the former \
              voters any more, remove `formerVoters`"
         ),
         None if number > 1 => format!(
             "the voters have been changed to {theirs}: give these as `voters`. To change them again, give them as \
              `formerVoters` and run `quorate change-voters`"
         ),
-        None if is_lone_and_misnamed(poll) => return None,
+        None if is_misnamed_single_voter(poll) => return None,
         None => format!(
             "to change the voters while candidates run, give {theirs} as `formerVoters` and run `quorate change-voters`"
         ),

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
+    Ballot, Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerRunId, Standing,
     VoterResponse, observer_wait,
 };
-use quorate_redis::{Details, VoterLists};
+use quorate_redis::{ReplyDetails, VoterLists};
 
 use super::report::Report;
 use super::voter::PollResult;
@@ -14,11 +14,11 @@ use super::voter::PollResult;
 const TTL: Duration = Duration::from_secs(10);
 /// The time of the responses: 2026-01-02T03:04:05Z.
 pub const WALL_US: u64 = 1_767_323_045_000_000;
-const WHO: &str =
+const HOLDER_INFO_JSON: &str =
     r#"{"identity":"orders-1","cluster":"eu","address":"10.1.2.3:9797","since":"2026-01-02T03:03:00Z"}"#;
 
-pub(super) fn run(server: u8) -> ServerLife {
-    ServerLife { process: [server; 20], history: [1; 20] }
+pub(super) fn run(server: u8) -> ServerRunId {
+    ServerRunId { process: [server; 20], history: [1; 20] }
 }
 
 /// Server `n`, a member, held by the ballot with so many milliseconds left.
@@ -53,8 +53,8 @@ pub fn released(n: u8, ballot: u8) -> Observation {
 }
 
 fn poll(name: &str, response: VoterResponse) -> PollResult {
-    let details = Details {
-        who: WHO.to_owned(),
+    let details = ReplyDetails {
+        who: HOLDER_INFO_JSON.to_owned(),
         electorate: None,
         foreign_format: None,
         eviction_policy: "noeviction".to_owned(),
@@ -73,7 +73,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
         error: is_silent.then(|| "no answer in time".to_owned()),
         advice: None,
         dead_node_remedy: None,
-        is_info_hidden: false,
+        is_info_denied: false,
         round_trip: (!is_silent).then_some(Duration::from_micros(310)),
         clock_offset_us: (!is_silent).then_some(-200),
     }

@@ -45,7 +45,7 @@ pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberInfo) -> bool {
 
 impl GroupReport {
     pub(crate) fn new(voter: &str, survey: &GroupSurvey) -> Self {
-        let members = survey.answers.iter().map(|(address, answer)| MemberReport {
+        let members = survey.responses.iter().map(|(address, answer)| MemberReport {
             address: address.server(),
             primary: answer.as_ref().ok().map(|answer| answer.address.server()),
             epoch: answer.as_ref().ok().map(|answer| answer.witness_report.primary.epoch),

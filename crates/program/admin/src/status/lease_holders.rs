@@ -20,7 +20,7 @@ pub(super) struct LeaseHolder {
     left: Vec<(VoterIndex, Duration)>,
     /// The voters that store this holder, but have another Redis client's value at the lease key. Whether the lease
     /// is still valid there is unknown.
-    pub(super) hidden: VoterSet,
+    pub(super) with_foreign_key: VoterSet,
     is_released: bool,
     who: HolderInfo,
 }
@@ -31,7 +31,7 @@ impl LeaseHolder {
     }
 
     /// The voters at which this holder's lease key has not expired.
-    pub(super) fn held(&self) -> VoterSet {
+    pub(super) fn holding_voters(&self) -> VoterSet {
         self.left.iter().map(|(voter, _)| *voter).collect()
     }
 
@@ -60,8 +60,8 @@ impl LeaseHolder {
 }
 
 /// Collects the lease holders stored at the voters that may vote.
-pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHolder> {
-    let mut holdings: Vec<LeaseHolder> = Vec::new();
+pub(super) fn lease_holders(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHolder> {
+    let mut lease_holders: Vec<LeaseHolder> = Vec::new();
     for (voter, poll) in polls.iter().enumerate() {
         if !members.contains(voter) {
             continue;
@@ -72,40 +72,40 @@ pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHold
             continue;
         }
         let Some(ballot) = observation.seen.holder else { continue };
-        let index = holdings.iter().position(|holding| holding.ballot == ballot).unwrap_or_else(|| {
+        let index = lease_holders.iter().position(|holder| holder.ballot == ballot).unwrap_or_else(|| {
             let who = HolderInfo::default();
-            holdings.push(LeaseHolder {
+            lease_holders.push(LeaseHolder {
                 ballot,
                 ttl: None,
                 terms: vec![],
                 left: vec![],
-                hidden: VoterSet::EMPTY,
+                with_foreign_key: VoterSet::EMPTY,
                 is_released: false,
                 who,
             });
-            holdings.len() - 1
+            lease_holders.len() - 1
         });
-        let Some(holding) = holdings.get_mut(index) else { continue };
-        holding.ttl = holding.ttl.max(observation.ttl);
-        holding.terms.push((voter, observation.term));
-        holding.is_released |= observation.seen.released;
+        let Some(holder) = lease_holders.get_mut(index) else { continue };
+        holder.ttl = holder.ttl.max(observation.ttl);
+        holder.terms.push((voter, observation.term));
+        holder.is_released |= observation.seen.released;
         match observation.key {
             _ if observation.seen.released => {}
-            LeaseKey::Holders { left } => holding.left.push((voter, left)),
-            LeaseKey::Foreign { .. } => holding.hidden.insert(voter),
+            LeaseKey::Holders { left } => holder.left.push((voter, left)),
+            LeaseKey::Foreign { .. } => holder.with_foreign_key.insert(voter),
             LeaseKey::Free => {}
         }
-        if let (Some(details), None) = (&poll.details, &holding.who.identity) {
-            holding.who = HolderInfo::parse(&details.who);
+        if let (Some(details), None) = (&poll.details, &holder.who.identity) {
+            holder.who = HolderInfo::parse(&details.who);
         }
     }
-    holdings
+    lease_holders
 }
 
 /// Derives the election's state from the holder that has a quorum, or else the highest term. The `unread` voters
 /// may also have that holder's lease.
 pub(super) fn state(
-    holding: Option<&LeaseHolder>,
+    holder: Option<&LeaseHolder>,
     list: VoterList,
     answering: VoterSet,
     unread: VoterSet,
@@ -113,18 +113,18 @@ pub(super) fn state(
     if !list.is_quorum(answering) {
         return State::NoQuorum;
     }
-    let Some(holding) = holding else { return State::Vacant };
-    let held = holding.held();
-    let visible = held.with(holding.hidden);
+    let Some(holder) = holder else { return State::Vacant };
+    let held = holder.holding_voters();
+    let visible = held.with(holder.with_foreign_key);
     if list.is_quorum(held) {
         State::Leading
-    } else if !visible.is_empty() && !holding.is_released && list.is_quorum(visible.with(unread)) {
+    } else if !visible.is_empty() && !holder.is_released && list.is_quorum(visible.with(unread)) {
         State::Unclear
-    } else if holding.is_released {
+    } else if holder.is_released {
         State::Released
     } else if !held.is_empty() {
         State::Electing
-    } else if list.is_quorum(holding.voters().with(unread)) {
+    } else if list.is_quorum(holder.voters().with(unread)) {
         State::Expired
     } else {
         // Only a minority still records the holder: those voters missed the release.

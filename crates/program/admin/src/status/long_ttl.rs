@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_config::duration;
 
 /// The shortest TTL that is reported. A shorter wait is negligible compared with a voter's restart.
-const MIN_REPORTED: Duration = Duration::from_mins(1);
+const MIN_REPORTED_TTL: Duration = Duration::from_mins(1);
 
 /// The longest TTL that any election or lock of the key prefix has used, if it is far above this election's TTL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ impl LongTtl {
     /// Returns `None` unless `longest` is worth reporting. Up to twice `own` is normal, because the TTLs of
     /// one election's candidates may differ that much.
     pub(super) fn new(longest: Duration, own: Duration) -> Option<Self> {
-        (longest >= MIN_REPORTED && longest > 2 * own).then_some(Self(longest))
+        (longest >= MIN_REPORTED_TTL && longest > 2 * own).then_some(Self(longest))
     }
 
     pub(crate) fn finding(self) -> String {

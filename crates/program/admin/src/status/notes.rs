@@ -2,67 +2,68 @@
 
 use quorate_proto::{Ballot, LeaseKey, ListStage, TrustServers, whole_ms};
 
-use super::change::{Part, remedy_for_other_list};
-use super::voter::{Condition, PollResult, same_server, why_not_back};
-use crate::wording::LOCK_OUT;
+use super::change::{ChangeRole, remedy_for_other_list};
+use super::voter::{PollResult, VoterCondition, incomplete_recovery_reason, same_server};
+use crate::wording::LOCK_OUT_REMEDY;
 
 /// Builds the messages about all voters. Each message begins with the voter's name.
-pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
-    notes_with(polls, conditions, |index| standing(&polls[index], conditions[index], polls))
+pub(super) fn notes(polls: &[PollResult], conditions: &[VoterCondition]) -> Vec<String> {
+    collect_notes(polls, conditions, |index| condition_note(&polls[index], conditions[index], polls))
 }
 
 /// Like [`notes`], but for the table: a voter that is expected to have no data is not reported as a problem.
-pub(super) fn for_people(
+pub(super) fn table_notes(
     polls: &[PollResult],
-    conditions: &[Condition],
+    conditions: &[VoterCondition],
     are_voters_new: bool,
 ) -> Vec<String> {
-    let standing = |index: usize| {
+    let condition_note = |index: usize| {
         let poll = &polls[index];
         let list = poll.lists.list();
-        let is_awaited = Part::of(index, list) == Part::New && list.version().stage == ListStage::Former;
+        let is_awaited =
+            ChangeRole::of(index, list) == ChangeRole::New && list.version().stage == ListStage::Former;
         match conditions[index] {
-            Condition::Amnesia | Condition::Joining if are_voters_new => None,
-            Condition::Amnesia | Condition::Joining if is_awaited => {
+            VoterCondition::Amnesia | VoterCondition::Joining if are_voters_new => None,
+            VoterCondition::Amnesia | VoterCondition::Joining if is_awaited => {
                 Some("is new; a candidate with both lists lets it join within about one TTL".to_owned())
             }
-            condition => standing(poll, condition, polls),
+            condition => condition_note(poll, condition, polls),
         }
     };
     let first_start = "This is normal at the first start. Otherwise check keyPrefix: if it is right, Quorate's data in Redis has been lost.";
     let first_start = are_voters_new.then(|| first_start.to_owned());
-    first_start.into_iter().chain(notes_with(polls, conditions, standing)).collect()
+    first_start.into_iter().chain(collect_notes(polls, conditions, condition_note)).collect()
 }
 
 /// A message for each voter that may vote but has not fully recovered, so that restarting another voter is not safe yet.
-pub(super) fn not_back(
+pub(super) fn incomplete_recovery_notes(
     polls: &[PollResult],
-    conditions: &[Condition],
+    conditions: &[VoterCondition],
     leader: Option<Ballot>,
 ) -> Vec<String> {
-    let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == Condition::Member);
+    let members = polls.iter().zip(conditions).filter(|(_, condition)| **condition == VoterCondition::Member);
     let note = |poll: &PollResult| {
-        let why = why_not_back(poll, leader)?;
+        let why = incomplete_recovery_reason(poll, leader)?;
         let advice = if poll.is_only_voter() { "" } else { "; restart no other voter until it is" };
         Some(format!("{}: is not back yet: {why}{advice}", poll.name))
     };
     members.filter_map(|(poll, _)| note(poll)).collect()
 }
 
-/// Builds the messages about all voters. `standing` takes a voter's index, and returns the message about its ability to vote.
-fn notes_with(
+/// Builds the messages about all voters. `condition_note` takes a voter's index, and returns the message about its ability to vote.
+fn collect_notes(
     polls: &[PollResult],
-    conditions: &[Condition],
-    standing: impl Fn(usize) -> Option<String>,
+    conditions: &[VoterCondition],
+    condition_note: impl Fn(usize) -> Option<String>,
 ) -> Vec<String> {
-    let notes_of = |(index, (poll, condition)): (usize, (&PollResult, &Condition))| {
+    let notes_of = |(index, (poll, condition)): (usize, (&PollResult, &VoterCondition))| {
         let mut notes = Vec::new();
-        notes.extend(standing(index));
-        if *condition != Condition::Retired {
+        notes.extend(condition_note(index));
+        if *condition != VoterCondition::Retired {
             notes.extend(poll.dead_node_remedy.clone());
             notes.extend(remedy_for_other_list(poll));
-            notes.extend(foreign_key(poll));
-            notes.extend(eviction(poll));
+            notes.extend(foreign_key_note(poll));
+            notes.extend(eviction_note(poll));
             notes.extend(single_voter_warning(poll));
         }
         notes.into_iter().map(|note| format!("{}: {note}", poll.name)).collect::<Vec<_>>()
@@ -82,29 +83,29 @@ fn single_voter_warning(poll: &PollResult) -> Option<String> {
     poll.is_only_voter().then(|| warning.to_owned())
 }
 
-fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {
+fn condition_note(poll: &PollResult, condition: VoterCondition, polls: &[PollResult]) -> Option<String> {
     match condition {
-        Condition::Member => None,
-        Condition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {LOCK_OUT}")),
-        Condition::Joining => Some(
+        VoterCondition::Member => None,
+        VoterCondition::Retired => poll.round_trip.map(|_| format!("is retired, but still runs; {LOCK_OUT_REMEDY}")),
+        VoterCondition::Joining => Some(
             "is new or lost its data; running candidates let it rejoin after about one TTL, and until then its \
              vote counts only for the current leader"
                 .to_owned(),
         ),
-        Condition::Amnesia => {
+        VoterCondition::Amnesia => {
             Some("stores nothing yet, or lost its data; a running candidate lets it join".to_owned())
         }
-        Condition::Duplicate => Some(format!(
+        VoterCondition::Duplicate => Some(format!(
             "is the same server as {}, so neither counts; give each voter a server of its own",
             same_server(poll, polls).join(" and ")
         )),
-        Condition::Mismatch | Condition::Replica | Condition::Silent => {
+        VoterCondition::Mismatch | VoterCondition::Replica | VoterCondition::Silent => {
             poll.error.clone().or_else(|| Some("did not answer as a voter".to_owned()))
         }
     }
 }
 
-fn foreign_key(poll: &PollResult) -> Option<String> {
+fn foreign_key_note(poll: &PollResult) -> Option<String> {
     let LeaseKey::Foreign { left } = poll.observation()?.key else { return None };
     Some(match left {
         Some(left) => format!(
@@ -120,7 +121,7 @@ fn foreign_key(poll: &PollResult) -> Option<String> {
 }
 
 /// Warns if `maxmemory-policy` may evict Quorate's keys. An empty policy means unknown, and gets no warning.
-fn eviction(poll: &PollResult) -> Option<String> {
+fn eviction_note(poll: &PollResult) -> Option<String> {
     let policy = poll.details.as_ref().map(|details| details.eviction_policy.as_str())?;
     let risk = match policy.split('-').next()? {
         "allkeys" => "may evict Quorate's data",

@@ -44,7 +44,7 @@ pub struct SetReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter_change: Option<VoterChangeStatus>,
     /// The candidates that lead at least one election, ordered by name.
-    pub leaders: Vec<Share>,
+    pub leaders: Vec<LeaderShare>,
     /// The elections whose leader is absent or unknown.
     pub without_leader: Vec<String>,
     /// Each election, in the order of the set.
@@ -61,7 +61,7 @@ pub struct SetReport {
 
 /// The elections that one candidate leads.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Share {
+pub struct LeaderShare {
     /// The candidate's display name.
     #[serde(skip)]
     pub named: String,
@@ -144,12 +144,12 @@ impl<'a> ElectionPoller<'a> {
 }
 
 fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
-    report.work = work_of(&report.election, report.leader.as_ref(), candidates.iter());
+    report.work = leader_work_state(&report.election, report.leader.as_ref(), candidates.iter());
     report
 }
 
 /// The work state that the leader has published in its entry among `candidates`.
-pub(super) fn work_of<'a>(
+pub(super) fn leader_work_state<'a>(
     election: &str,
     leader: Option<&LeaderReport>,
     candidates: impl Iterator<Item = &'a CandidateStatus>,
@@ -174,11 +174,11 @@ impl StatusReport {
     }
 
     /// The report without values that change all the time, to see whether anything else has changed.
-    pub(super) fn at_rest(&self) -> Self {
+    pub(super) fn without_volatile_fields(&self) -> Self {
         match self {
-            Self::One(report) => Self::One(Box::new(report.at_rest())),
+            Self::One(report) => Self::One(Box::new(report.without_volatile_fields())),
             Self::Several(set) => Self::Several(SetReport::new(
-                set.elections.iter().map(Report::at_rest).collect(),
+                set.elections.iter().map(Report::without_volatile_fields).collect(),
                 set.candidates.clone(),
                 set.has_quorum,
                 set.trust_servers,
@@ -194,13 +194,13 @@ impl SetReport {
         has_quorum: bool,
         trust_servers: TrustServers,
     ) -> Self {
-        let mut shares: BTreeMap<String, Share> = BTreeMap::new();
+        let mut shares: BTreeMap<String, LeaderShare> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
         {
             let Leader { identity, cluster, address, .. } = leader.leader.clone();
             let named = leader.name();
-            let new = Share { named: named.clone(), identity, cluster, address, elections: Vec::new() };
+            let new = LeaderShare { named: named.clone(), identity, cluster, address, elections: Vec::new() };
             shares.entry(named).or_insert(new).elections.push(election.clone());
         }
         let without = elections.iter().filter(|report| report.leader.is_none());

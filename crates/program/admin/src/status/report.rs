@@ -11,11 +11,11 @@ use quorate_steering::RevisionStatus;
 use serde::Serialize;
 
 use super::candidate::CandidateReport;
-use super::change::Part;
-use super::lease_holders::{LeaseHolder, holdings, state};
+use super::change::ChangeRole;
+use super::lease_holders::{LeaseHolder, lease_holders, state};
 use super::long_ttl::LongTtl;
 use super::notes;
-use super::voter::{Condition, PollResult, VoterReport, condition, unless_assumed, voter};
+use super::voter::{PollResult, VoterCondition, VoterReport, condition, ttl_unless_assumed, voter};
 use crate::wording::holder_name;
 
 /// The state of an election, derived from all voters' records.
@@ -82,7 +82,7 @@ impl SharedNode {
     pub(crate) const REMEDY: &str =
         "if there are enough nodes, upgrade with bundledVoters.separateNodes=true";
 
-    fn among(list: VoterList, voters: &[VoterReport]) -> Option<Self> {
+    fn find(list: VoterList, voters: &[VoterReport]) -> Option<Self> {
         let (node, there) = shared_node(list, |voter| voters.get(voter)?.node.as_deref())?;
         let voters = there.iter().map(|voter| voters[voter].name.clone()).collect();
         Some(Self { node: node.to_owned(), voters })
@@ -185,27 +185,35 @@ impl Report {
     pub(crate) fn new(election: &str, polls: &[PollResult]) -> Self {
         let list = polls.first().map_or(VoterList::of(0), |poll| poll.lists.list());
         let conditions: Vec<_> = (0..polls.len()).map(|voter| condition(voter, polls, list)).collect();
-        let those = |is: fn(Condition) -> bool| -> VoterSet {
-            list.deciding().iter().filter(|&voter| conditions.get(voter).copied().is_some_and(is)).collect()
+        let voters_where = |predicate: fn(VoterCondition) -> bool| -> VoterSet {
+            list.deciding()
+                .iter()
+                .filter(|&voter| conditions.get(voter).copied().is_some_and(predicate))
+                .collect()
         };
-        let answering = those(Condition::is_answering);
-        let members = those(|one| one == Condition::Member);
+        let answering = voters_where(VoterCondition::is_responding);
+        let members = voters_where(|one| one == VoterCondition::Member);
         // A voter that cannot be read, or has a replica in its place, may still hold the lease.
-        let unread = those(|one| matches!(one, Condition::Silent | Condition::Replica));
-        let holding = holdings(polls, members).into_iter().max_by_key(|holding| {
-            (list.is_quorum(holding.held()), holding.term(list), holding.held().with(holding.hidden).len())
+        let unread = voters_where(|one| matches!(one, VoterCondition::Silent | VoterCondition::Replica));
+        let holder = lease_holders(polls, members).into_iter().max_by_key(|holder| {
+            (
+                list.is_quorum(holder.holding_voters()),
+                holder.term(list),
+                holder.holding_voters().with(holder.with_foreign_key).len(),
+            )
         });
-        let state = state(holding.as_ref(), list, answering, unread);
+        let state = state(holder.as_ref(), list, answering, unread);
         let is_leading = state == State::Leading;
-        let held = holding.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::held);
-        let strongest = holding.as_ref().map(|holding| holding.leader(list));
-        let leader = if is_leading { strongest.clone() } else { None };
-        let ballot = if is_leading { holding.as_ref().map(|holding| holding.ballot) } else { None };
+        let held = holder.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::holding_voters);
+        let top_holder = holder.as_ref().map(|holder| holder.leader(list));
+        let leader = if is_leading { top_holder.clone() } else { None };
+        let ballot = if is_leading { holder.as_ref().map(|holder| holder.ballot) } else { None };
         let classified = polls.iter().zip(&conditions).enumerate();
-        let voter: Vec<_> =
-            classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
-        let shared_node = SharedNode::among(list, &voter);
-        let mut risks = notes::not_back(polls, &conditions, ballot);
+        let voter: Vec<_> = classified
+            .map(|(index, (poll, &one))| voter(poll, ChangeRole::of(index, list), one, ballot))
+            .collect();
+        let shared_node = SharedNode::find(list, &voter);
+        let mut risks = notes::incomplete_recovery_notes(polls, &conditions, ballot);
         let long_ttl = long_ttl(polls);
         risks.extend(shared_node.iter().map(SharedNode::note).chain(long_ttl.map(LongTtl::note)));
         let is_new = |voter: usize| conditions.get(voter).is_some_and(|&one| is_new(one, &polls[voter]));
@@ -218,8 +226,8 @@ impl Report {
             state,
             term: leader.as_ref().map(|report| report.leader.term),
             since: leader.as_ref().and_then(|leader| leader.since.clone()),
-            validity_remaining_ms: holding.as_ref().and_then(|one| one.validity(list)).map_or(0, whole_ms),
-            ttl_ms: holding.as_ref().and_then(|holding| holding.ttl).map(whole_ms),
+            validity_remaining_ms: holder.as_ref().and_then(|one| one.validity(list)).map_or(0, whole_ms),
+            ttl_ms: holder.as_ref().and_then(|holder| holder.ttl).map(whole_ms),
             longest_ttl: longest_ttl(polls),
             long_ttl,
             quorum: list.quorum_size(),
@@ -233,14 +241,14 @@ impl Report {
             voters_held: held.len(),
             margin: Margin {
                 may_fail: may_fail(list, members, &voter),
-                spare: if is_leading { list.spare(held) } else { None },
+                spare: if is_leading { list.tolerated_failures(held) } else { None },
             },
             shared_node,
-            last_holder: if is_leading || state == State::Vacant { None } else { strongest },
+            last_holder: if is_leading || state == State::Vacant { None } else { top_holder },
             leader,
             voter,
             notes: [notes::notes(polls, &conditions), risks.clone()].concat(),
-            notes_for_people: [notes::for_people(polls, &conditions, are_voters_new), risks].concat(),
+            notes_for_people: [notes::table_notes(polls, &conditions, are_voters_new), risks].concat(),
             are_voters_new,
             work: None,
             last_failure: None,
@@ -260,7 +268,7 @@ impl Report {
 
     /// The voters that count towards the quorum and have not fully recovered (see [`VoterReport::is_back`]).
     #[must_use]
-    pub fn awaited_voters(&self) -> Vec<&str> {
+    pub fn unrecovered_voters(&self) -> Vec<&str> {
         let deciding = self.list.deciding().iter().map(|voter| &self.voter[voter]);
         deciding.filter(|voter| !voter.is_back).map(|voter| voter.name.as_str()).collect()
     }
@@ -272,7 +280,7 @@ impl Report {
     }
 
     /// The report without values that change all the time, to see whether anything else has changed.
-    pub(crate) fn at_rest(&self) -> Self {
+    pub(crate) fn without_volatile_fields(&self) -> Self {
         let mut rest =
             Self { validity_remaining_ms: 0, longest_ttl: Duration::ZERO, long_ttl: None, ..self.clone() };
         for voter in &mut rest.voter {
@@ -297,18 +305,18 @@ impl Report {
     }
 }
 
-fn is_new(condition: Condition, poll: &PollResult) -> bool {
+fn is_new(condition: VoterCondition, poll: &PollResult) -> bool {
     match condition {
-        Condition::Amnesia => true,
+        VoterCondition::Amnesia => true,
         // A joining voter counts only once a candidate has given it a lower bound for terms. Until then, time alone
         // will not let it vote.
-        Condition::Joining => poll.observation().is_some_and(|seen| seen.memory.has_floor),
+        VoterCondition::Joining => poll.observation().is_some_and(|seen| seen.memory.has_floor),
         _ => false,
     }
 }
 
 fn longest_ttl(polls: &[PollResult]) -> Duration {
-    let known = polls.iter().filter_map(|poll| unless_assumed(poll.observation()?.memory.longest_ttl));
+    let known = polls.iter().filter_map(|poll| ttl_unless_assumed(poll.observation()?.memory.longest_ttl));
     known.max().unwrap_or_default()
 }
 
@@ -320,5 +328,5 @@ fn long_ttl(polls: &[PollResult]) -> Option<LongTtl> {
 
 fn may_fail(list: VoterList, members: VoterSet, voters: &[VoterReport]) -> Option<usize> {
     let back = members.iter().filter(|&voter| voters[voter].is_back).collect();
-    list.is_quorum(members).then(|| list.spare(back).unwrap_or(0))
+    list.is_quorum(members).then(|| list.tolerated_failures(back).unwrap_or(0))
 }

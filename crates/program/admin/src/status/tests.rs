@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use quorate_proto::{LeaseKey, Observation, ServerLife, VoterResponse};
+use quorate_proto::{LeaseKey, Observation, ServerRunId, VoterResponse};
 
 use super::fixtures::{expired, held, observed, released, report, run};
 use super::report::State;
-use super::voter::Condition;
+use super::voter::VoterCondition;
 
 #[test]
 fn a_ballot_that_holds_a_quorum_leads_until_the_qth_largest_ttl_left() {
@@ -66,10 +66,10 @@ fn the_largest_term_tells_how_leadership_ended() {
 #[test]
 fn one_server_under_two_names_counts_as_none() {
     let report = observed(&[held(1, 1, 9_000), held(1, 1, 9_000), held(3, 1, 9_000)]);
-    assert_eq!((report.state, report.voter[0].state), (State::NoQuorum, Condition::Duplicate));
+    assert_eq!((report.state, report.voter[0].state), (State::NoQuorum, VoterCondition::Duplicate));
     assert!(report.notes[0].starts_with("a: is the same server as b"), "{:?}", report.notes);
     // Candidates compare the process alone: the history of writes may change between two polls.
-    let later = Observation { run: ServerLife { history: [2; 20], ..run(1) }, ..held(1, 1, 9_000) };
+    let later = Observation { run: ServerRunId { history: [2; 20], ..run(1) }, ..held(1, 1, 9_000) };
     assert_eq!(observed(&[held(1, 1, 9_000), later, held(3, 1, 9_000)]).state, State::NoQuorum);
 }
 
@@ -87,7 +87,7 @@ fn a_foreign_key_hides_whether_its_voter_still_holds() {
 fn only_what_does_not_move_by_itself_is_a_change() {
     let first = observed(&[held(1, 1, 9_000), held(2, 1, 9_000), held(3, 1, 9_000)]);
     let later = observed(&[held(1, 1, 8_000), held(2, 1, 8_000), held(3, 1, 8_000)]);
-    assert!(first != later && first.at_rest() == later.at_rest());
+    assert!(first != later && first.without_volatile_fields() == later.without_volatile_fields());
     let fewer = observed(&[held(1, 1, 8_000), held(2, 1, 8_000), expired(3, 1)]);
-    assert_ne!(first.at_rest(), fewer.at_rest());
+    assert_ne!(first.without_volatile_fields(), fewer.without_volatile_fields());
 }

@@ -7,12 +7,12 @@ use quorate_proto::{
     Ballot, LeaseKey, MAX_TTL, Observation, RecordLocation, RecordVersion, Standing, Term, TrustServers,
     VoterList, VoterResponse, observer_wait, whole_ms,
 };
-use quorate_redis::{Details, VoterLists};
+use quorate_redis::{ReplyDetails, VoterLists};
 use quorate_runtime::{ForeignKey, printable};
 use serde::Serialize;
 
-use super::change::Part;
-use crate::voters::duplicates;
+use super::change::ChangeRole;
+use crate::voters::duplicate_voters;
 
 /// The response of one voter.
 #[derive(Clone, Debug)]
@@ -28,7 +28,7 @@ pub(crate) struct PollResult {
     pub(crate) lost_ttl: Duration,
     /// The TTL in this command's own configuration; zero if no request was sent.
     pub(crate) configured_ttl: Duration,
-    pub(crate) details: Option<Details>,
+    pub(crate) details: Option<ReplyDetails>,
     /// Why the voter did not respond as a voter, as a message.
     pub(crate) error: Option<String>,
     /// The error split into its cause and its remedy.
@@ -36,7 +36,7 @@ pub(crate) struct PollResult {
     /// What to do if a bundled voter is silent because its node is dead.
     pub(crate) dead_node_remedy: Option<String>,
     /// Whether the error is that the server refuses `INFO` to scripts.
-    pub(crate) is_info_hidden: bool,
+    pub(crate) is_info_denied: bool,
     /// The duration of the poll; `None` if the voter did not respond.
     pub(crate) round_trip: Option<Duration>,
     /// The voter's wall clock minus this host's.
@@ -56,7 +56,7 @@ impl PollResult {
 /// Whether a voter can vote now, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Condition {
+pub enum VoterCondition {
     /// The voter may vote.
     Member,
     /// The voter is new or lost its data, and may not vote yet.
@@ -75,9 +75,9 @@ pub enum Condition {
     Retired,
 }
 
-impl Condition {
+impl VoterCondition {
     /// Whether the voter responded as a voter of this election, able to vote now or later.
-    pub(crate) fn is_answering(self) -> bool {
+    pub(crate) fn is_responding(self) -> bool {
         match self {
             Self::Member | Self::Joining | Self::Amnesia => true,
             Self::Mismatch | Self::Replica | Self::Duplicate | Self::Silent | Self::Retired => false,
@@ -87,7 +87,7 @@ impl Condition {
     /// The condition's name in tables. JSON has `amnesia` in place of `empty`, although a new server is in
     /// that state, too.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Member => "member",
             Self::Joining => "joining",
@@ -130,13 +130,13 @@ pub struct VoterReport {
     pub name: String,
     /// Whether a change of voters adds, keeps or retires this voter.
     #[serde(skip)]
-    pub part: Part,
+    pub part: ChangeRole,
     /// Whether the voter responded, and is not the same server as another voter.
     pub reachable: bool,
     /// Whether the voter may vote (`member`) or not yet (`joining`), according to its stored data.
     pub standing: Option<&'static str>,
     /// Whether the voter can vote now.
-    pub state: Condition,
+    pub state: VoterCondition,
     /// Whether the voter can vote in every election, so that another voter may be restarted. The state `member` is
     /// not enough: a restarted voter reaches it for one election as soon as that election's leader renews there.
     pub is_back: bool,
@@ -177,44 +177,44 @@ pub struct VoterReport {
     pub error: Option<String>,
 }
 
-pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> Condition {
+pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> VoterCondition {
     let poll = &polls[voter];
     match &poll.response {
-        _ if !list.asked().contains(voter) => Condition::Retired,
+        _ if !list.active_voters().contains(voter) => VoterCondition::Retired,
         VoterResponse::Observed(observation) => {
             if !same_server(poll, polls).is_empty() {
-                return Condition::Duplicate;
+                return VoterCondition::Duplicate;
             }
             match observation.standing {
-                Standing::Member => Condition::Member,
-                Standing::Joining => Condition::Joining,
+                Standing::Member => VoterCondition::Member,
+                Standing::Joining => VoterCondition::Joining,
             }
         }
-        VoterResponse::Amnesia => Condition::Amnesia,
-        VoterResponse::Mismatch { .. } => Condition::Mismatch,
-        VoterResponse::Replica => Condition::Replica,
-        _ => Condition::Silent,
+        VoterResponse::Amnesia => VoterCondition::Amnesia,
+        VoterResponse::Mismatch { .. } => VoterCondition::Mismatch,
+        VoterResponse::Replica => VoterCondition::Replica,
+        _ => VoterCondition::Silent,
     }
 }
 
 /// The other voters whose response came from the same server process. Candidates detect duplicates in the same way.
 pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
-    let asked = poll.lists.list().asked().iter().filter_map(|voter| polls.get(voter));
-    duplicates(
+    let asked = poll.lists.list().active_voters().iter().filter_map(|voter| polls.get(voter));
+    duplicate_voters(
         &poll.name,
         asked.map(|other| (other.name.as_str(), other.observation().map(|seen| seen.run.process))),
     )
 }
 
 /// Returns `None` for the maximum TTL, which voters assume when data loss at several voters has erased the real value.
-pub(super) fn unless_assumed(ttl: Duration) -> Option<Duration> {
+pub(super) fn ttl_unless_assumed(ttl: Duration) -> Option<Duration> {
     (ttl < MAX_TTL).then_some(ttl)
 }
 
 /// Why a voter that may vote has not fully recovered; `None` if another voter may be restarted.
-pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
+pub(super) fn incomplete_recovery_reason(poll: &PollResult, leader: Option<Ballot>) -> Option<&'static str> {
     let shown = poll.observation()?;
-    let is_young = unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));
+    let is_young = ttl_unless_assumed(poll.lost_ttl).is_some_and(|ttl| shown.memory.age < observer_wait(ttl));
     let has_other_holder = leader.is_some() && !shown.seen.released && shown.seen.holder != leader;
     if is_young || shown.memory.standing(RecordLocation::Nowhere) == Standing::Joining {
         Some("it is new or lost its data, and cannot vote for other elections and locks")
@@ -225,28 +225,28 @@ pub(super) fn why_not_back(poll: &PollResult, leader: Option<Ballot>) -> Option<
 
 pub(super) fn voter(
     poll: &PollResult,
-    part: Part,
-    condition: Condition,
+    part: ChangeRole,
+    condition: VoterCondition,
     leader: Option<Ballot>,
 ) -> VoterReport {
     let PollResult { name, details, error: failure, round_trip, clock_offset_us, .. } = poll;
     let observation = poll.observation();
     let key = observation.map(|observation| observation.key);
-    let holds_leader = condition == Condition::Member
+    let holds_leader = condition == VoterCondition::Member
         && matches!(key, Some(LeaseKey::Holders { .. }))
         && leader.is_some()
         && observation.is_some_and(|seen| seen.seen.holder == leader && !seen.seen.released);
-    let given = |text: &String| Some(printable(text)).filter(|text| !text.is_empty());
+    let non_empty = |text: &String| Some(printable(text)).filter(|text| !text.is_empty());
     VoterReport {
         name: name.clone(),
         part,
-        reachable: round_trip.is_some() && condition != Condition::Duplicate,
+        reachable: round_trip.is_some() && condition != VoterCondition::Duplicate,
         standing: observation.map(|observation| match observation.standing {
             Standing::Member => "member",
             Standing::Joining => "joining",
         }),
         state: condition,
-        is_back: condition == Condition::Member && why_not_back(poll, leader).is_none(),
+        is_back: condition == VoterCondition::Member && incomplete_recovery_reason(poll, leader).is_none(),
         holds_leader,
         lease_remaining_ms: match key {
             Some(LeaseKey::Holders { left }) => Some(whole_ms(left)),
@@ -260,24 +260,24 @@ pub(super) fn voter(
             .map(|shown| (shown.seen, shown.ttl.unwrap_or_default())),
         lost_ttl: observation
             .filter(|shown| shown.memory.has_floor)
-            .and_then(|_| unless_assumed(poll.lost_ttl)),
+            .and_then(|_| ttl_unless_assumed(poll.lost_ttl)),
         memory: observation.map(|observation| MemoryReport {
             has_floor: observation.memory.has_floor,
             age_ms: whole_ms(observation.memory.age),
             needed_age_ms: whole_ms(observer_wait(observation.memory.lost_ttl)),
         }),
-        round_trip_ms: round_trip.map(|took| hundredths(took.as_secs_f64() * 1000.0)),
+        round_trip_ms: round_trip.map(|took| round_to_hundredths(took.as_secs_f64() * 1000.0)),
         #[expect(clippy::cast_precision_loss, reason = "for people, and exact below 285 years")]
-        clock_offset_ms: clock_offset_us.map(|us| hundredths(us as f64 / 1000.0)),
-        version: details.as_ref().and_then(|details| given(&details.server_version)),
+        clock_offset_ms: clock_offset_us.map(|us| round_to_hundredths(us as f64 / 1000.0)),
+        version: details.as_ref().and_then(|details| non_empty(&details.server_version)),
         node: details.as_ref().and_then(|details| details.node.clone()),
-        eviction_policy: details.as_ref().and_then(|details| given(&details.eviction_policy)),
+        eviction_policy: details.as_ref().and_then(|details| non_empty(&details.eviction_policy)),
         foreign_key: key.and_then(ForeignKey::of),
-        error: if part == Part::Retired { None } else { failure.clone() },
+        error: if part == ChangeRole::Retired { None } else { failure.clone() },
     }
 }
 
 /// Rounds to two decimals, because more digits would be noise.
-fn hundredths(ms: f64) -> f64 {
+fn round_to_hundredths(ms: f64) -> f64 {
     (ms * 100.0).round() / 100.0
 }

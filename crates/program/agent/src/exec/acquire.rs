@@ -24,11 +24,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// How long past its timeout a candidate waits to learn when a retry could succeed. Learning that takes one
 /// poll.
-const TIME_TO_LEARN: Duration = Duration::from_millis(250);
+const RETRY_ESTIMATE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How many TTLs past its timeout a candidate waits for a clear result. By then new voters can vote, and the lease
 /// of a crashed leader has expired, whichever Quorate version it ran.
-const TTLS_TO_DECIDE: u32 = 5;
+const MAX_EXTRA_WAIT_TTLS: u32 = 5;
 
 /// The maximum age of a leadership that counts as the same scheduled run of a job, even with a long
 /// `--hold-at-least`. Cron starts a job at most once a minute, and a host may be some seconds late.
@@ -54,19 +54,26 @@ pub struct Contender {
 /// Completes when this candidate gives up waiting, and returns the reason. Never completes while the
 /// candidate leads. `hold` is `--hold-at-least`. `contenders` has the single election, or one election per
 /// slot.
-pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contender>) -> Obstacle {
-    let begun = clock::now();
+pub async fn wait_for_acquire_failure(
+    acquire: Acquire,
+    hold: Duration,
+    contenders: Vec<Contender>,
+) -> Obstacle {
+    let started_at = clock::now();
     let outer = OuterLeases::inherited();
-    let slots: Vec<_> = contenders.iter().map(|one| one.handle.clone()).collect();
-    let mut others: Vec<_> =
-        contenders.into_iter().map(|one| OtherRuns::new(one, acquire, begun, hold)).collect();
-    let limit = limit_of(acquire);
-    let waited = || clock::now().at.observer_elapsed(begun.at);
-    let is_over = async {
+    let slots: Vec<_> = contenders.iter().map(|contender| contender.handle.clone()).collect();
+    let mut others: Vec<_> = contenders
+        .into_iter()
+        .map(|contender| OtherRuns::new(contender, acquire, started_at, hold))
+        .collect();
+    let limit = acquire_timeout(acquire);
+    let waited = || clock::now().at.observer_elapsed(started_at.at);
+    let waiting = async {
         loop {
             tokio::time::sleep(limit.saturating_sub(waited()).max(POLL_INTERVAL)).await;
             others.iter_mut().for_each(OtherRuns::update);
-            if !zip(&slots, &others).all(|(handle, others)| is_decided(handle, others, acquire, waited())) {
+            if !zip(&slots, &others).all(|(handle, others)| should_give_up(handle, others, acquire, waited()))
+            {
                 continue;
             }
             // A candidate that has just reached the front of the lock's queue has no wait estimate until its next
@@ -74,14 +81,14 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
             let waits: Vec<_> = slots.iter().map(ElectionHandle::wait).collect();
             let is_polling = zip(&slots, &waits)
                 .any(|(handle, wait)| wait.is_none() && handle.leader(clock::now().at).is_some());
-            if !is_polling || waited().saturating_sub(limit) > TIME_TO_LEARN {
+            if !is_polling || waited().saturating_sub(limit) > RETRY_ESTIMATE_TIMEOUT {
                 break waits;
             }
         }
     };
     let (is_nested, waits) = tokio::select! {
         () = until_held_by(&outer, &slots) => (true, Vec::new()),
-        waits = is_over => (are_held_by(&outer, &slots), waits),
+        waits = waiting => (are_held_by(&outer, &slots), waits),
     };
     if is_nested && let Some(first) = slots.first() {
         OuterLeases::log_refusal(&first.candidate_info().election);
@@ -90,12 +97,12 @@ pub async fn given_up(acquire: Acquire, hold: Duration, contenders: Vec<Contende
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
     let mut obstacles = zip(&slots, zip(waits, &others))
-        .map(|(handle, (wait, others))| explain(handle, others, wait, begun.wall_us, hold));
+        .map(|(handle, (wait, others))| report_not_elected(handle, others, wait, started_at.wall_us, hold));
     obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
 }
 
 /// How long to wait for another holder to release the lease.
-pub(super) fn limit_of(acquire: Acquire) -> Duration {
+pub(super) fn acquire_timeout(acquire: Acquire) -> Duration {
     match acquire {
         Acquire::Once { .. } => Duration::ZERO,
         Acquire::Within(limit) => limit,
@@ -123,35 +130,37 @@ fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
 }
 
 /// Whether there is no reason to wait for this election any longer.
-fn is_decided(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, waited: Duration) -> bool {
-    let limit = limit_of(acquire);
+fn should_give_up(handle: &ElectionHandle, others: &OtherRuns, acquire: Acquire, waited: Duration) -> bool {
+    let limit = acquire_timeout(acquire);
     let ttl = handle.candidate_info().ttl;
     let now = clock::now();
     if waited < limit || handle.holds(now.at) {
         return false;
     }
     let snapshot = handle.snapshot(now);
-    let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
+    let is_standby = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
     // Give silent voters half a TTL. A voter or DNS may only be slow at first, and giving up then would skip a nightly job.
-    let has_waited_long = waited > ttl / 2;
-    let is_heard =
-        has_waited_long || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
+    let has_waited_half_ttl = waited > ttl / 2;
+    let has_polled_voters =
+        has_waited_half_ttl || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
     // If the only obstacle is that the leader's TTL differs too much from this candidate's, keep waiting: that
     // leader may have crashed.
-    let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+    let may_recover = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Also require a known holder, because the lease shows as taken a moment before its holder is known.
     let is_taken = handle.is_taken()
         && (handle.leader(now.at).is_some_and(|leader| {
-            !is_earlier_attempt(handle, leader.identity.as_deref()) && !others.needs_proof(&leader)
+            !is_earlier_attempt(handle, leader.identity.as_deref()) && !others.needs_confirmation(&leader)
         }) || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
-    let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
+    let is_past_max_wait = waited > limit + ttl * MAX_EXTRA_WAIT_TTLS && handle.inert_reason().is_none();
     let waits_for_voters = matches!(acquire, Acquire::Once { .. }) && waited < MAX_OUTAGE.min(2 * ttl);
-    let is_decided = is_taken
+    let should_give_up = is_taken
         || others.holder().is_some()
-        || has_waited
-        || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
-        || has_waited_long && !waits_for_voters && (!handle.has_quorum() || others.is_history_unreadable());
-    is_standing && is_decided
+        || is_past_max_wait
+        || has_polled_voters && (snapshot.phase == Phase::Paused || !may_recover)
+        || has_waited_half_ttl
+            && !waits_for_voters
+            && (!handle.has_quorum() || others.is_history_unreadable());
+    is_standby && should_give_up
 }
 
 /// Whether the leader is a pod of this candidate's own Job. Kubernetes has replaced that pod because it has
@@ -160,29 +169,28 @@ pub(super) fn is_earlier_attempt(handle: &ElectionHandle, leader: Option<&str>) 
     leader.is_some_and(|leader| once::is_same_job(&handle.candidate_info().identity, leader))
 }
 
-/// Logs why this candidate was not elected.
-fn explain(
+fn report_not_elected(
     handle: &ElectionHandle,
     others: &OtherRuns,
     wait: Option<Wait>,
-    begun_wall_us: u64,
+    start_wall_us: u64,
     hold: Duration,
 ) -> Obstacle {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
-    let of_others =
+    let other_run_obstacle =
         if snapshot.pause.is_some() { None } else { others.log_obstacle(snapshot.leader.is_some()) };
-    let obstacle = of_others.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
+    let obstacle = other_run_obstacle.unwrap_or_else(|| log_obstacle(handle, &snapshot, wait, now));
     if obstacle == Obstacle::Holder
         && let Some(leader) = snapshot.leader.as_ref().or(others.holder())
-        && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
+        && let Some(age) = age_of_earlier_run(leader.term, start_wall_us, hold)
     {
         tracing::warn!(election = %snapshot.election, leader = leader.identity.as_deref().unwrap_or("unknown"),
             term = leader.term, elected_ago_ms = whole_ms(age), hold_ms = whole_ms(hold),
             "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
             the job itself must be shorter than the time between two runs");
     }
-    if handle.has_quorum() || of_others.is_some() { obstacle } else { Obstacle::NoQuorum }
+    if handle.has_quorum() || other_run_obstacle.is_some() { obstacle } else { Obstacle::NoQuorum }
 }
 
 /// How long before this process started the leader was elected; `None` if both may belong to the same
@@ -191,16 +199,16 @@ fn explain(
 /// A term roughly equals the Unix time of its election in milliseconds. Each host starts a job by its own clock, so
 /// a difference between the clocks cancels out. Without `--hold-at-least` the command is not a periodic job, and a
 /// long holder is nothing special.
-fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
-    let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
+fn age_of_earlier_run(term: Term, start_wall_us: u64, hold: Duration) -> Option<Duration> {
+    let age = Duration::from_micros(start_wall_us).checked_sub(Duration::from_millis(term))?;
     // With the default `--hold-at-least` of `--once`, a host may start late by that whole time without causing a warning.
     let max_age = if hold == once::DEFAULT_HOLD { hold } else { (hold / 2).min(MAX_TERM_AGE_IN_RUN) };
     (!hold.is_zero() && age > max_age).then_some(age)
 }
 
-fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> String {
-    let meant = snapshot.voter.iter().filter(|voter| are_meant(voter));
-    meant.map(|voter| voter.name.as_str()).collect::<Vec<_>>().join(",")
+fn voter_names(snapshot: &Snapshot, predicate: impl Fn(&VoterStatus) -> bool) -> String {
+    let matching = snapshot.voter.iter().filter(|voter| predicate(voter));
+    matching.map(|voter| voter.name.as_str()).collect::<Vec<_>>().join(",")
 }
 
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
@@ -211,7 +219,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
     if let Some(inert_reason) = handle.inert_reason() {
         tracing::warn!(%election, "not elected: {}", inert_reason.message());
     } else if !handle.has_quorum() {
-        let silent = names(snapshot, |voter| !voter.reachable);
+        let silent = voter_names(snapshot, |voter| !voter.reachable);
         tracing::warn!(%election, silent, quorum = snapshot.quorum,
             "not elected: fewer than a quorum of voters answer");
     } else if let Some(pause) = &snapshot.pause {
@@ -227,12 +235,12 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
             "not elected: another candidate leads until then, and longer if it renews its lease");
         return Obstacle::Holder;
     } else if handle.is_taken() {
-        let voters = names(snapshot, |voter| voter.foreign_key.is_some());
+        let voters = voter_names(snapshot, |voter| voter.foreign_key.is_some());
         let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
         return Obstacle::Holder;
     } else {
-        let joining = names(snapshot, |voter| voter.standing == Some(VoterStanding::Joining));
+        let joining = voter_names(snapshot, |voter| voter.standing == Some(VoterStanding::Joining));
         tracing::warn!(%election, joining, retry_in_ms,
             "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
             not expired; try again after one ttl");
@@ -244,7 +252,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
 mod tests {
     use super::*;
     use quorate_proto::{
-        Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
+        Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerRunId, Standing,
         VoterView,
     };
     use quorate_runtime::{CandidateInfo, VoterState};
@@ -252,8 +260,8 @@ mod tests {
     const TTL: Duration = Duration::from_secs(10);
 
     /// A voter that another client holds.
-    fn held(key: LeaseKey) -> VoterState {
-        let run = ServerLife { process: [0; 20], history: [0; 20] };
+    fn voter_with_key(key: LeaseKey) -> VoterState {
+        let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
         let observation = Observation {
             standing: Standing::Member,
@@ -273,7 +281,7 @@ mod tests {
         let info = CandidateInfo::example("orders", TTL);
         let handle = quorate_runtime::DriverHandle::new(info, clock::now());
         for voter in 0..3 {
-            handle.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
+            handle.set_voter(voter, voter_with_key(LeaseKey::Holders { left: TTL }));
         }
         let lists = std::sync::Arc::clone(&handle.candidate_info().voters);
         let contender = Contender {
@@ -282,13 +290,16 @@ mod tests {
             node: Node::new(&[], lists, "quorate", quorate_runtime::admission::Admission::default()),
             runtime: Handle::current(),
         };
-        let mut waiting =
-            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![contender]));
+        let mut waiting = Box::pin(wait_for_acquire_failure(
+            Acquire::Within(Duration::ZERO),
+            Duration::ZERO,
+            vec![contender],
+        ));
         assert!(
             tokio::time::timeout(POLL_INTERVAL * 50, &mut waiting).await.is_err(),
             "it would not say why"
         );
-        handle.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
+        handle.set_voter(0, voter_with_key(LeaseKey::Foreign { left: Some(TTL) }));
         assert_eq!(waiting.await, Obstacle::Holder);
     }
 

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Context;
 use quorate_config::{Log, LogFormat, LogLevel};
-use quorate_supervisor::gate::runner::FORWARDED;
+use quorate_supervisor::gate::runner::FORWARDED_SIGNALS;
 use quorate_supervisor::guardian::{self, Scope, StopSignals};
 use quorate_supervisor::set;
 
@@ -51,14 +51,14 @@ impl ChildArguments {
     ///
     /// The system refuses a process, a thread or a descriptor, or the parent is gone.
     pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
-        if supervision.is_alone() {
+        if supervision.is_unguarded() {
             let stops = StopSignals { kinds: &stop_signals(), from_runtime: &[] };
             let ended = process_split::guard_elector(self.log, &self.election, stops, Scope::CommandOfSet)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
-        let socket = guardian::take_input().context("cannot take over the connection to the parent")?;
-        let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
-        let _written_at_the_end = telemetry::begin(self.log)?;
+        let socket = guardian::take_stdin().context("cannot take over the connection to the parent")?;
+        let (deadline_sender, stops) = supervision.init_process(&stop_signals(), &FORWARDED_SIGNALS)?;
+        let _log_guard = telemetry::init(self.log)?;
         let main =
             tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
         let outcome = main.block_on(set::follow_parent(UnixStream::from(socket), stops, deadline_sender))?;

@@ -43,7 +43,7 @@ impl SingleCommand {
         let crash_loop =
             if counts_crashes { settings.state_dir.as_deref().map(CrashLoop::load) } else { None };
         if let Some(crash_loop) = &crash_loop {
-            crash_loop.log_pause(election);
+            crash_loop.log_initial_delay(election);
             plan.first_pause = crash_loop.first_pause();
         }
         let policy = ExitPolicy {
@@ -59,11 +59,11 @@ impl SingleCommand {
     /// Builds the extension for a single election. The runner starts when the election is added.
     pub(super) fn for_election(self) -> AgentExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
-        let (started, is_started) = oneshot::channel();
-        let mut unstarted = Some((plan, shutdown, deadline_sender, started));
-        let gates = Box::new(move |election: LocalElection| {
+        let (started, started_receiver) = oneshot::channel();
+        let mut runner_arguments = Some((plan, shutdown, deadline_sender, started));
+        let gate_factory = Box::new(move |election: LocalElection| {
             let (plan, shutdown, deadline_sender, started) =
-                unstarted.take().context("a single election has begun twice")?;
+                runner_arguments.take().context("a single election has begun twice")?;
             election.expect_command(&plan);
             let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
                 .context("cannot start the thread that supervises the command")?;
@@ -72,25 +72,25 @@ impl SingleCommand {
             Ok(vec![gate])
         });
         let companion = Box::pin(async move {
-            let Ok(outcome) = is_started.await?.await else {
+            let Ok(outcome) = started_receiver.await?.await else {
                 bail!("the thread that supervises the command failed")
             };
             Ok(policy.exit(outcome))
         });
-        AgentExtension { gates, companion, outlasts: true }
+        AgentExtension { gate_factory, companion, awaits_companion: true }
     }
 
     /// Builds the extension for `--limit`. The runner starts when the last slot's election is added.
     pub(super) fn for_slots(self, name: &str, limit: usize) -> AgentExtension<'static> {
         let Self { plan, policy, shutdown, deadline_sender } = self;
         let mut builder = Slots::builder(name, limit);
-        let (started, is_started) = oneshot::channel();
-        let mut unstarted = Some((plan, shutdown.clone(), deadline_sender, started));
-        let gates = Box::new(move |election| {
+        let (started, started_receiver) = oneshot::channel();
+        let mut runner_arguments = Some((plan, shutdown.clone(), deadline_sender, started));
+        let gate_factory = Box::new(move |election| {
             let gate = builder.add(election).context("an election is not a slot")?;
             if let Some(slots) = builder.complete() {
                 let (plan, shutdown, deadline_sender, started) =
-                    unstarted.take().context("a slot has begun twice")?;
+                    runner_arguments.take().context("a slot has begun twice")?;
                 let outcome = builder
                     .start(&slots, plan, shutdown, deadline_sender)
                     .context("cannot start the thread that supervises the command")?;
@@ -100,7 +100,7 @@ impl SingleCommand {
             Ok(vec![gate])
         });
         let companion = Box::pin(async move {
-            let Ok((slots, outcome)) = is_started.await else {
+            let Ok((slots, outcome)) = started_receiver.await else {
                 // `exec` was asked to stop before the elections of all slots had begun.
                 return Ok(policy.exit(ExecOutcome::ShutDown));
             };
@@ -111,7 +111,7 @@ impl SingleCommand {
             let Ok(outcome) = outcome else { bail!("the thread that supervises the command failed") };
             Ok(policy.exit(outcome))
         });
-        AgentExtension { gates, companion, outlasts: true }
+        AgentExtension { gate_factory, companion, awaits_companion: true }
     }
 }
 
@@ -129,7 +129,7 @@ pub(super) fn for_set(
         child: Box::new(move |election| ChildArguments { election: election.to_owned(), log }.command()),
     };
     let (commands, supervising) = CommandSet::new(set_plan, shutdown).context("cannot listen for signals")?;
-    let gates = Box::new(move |election: LocalElection| {
+    let gate_factory = Box::new(move |election: LocalElection| {
         election.expect_command(&plan);
         Ok(vec![commands.add(Box::new(election))])
     });
@@ -137,5 +137,5 @@ pub(super) fn for_set(
         let outcome = supervising.await.context("the task of a command failed")?;
         Ok(ExitPolicy::on_shutdown(Exit::Success).exit(outcome))
     });
-    Ok(AgentExtension { gates, companion, outlasts: true })
+    Ok(AgentExtension { gate_factory, companion, awaits_companion: true })
 }

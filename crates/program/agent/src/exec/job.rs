@@ -2,26 +2,29 @@
 
 use std::io::{self, IsTerminal};
 
-use quorate_config::{Advertise, Config, Environment, GateSettings, service_flags};
+use quorate_config::{Advertise, Config, Environment, PublisherSettings, service_flags};
 use quorate_supervisor::gate::runner::OnExit;
 
 use super::{CommandKind, ExecSettings};
 use crate::BindError;
-use crate::http_thread::{Port, TakenPort};
+use crate::http_thread::{OnPortInUse, Port};
 
 /// Binds the port for HTTP. If a job finds its inherited port in use, the configuration is that of a running
 /// service. The job then takes a free port, and leaves the gates and the status file to the service.
 pub(super) fn bind_port(config: &mut Config, settings: &ExecSettings) -> Result<Port, BindError> {
     // Nobody probes the port of a job, and cron would mail a warning after each run.
-    let taken =
-        if settings.kind == CommandKind::Service { TakenPort::ReplaceAndWarn } else { TakenPort::Replace };
+    let taken = if settings.kind == CommandKind::Service {
+        OnPortInUse::UseFreePortAndWarn
+    } else {
+        OnPortInUse::UseFreePort
+    };
     let is_inherited =
         settings.kind == CommandKind::Job && !settings.keys_from_flags.contains(&"http.listen");
     match Port::bind(config, taken) {
-        Err(error) if error.is_taken() && is_inherited => {
+        Err(error) if error.is_address_in_use() && is_inherited => {
             let inherited = config.http.listen.port();
             config.http.listen.set_port(0);
-            config.gates = GateSettings::default();
+            config.publishers = PublisherSettings::default();
             config.status_file.take_if(|_| !settings.keys_from_flags.contains(&"statusFile"));
             let port = Port::bind(config, taken)?;
             if let Advertise::Given(address) = &mut config.advertise

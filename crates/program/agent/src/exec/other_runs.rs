@@ -20,7 +20,7 @@ use quorate_steering::{NoteStore, read_history, unreadable_voters};
 use quorate_supervisor::gate::runner::{Acquire, Obstacle};
 use tokio::task::JoinHandle;
 
-use super::acquire::{Contender, is_earlier_attempt, limit_of};
+use super::acquire::{Contender, acquire_timeout, is_earlier_attempt};
 
 /// The time without a quorum that counts as an outage. Shorter delays are normal at startup.
 const MIN_OUTAGE: Duration = Duration::from_secs(1);
@@ -31,15 +31,15 @@ const READ_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) struct OtherRuns {
     contender: Contender,
     acquire: Acquire,
-    begun: Now,
+    started_at: Now,
     hold: Duration,
     state: State,
     has_seen_live_lease: bool,
     /// The term of a holder whose lease a quorum has shown as expired, before any lease was seen alive.
     expired_at_start: Option<Term>,
     /// The last holder that the history lacked, as it was last seen.
-    unlisted: Option<Rival>,
-    reading: Option<JoinHandle<History>>,
+    unrecorded_holder: Option<Rival>,
+    history_task: Option<JoinHandle<History>>,
     next_read: Moment,
 }
 
@@ -50,9 +50,9 @@ enum State {
         is_history_unreadable: bool,
     },
     /// Another candidate, `holder`, has taken this run.
-    Found {
+    TakenByOther {
         holder: Box<Leader>,
-        may_be_cut_off: bool,
+        may_be_incomplete: bool,
     },
 }
 
@@ -64,24 +64,24 @@ enum History {
 }
 
 impl OtherRuns {
-    pub(super) fn new(contender: Contender, acquire: Acquire, begun: Now, hold: Duration) -> Self {
+    pub(super) fn new(contender: Contender, acquire: Acquire, started_at: Now, hold: Duration) -> Self {
         Self {
             contender,
             acquire,
-            begun,
+            started_at,
             hold,
             state: State::Campaigning,
             has_seen_live_lease: false,
             expired_at_start: None,
-            unlisted: None,
-            reading: None,
-            next_read: begun.at,
+            unrecorded_holder: None,
+            history_task: None,
+            next_read: started_at.at,
         }
     }
 
     /// The other host that has taken the current run of the job, if one is known.
     pub(super) fn holder(&self) -> Option<&Leader> {
-        if let State::Found { holder, .. } = &self.state { Some(holder) } else { None }
+        if let State::TakenByOther { holder, .. } = &self.state { Some(holder) } else { None }
     }
 
     pub(super) fn is_history_unreadable(&self) -> bool {
@@ -93,10 +93,10 @@ impl OtherRuns {
     pub(super) fn update(&mut self) {
         let now = clock::now().at;
         let handle = self.contender.handle.clone();
-        if !limit_of(self.acquire).is_zero() || self.holder().is_some() || handle.holds(now) {
+        if !acquire_timeout(self.acquire).is_zero() || self.holder().is_some() || handle.holds(now) {
             return;
         }
-        let waited = now.observer_elapsed(self.begun.at);
+        let waited = now.observer_elapsed(self.started_at.at);
         // The election runs on another thread. Read its leader first, so that the rivals are at least as recent.
         let leader = handle.leader(now);
         let has_quorum = handle.has_quorum();
@@ -111,20 +111,20 @@ impl OtherRuns {
         let leader = leader.filter(|leader| Some(leader.term) > self.expired_at_start);
         // A lease seen at only a minority of voters counts after a delay, because hosts that start together see
         // each other's failed attempts.
-        let may_be_led = leader.is_some_and(|leader| self.needs_proof(&leader))
+        let may_have_leader = leader.is_some_and(|leader| self.needs_confirmation(&leader))
             || waited >= MIN_OUTAGE
-                && live.clone().any(|rival| rival.may_have_led && self.needs_proof(&rival.holder));
+                && live.clone().any(|rival| rival.may_have_led && self.needs_confirmation(&rival.holder));
         if matches!(self.acquire, Acquire::Once { .. }) && !has_quorum && waited >= MIN_OUTAGE {
             self.suspend();
             // Discard a history read that began before the outage: it would miss runs during the outage.
-            self.reading = None;
+            self.history_task = None;
         } else if matches!(self.state, State::Campaigning)
             && handle.phase(now) == Phase::Observing
-            && may_be_led
+            && may_have_leader
         {
             self.suspend();
         }
-        let history = self.finished_read(now);
+        let history = self.poll_history_task(now);
         let is_leading = |holder: &Leader| {
             let Some(History::Read(tenures)) = &history else { return false };
             tenures.iter().any(|tenure| {
@@ -134,21 +134,22 @@ impl OtherRuns {
             })
         };
         if let Some(rival) = live.clone().find(|rival| rival.has_renewed || is_leading(&rival.holder)) {
-            return self.stand_back(rival.holder.clone(), false);
+            return self.skip_run(rival.holder.clone(), false);
         }
         if let (State::Suspended { .. }, Some(history)) = (&self.state, history) {
-            self.resume_or_stand_back(history, &rivals, waited);
+            self.resume_or_skip_run(history, &rivals, waited);
         }
         let is_in_doubt = matches!(self.state, State::Suspended { .. })
             || live.next().is_some() && handle.leader(now).is_none();
-        if is_in_doubt && has_quorum && self.reading.is_none() && !now.is_before(self.next_read) {
-            self.reading = Some(self.contender.runtime.spawn(task::own(read(self.contender.clone()))));
+        if is_in_doubt && has_quorum && self.history_task.is_none() && !now.is_before(self.next_read) {
+            self.history_task =
+                Some(self.contender.runtime.spawn(task::bind_to_process(read(self.contender.clone()))));
         }
     }
 
     /// Whether this apparent leader must be confirmed, because it may only be a failed attempt to be elected. A
     /// holder without an address is a library's lock, which writes no history, and so counts at once.
-    pub(super) fn needs_proof(&self, leader: &Leader) -> bool {
+    pub(super) fn needs_confirmation(&self, leader: &Leader) -> bool {
         matches!(self.acquire, Acquire::Once { .. })
             && leader.address.is_some()
             && !is_earlier_attempt(&self.contender.handle, leader.identity.as_deref())
@@ -161,14 +162,14 @@ impl OtherRuns {
         self.state = State::Suspended { is_history_unreadable: false };
     }
 
-    fn finished_read(&mut self, now: Moment) -> Option<History> {
-        let history = self.reading.as_mut()?.now_or_never()?;
-        self.reading = None;
+    fn poll_history_task(&mut self, now: Moment) -> Option<History> {
+        let history = self.history_task.as_mut()?.now_or_never()?;
+        self.history_task = None;
         self.next_read = now.plus(READ_INTERVAL);
         history.ok()
     }
 
-    fn resume_or_stand_back(&mut self, history: History, rivals: &[Rival], waited: Duration) {
+    fn resume_or_skip_run(&mut self, history: History, rivals: &[Rival], waited: Duration) {
         let last = match history {
             History::Read(tenures) => tenures.into_iter().max_by_key(|tenure| tenure.term),
             // The history may not be read, but the outage was no longer than a normal late start of a host. So
@@ -182,27 +183,28 @@ impl OtherRuns {
         // Find recent holders that the history lacks, because the outage may have kept a leader from writing its
         // entry. A term roughly equals the Unix time of its election in milliseconds, so it can be compared with a
         // time.
-        let is_unlisted = |rival: &&Rival| {
+        let is_unrecorded = |rival: &&Rival| {
             rival.may_have_led
-                && rival.holder.term >= self.hold_ago_ms()
+                && rival.holder.term >= self.hold_window_start_ms()
                 && last.as_ref().is_none_or(|last| last.term < rival.holder.term)
         };
-        let unlisted = rivals.iter().filter(is_unlisted).min_by_key(|rival| rival.has_expired);
-        let seen = unlisted.cloned().or(self.unlisted.take());
-        self.unlisted = seen.filter(|rival| last.as_ref().is_none_or(|last| last.term < rival.holder.term));
-        match (unlisted, last.filter(|last| self.is_this_run(last))) {
+        let unrecorded_holder = rivals.iter().filter(is_unrecorded).min_by_key(|rival| rival.has_expired);
+        let seen = unrecorded_holder.cloned().or(self.unrecorded_holder.take());
+        self.unrecorded_holder =
+            seen.filter(|rival| last.as_ref().is_none_or(|last| last.term < rival.holder.term));
+        match (unrecorded_holder, last.filter(|last| self.is_this_run(last))) {
             // Stay suspended until the rival's lease is renewed, released or expired.
             (Some(rival), _) if !rival.has_expired => {
                 self.state = State::Suspended { is_history_unreadable: false }
             }
             (_, Some(run)) => {
                 let holder = HolderInfo { identity: Some(run.identity), ..HolderInfo::default() };
-                self.stand_back(holder.leading(run.term), run.exit_code.is_none());
+                self.skip_run(holder.leading(run.term), run.exit_code.is_none());
             }
-            (Some(rival), None) => self.stand_back(rival.holder.clone(), true),
+            (Some(rival), None) => self.skip_run(rival.holder.clone(), true),
             (None, None) => {
-                if let Some(rival) = self.unlisted.take().filter(|rival| self.may_have_run(rival)) {
-                    return self.stand_back(rival.holder, true);
+                if let Some(rival) = self.unrecorded_holder.take().filter(|rival| self.may_have_run(rival)) {
+                    return self.skip_run(rival.holder, true);
                 }
                 self.state = State::Campaigning;
                 self.contender.control.campaign();
@@ -215,18 +217,18 @@ impl OtherRuns {
         let handle = &self.contender.handle;
         let name = &*handle.candidate_info().voters.names()[rival.voter];
         let voters = handle.snapshot(clock::now()).voter;
-        let is_erased =
+        let has_lost_data =
             voters.iter().any(|voter| voter.name == name && voter.standing == Some(VoterStanding::Joining));
-        is_erased || rival.percent_left.is_some_and(|percent| percent < 50)
+        has_lost_data || rival.percent_left.is_some_and(|percent| percent < 50)
     }
 
-    fn stand_back(&mut self, holder: Leader, may_be_cut_off: bool) {
-        self.state = State::Found { holder: Box::new(holder), may_be_cut_off };
+    fn skip_run(&mut self, holder: Leader, may_be_incomplete: bool) {
+        self.state = State::TakenByOther { holder: Box::new(holder), may_be_incomplete };
     }
 
     /// The start of this process minus `--hold-at-least`, in Unix milliseconds.
-    fn hold_ago_ms(&self) -> u64 {
-        (self.begun.wall_us / 1000).saturating_sub(whole_ms(self.hold))
+    fn hold_window_start_ms(&self) -> u64 {
+        (self.started_at.wall_us / 1000).saturating_sub(whole_ms(self.hold))
     }
 
     /// Whether `tenure` belongs to the current run of the job: it began at most `--hold-at-least` before this
@@ -235,8 +237,8 @@ impl OtherRuns {
         let is_retry = is_earlier_attempt(&self.contender.handle, Some(&tenure.identity))
             || tenure.has_failed() && matches!(self.acquire, Acquire::Once { retries_failures: true, .. });
         !is_retry
-            && (tenure.from >= rfc3339(self.hold_ago_ms() * 1000)
-                || tenure.to >= Some(rfc3339(self.begun.wall_us)))
+            && (tenure.from >= rfc3339(self.hold_window_start_ms() * 1000)
+                || tenure.to >= Some(rfc3339(self.started_at.wall_us)))
     }
 
     /// Logs why this process does not run the job. `None` if other runs are not the reason.
@@ -244,13 +246,13 @@ impl OtherRuns {
         let election = &self.contender.handle.candidate_info().election;
         match &self.state {
             // The caller logs a current leader in more detail.
-            State::Found { may_be_cut_off: false, .. } if has_leader => None,
-            State::Found { holder, may_be_cut_off: false } => {
+            State::TakenByOther { may_be_incomplete: false, .. } if has_leader => None,
+            State::TakenByOther { holder, may_be_incomplete: false } => {
                 tracing::info!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has started this run");
                 Some(Obstacle::Holder)
             }
-            State::Found { holder, may_be_cut_off: true } => {
+            State::TakenByOther { holder, may_be_incomplete: true } => {
                 tracing::warn!(%election, leader = holder.identity, term = holder.term,
                     "not elected: another candidate has taken this run, and may not have finished it; see `quorate history`");
                 Some(Obstacle::Other)

@@ -9,10 +9,10 @@ use nix::sys::signal::Signal;
 use quorate_config::{Config, Readiness, Watchdog, service_flags};
 use quorate_http::agent_discovery::reachable;
 use quorate_steering::{InCluster, Revision, TrialTimeout, WorkPolicy};
-use quorate_supervisor::gate::health::Check;
+use quorate_supervisor::gate::health::HealthCheck;
 use quorate_supervisor::gate::lifecycle::Lifecycle;
-use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
-use quorate_supervisor::guardian::{self, Isolation, Task};
+use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, RoleHooks};
+use quorate_supervisor::guardian::{self, CommandSpec, Isolation};
 use quorate_supervisor::isolation::PidNamespace;
 
 /// Added to the default trial timeout, because work without a startup probe also needs time to start.
@@ -65,9 +65,9 @@ pub struct ExecSettings {
     /// Whether the command gets a PID namespace.
     pub pid_namespace: PidNamespace,
     /// If given, the command runs on every candidate, and the leader's command is promoted.
-    pub roles: Option<Roles>,
+    pub roles: Option<RoleHooks>,
     /// The command's health check. Repeated failures cause a handover.
-    pub health: Option<Check>,
+    pub health: Option<HealthCheck>,
     /// The initial backoff after a handover for failed health checks.
     pub health_backoff: Duration,
     /// The probes and hooks.
@@ -101,8 +101,7 @@ pub(super) fn watchdog(config: &Config) -> Watchdog {
 }
 
 impl ExecSettings {
-    /// Whether the wait to be elected has a limit.
-    pub(crate) fn gives_up(&self) -> bool {
+    pub(crate) fn has_acquire_timeout(&self) -> bool {
         self.acquire != Acquire::Forever
     }
 
@@ -113,7 +112,7 @@ impl ExecSettings {
         isolation: Isolation,
         address: SocketAddr,
     ) -> CommandPlan {
-        let is_single_attempt = self.gives_up() && self.on_exit == OnExit::Exit;
+        let is_single_attempt = self.has_acquire_timeout() && self.on_exit == OnExit::Exit;
         let mut environment = vec![
             ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
             ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
@@ -123,7 +122,7 @@ impl ExecSettings {
         // Unset the variables of flags, so that an `exec` inside the command does not inherit this health check or `--limit`.
         environment.extend(service_flags::variables().map(|name| (name, None)));
         CommandPlan {
-            task: Task {
+            task: CommandSpec {
                 stop_signal: self.stop_signal.unwrap_or(Signal::SIGTERM),
                 drain_timeout: config.timing.drain_timeout,
                 stop_grace: config.timing.stop_grace,
@@ -162,7 +161,7 @@ impl ExecSettings {
     pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
         let Self { rollout, lifecycle, .. } = self;
         // No revision trials with `--promote`, where the command runs in every pod, nor for a job, which has no rollout.
-        let has_trials = self.roles.is_none() && !self.gives_up();
+        let has_trials = self.roles.is_none() && !self.has_acquire_timeout();
         let name = rollout.revision.clone().filter(|name| has_trials && !name.is_empty());
         let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {
             workload,
@@ -177,7 +176,7 @@ impl ExecSettings {
         // With `--promote` the health check runs on standbys, too, so it does not time the start of a term's work.
         let health = self.health.as_ref().filter(|_| self.roles.is_none());
         // No timeout cuts short a start that the health check allows.
-        let min_timeout = health.map_or(Duration::ZERO, Check::start_allowance);
+        let min_timeout = health.map_or(Duration::ZERO, HealthCheck::start_allowance);
         let allowance = (lifecycle.start_allowance() + TRIAL_MARGIN).max(min_timeout);
         WorkPolicy {
             revision,

@@ -34,41 +34,41 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) struct Slots {
     /// The elections, indexed by slot.
     all: Arc<[LocalElection]>,
-    choice: Arc<Choice>,
+    selection: Arc<SlotSelection>,
 }
 
 /// Collects the elections of the slots, which begin one by one.
 pub(super) struct SlotsBuilder {
     name: String,
     elections: Vec<Option<LocalElection>>,
-    choice: Arc<Choice>,
+    selection: Arc<SlotSelection>,
     /// The gate that tells the runner thread to start and stop the command. The runner ends when this gate is
     /// dropped, so the gate cannot be stored in [`Slots`], which the runner owns.
-    running: Arc<Mutex<Option<Running>>>,
+    running: Arc<Mutex<Option<RunnerHandle>>>,
 }
 
-struct Running {
+struct RunnerHandle {
     gate: Box<dyn Gate>,
     slots: Slots,
 }
 
-struct Choice {
+struct SlotSelection {
     state: Mutex<State>,
     closed: Notify,
 }
 
 struct State {
     /// For each slot, whether this process campaigns for it.
-    is_wanted: Vec<bool>,
+    is_campaigning: Vec<bool>,
     /// The slot for which the command was started last.
-    won: usize,
+    won_slot: usize,
     /// Whether the command may run or is still stopping.
-    is_open: bool,
+    is_command_active: bool,
 }
 
 struct SlotGate {
     slot: usize,
-    running: Arc<Mutex<Option<Running>>>,
+    running: Arc<Mutex<Option<RunnerHandle>>>,
     /// Whether the command was started for the current leadership of this slot.
     has_opened: bool,
 }
@@ -80,11 +80,12 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Slots {
     /// Creates a builder for the slots 0 to `limit` − 1 of this name.
     pub(super) fn builder(name: &str, limit: usize) -> SlotsBuilder {
-        let state = Mutex::new(State { is_wanted: vec![false; limit], won: 0, is_open: false });
+        let state =
+            Mutex::new(State { is_campaigning: vec![false; limit], won_slot: 0, is_command_active: false });
         SlotsBuilder {
             name: name.into(),
             elections: std::iter::repeat_with(|| None).take(limit).collect(),
-            choice: Arc::new(Choice { state, closed: Notify::new() }),
+            selection: Arc::new(SlotSelection { state, closed: Notify::new() }),
             running: Arc::default(),
         }
     }
@@ -92,10 +93,10 @@ impl Slots {
     /// Decides for which slots the process campaigns, until the process ends.
     pub(super) async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
         while !shutdown.is_cancelled() {
-            if self.want_more(clock::now().at) {
+            if self.campaign_for_more_slots(clock::now().at) {
                 tokio::time::sleep(POLL_INTERVAL).await;
             } else {
-                self.choice.closed.notified().await;
+                self.selection.closed.notified().await;
             }
         }
         std::future::pending().await
@@ -103,48 +104,49 @@ impl Slots {
 
     /// Campaigns for further slots if other processes hold all slots tried so far. Returns whether the caller
     /// should keep polling.
-    fn want_more(&self, now: Moment) -> bool {
-        let mut state = lock(&self.choice.state);
-        if state.is_open {
+    fn campaign_for_more_slots(&self, now: Moment) -> bool {
+        let mut state = lock(&self.selection.state);
+        if state.is_command_active {
             return false;
         }
         // A slot that this process has just resigned is no reason to try another slot: the cooldown applies to all slots.
         let cannot_succeed =
-            |handle: &ElectionHandle| is_held(handle, now) && handle.phase(now) != Phase::Resigned;
+            |handle: &ElectionHandle| is_held_by_other(handle, now) && handle.phase(now) != Phase::Resigned;
         if self
             .all
             .iter()
-            .zip(&state.is_wanted)
-            .all(|(slot, is_wanted)| !is_wanted || cannot_succeed(&slot.handle))
+            .zip(&state.is_campaigning)
+            .all(|(slot, is_campaigning)| !is_campaigning || cannot_succeed(&slot.handle))
         {
-            for (slot, is_wanted) in self.all.iter().zip(&mut state.is_wanted).filter(|(_, wanted)| !**wanted)
+            for (slot, is_campaigning) in
+                self.all.iter().zip(&mut state.is_campaigning).filter(|(_, campaigns)| !**campaigns)
             {
-                *is_wanted = true;
+                *is_campaigning = true;
                 slot.control.campaign();
-                if !is_held(&slot.handle, now) {
+                if !is_held_by_other(&slot.handle, now) {
                     break;
                 }
             }
         }
-        state.is_wanted.contains(&false)
+        state.is_campaigning.contains(&false)
     }
 
     /// Whether the command may run for this slot, which has just been won. Stops the campaigns that are not needed.
-    fn choose(&self, won: usize) -> bool {
-        let mut state = lock(&self.choice.state);
-        let is_chosen = !state.is_open && state.is_wanted[won];
+    fn choose(&self, won_slot: usize) -> bool {
+        let mut state = lock(&self.selection.state);
+        let is_chosen = !state.is_command_active && state.is_campaigning[won_slot];
         if is_chosen {
-            (state.won, state.is_open) = (won, true);
+            (state.won_slot, state.is_command_active) = (won_slot, true);
         }
-        let is_spare = |slot: &usize| if is_chosen { *slot != won } else { *slot == won };
+        let is_spare = |slot: &usize| if is_chosen { *slot != won_slot } else { *slot == won_slot };
         for slot in (0..self.all.len()).filter(is_spare) {
-            state.is_wanted[slot] = false;
+            state.is_campaigning[slot] = false;
             self.all[slot].control.stop_campaigning();
         }
         drop(state);
         tracing::debug!(
-            election = self.all[won].handle.candidate_info().election,
-            slot = won,
+            election = self.all[won_slot].handle.candidate_info().election,
+            slot = won_slot,
             is_chosen,
             "won a slot: only a chosen one runs the command, and others are released"
         );
@@ -152,14 +154,14 @@ impl Slots {
     }
 
     /// The slot that was won last.
-    fn won(&self) -> usize {
-        lock(&self.choice.state).won
+    fn won_slot(&self) -> usize {
+        lock(&self.selection.state).won_slot
     }
 }
 
 impl Election for Slots {
     fn leadership(&self) -> Arc<dyn Leadership> {
-        let slot = self.won();
+        let slot = self.won_slot();
         Arc::new(LocalLeadership { handle: self.all[slot].handle.clone(), slot })
     }
 
@@ -170,7 +172,7 @@ impl Election for Slots {
                 .iter()
                 .for_each(|slot| slot.handle.report(WorkEvent::RetryAt(clock::now().at.plus(pause))));
         }
-        self.all[self.won()].report(report);
+        self.all[self.won_slot()].report(report);
     }
 
     fn acquire_failure(
@@ -179,7 +181,7 @@ impl Election for Slots {
         hold_at_least: Duration,
     ) -> LocalBoxFuture<'static, Obstacle> {
         let slots = self.all.iter().map(LocalElection::contender).collect();
-        Box::pin(acquire::given_up(acquire, hold_at_least, slots))
+        Box::pin(acquire::wait_for_acquire_failure(acquire, hold_at_least, slots))
     }
 }
 
@@ -191,7 +193,7 @@ pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
 }
 
 /// Whether another process holds this slot, or crashed while holding it.
-fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
+fn is_held_by_other(handle: &ElectionHandle, now: Moment) -> bool {
     let has_holder =
         || handle.leader(now).is_some() || handle.wait().is_some_and(|wait| wait.holder.is_some());
     handle.claim().is_none() && (handle.is_taken() || has_holder())
@@ -213,7 +215,7 @@ impl SlotsBuilder {
     pub(super) fn complete(&mut self) -> Option<Slots> {
         self.elections.iter().all(Option::is_some).then(|| Slots {
             all: self.elections.iter_mut().filter_map(Option::take).collect(),
-            choice: Arc::clone(&self.choice),
+            selection: Arc::clone(&self.selection),
         })
     }
 
@@ -225,9 +227,9 @@ impl SlotsBuilder {
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
-        plan.first_reports().for_each(|report| slots.report(report));
+        plan.initial_reports().for_each(|report| slots.report(report));
         let (gate, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
-        *lock(&self.running) = Some(Running { gate, slots: slots.clone() });
+        *lock(&self.running) = Some(RunnerHandle { gate, slots: slots.clone() });
         Ok(outcome)
     }
 }
@@ -238,7 +240,7 @@ impl Gate for SlotGate {
     }
 
     fn open(&mut self, term: Term) {
-        if let Some(Running { gate, slots }) = &mut *lock(&self.running)
+        if let Some(RunnerHandle { gate, slots }) = &mut *lock(&self.running)
             && slots.choose(self.slot)
         {
             self.has_opened = true;
@@ -251,15 +253,15 @@ impl Gate for SlotGate {
         if !std::mem::take(&mut self.has_opened) {
             return Box::pin(async {});
         }
-        let Some(Running { gate, slots }) = running.as_mut() else {
+        let Some(RunnerHandle { gate, slots }) = running.as_mut() else {
             return Box::pin(async {});
         };
         let closed = gate.close(reason);
-        let choice = Arc::clone(&slots.choice);
+        let selection = Arc::clone(&slots.selection);
         Box::pin(async move {
             closed.await;
-            lock(&choice.state).is_open = false;
-            choice.closed.notify_one();
+            lock(&selection.state).is_command_active = false;
+            selection.closed.notify_one();
         })
     }
 }

@@ -18,7 +18,7 @@ const MAX_BYTES: u64 = 4096;
 
 /// Appends the verdict on a failed revision to the termination message. Call this after the elections have
 /// ended. `given` is `--termination-log`.
-pub(super) fn write_verdict(directory: &Directory, given: Option<&Path>) {
+pub(super) fn write_revision_failure(directory: &Directory, given: Option<&Path>) {
     let revision = directory.revision().borrow().clone();
     let Some(revision) = revision.filter(|revision| revision.has_failed() || revision.cause.is_some()) else {
         return;

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 
 use quorate_config::Config;
 use quorate_supervisor::executable;
-use quorate_supervisor::gate::health::Check;
+use quorate_supervisor::gate::health::HealthCheck;
 use quorate_supervisor::gate::runner::OnExit;
 
 use super::ExecSettings;
@@ -30,12 +30,12 @@ pub fn validate(
     }
     // Check that the commands exist before campaigning. The child process skips this, because its parent (the
     // guardian) has already checked.
-    if supervision.is_alone() {
+    if supervision.is_unguarded() {
         executable::check_command(settings.command.first().map_or(OsStr::new(""), |name| name))?;
         let roles = settings.roles.iter().flat_map(|roles| [roles.promote.as_str(), roles.demote.as_str()]);
         roles
-            .chain(settings.health.as_ref().and_then(Check::shell_line))
-            .try_for_each(executable::check_line)?;
+            .chain(settings.health.as_ref().and_then(HealthCheck::shell_line))
+            .try_for_each(executable::check_shell_line)?;
     }
     Ok(())
 }
@@ -59,7 +59,7 @@ fn once_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static st
 
 /// Finds an option that does not apply to a set of elections.
 fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
-    (config.election_set.is_some() && settings.gives_up()).then_some(
+    (config.election_set.is_some() && settings.has_acquire_timeout()).then_some(
         "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
          outside of its share to others, so not being elected is not a reason to give up. Start one exec for each job",
     )
@@ -78,7 +78,7 @@ fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
             "--on-exit restart: with --promote the command is restarted anyway, as a standby. Remove the flag",
         ),
         (
-            settings.gives_up(),
+            settings.has_acquire_timeout(),
             "--acquire-timeout: it cannot be combined with --promote, because the command then runs on standbys, too",
         ),
         (
@@ -118,11 +118,11 @@ fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
 
 /// Finds an option that conflicts with a `--limit` above 1.
 fn slots_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
-    let gates = &config.gates;
-    let shows_leader = gates.pod_label.is_some()
-        || gates.endpoint_slice.is_some()
-        || gates.lease_mirror.is_some()
-        || gates.pod_deletion_cost;
+    let publishers = &config.publishers;
+    let shows_leader = publishers.pod_label.is_some()
+        || publishers.endpoint_slice.is_some()
+        || publishers.lease_mirror.is_some()
+        || publishers.pod_deletion_cost;
     let is_given = [
         (
             config.election_set.is_some(),

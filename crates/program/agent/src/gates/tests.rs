@@ -9,13 +9,13 @@ use tokio::sync::oneshot;
 use super::*;
 
 /// Closes when the other end of `done` says so.
-struct Slow {
+struct SlowGate {
     name: &'static str,
     calls: Arc<Mutex<Vec<String>>>,
     done: Option<oneshot::Receiver<()>>,
 }
 
-impl Gate for Slow {
+impl Gate for SlowGate {
     fn kind(&self) -> GateKind {
         GateKind::StatusFile
     }
@@ -35,7 +35,7 @@ fn is_ready(pending: &mut BoxFuture<()>) -> bool {
     pending.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
 }
 
-fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
+fn gates_from(gates: Vec<Box<dyn Gate>>) -> Gates {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
     Gates {
         all: gates,
@@ -51,10 +51,10 @@ async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
         .into_iter()
         .map(|name| {
             let (end, done) = oneshot::channel();
-            (end, Box::new(Slow { name, calls: Arc::clone(&calls), done: Some(done) }) as Box<dyn Gate>)
+            (end, Box::new(SlowGate { name, calls: Arc::clone(&calls), done: Some(done) }) as Box<dyn Gate>)
         })
         .unzip();
-    let mut work = work_of(gates);
+    let mut work = gates_from(gates);
     work.start(7);
     let mut stopping = work.stop(EndReason::Lost);
     assert_eq!(*calls.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
@@ -67,7 +67,7 @@ async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
 
 #[tokio::test]
 async fn without_gates_there_is_nothing_to_wait_for() {
-    let mut work = work_of(Vec::new());
+    let mut work = gates_from(Vec::new());
     work.start(7);
     assert!(is_ready(&mut work.stop(EndReason::Resigned)));
 }

@@ -21,36 +21,35 @@ use crate::planted;
 
 const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
 
-/// The content type of the text format of Prometheus.
-const EXPOSITION: &str = "text/plain; version=0.0.4";
+const PROMETHEUS_CONTENT_TYPE: &str = "text/plain; version=0.0.4";
 
-pub(super) const TERM: HeaderName = HeaderName::from_static("quorate-term");
-pub(super) const VALIDITY: HeaderName = HeaderName::from_static("quorate-validity-ms");
-const LEADER: HeaderName = HeaderName::from_static("quorate-leader");
+pub(super) const TERM_HEADER: HeaderName = HeaderName::from_static("quorate-term");
+pub(super) const VALIDITY_HEADER: HeaderName = HeaderName::from_static("quorate-validity-ms");
+const LEADER_HEADER: HeaderName = HeaderName::from_static("quorate-leader");
 
 /// The methods of read-only routes. In axum, a GET route also serves HEAD.
-const READS: MethodFilter = MethodFilter::GET.or(MethodFilter::OPTIONS);
+const READ_METHOD_FILTER: MethodFilter = MethodFilter::GET.or(MethodFilter::OPTIONS);
 const READ_METHODS: HeaderValue = HeaderValue::from_static("GET, HEAD, OPTIONS");
 
 pub(super) fn router(endpoints: Endpoints) -> Router {
     // Only GET returns the endless stream.
     let no_stream = async || text_response(StatusCode::OK, "GET this path for a stream of changes");
-    let leases = leases::guarded(&endpoints);
+    let leases = leases::authorized_routes(&endpoints);
     let more = if leases.is_some() { " /leases, or GET /holder" } else { "" };
     Router::new()
-        .route("/", only(on(READS, root::root)))
-        .route("/page.css", only(on(READS, root::style)))
-        .route("/page.js", only(on(READS, root::script)))
-        .route("/livez", only(on(READS, livez)))
+        .route("/", read_only(on(READ_METHOD_FILTER, root::root)))
+        .route("/page.css", read_only(on(READ_METHOD_FILTER, root::style)))
+        .route("/page.js", read_only(on(READ_METHOD_FILTER, root::script)))
+        .route("/livez", read_only(on(READ_METHOD_FILTER, livez)))
         // An alias of `/livez`, under the name that is customary in Kubernetes.
-        .route("/healthz", only(on(READS, livez)))
-        .route("/readyz", only(on(READS, readyz::readyz)))
-        .route("/leaderz", only(on(READS, leaderz)))
-        .route("/status", only(on(READS, status)))
-        .route("/watch", only(get(watch::watch).head(no_stream).options(no_stream)))
-        .route("/verify", only(on(READS, verify::verify)))
-        .route("/metrics", only(on(READS, scrape)))
-        .route_layer(middleware::from_fn(name_methods))
+        .route("/healthz", read_only(on(READ_METHOD_FILTER, livez)))
+        .route("/readyz", read_only(on(READ_METHOD_FILTER, readyz::readyz)))
+        .route("/leaderz", read_only(on(READ_METHOD_FILTER, leaderz)))
+        .route("/status", read_only(on(READ_METHOD_FILTER, status)))
+        .route("/watch", read_only(get(watch::watch).head(no_stream).options(no_stream)))
+        .route("/verify", read_only(on(READ_METHOD_FILTER, verify::verify)))
+        .route("/metrics", read_only(on(READ_METHOD_FILTER, scrape)))
+        .route_layer(middleware::from_fn(add_allow_header))
         .route(
             "/resign",
             post(resign::resign).fallback(async || {
@@ -70,15 +69,15 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
         .merge(leases.unwrap_or_default())
 }
 
-fn only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
+fn read_only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
     route.fallback(async || text_response(StatusCode::METHOD_NOT_ALLOWED, "this path is read-only: use GET"))
 }
 
 /// Adds the allowed methods to responses to OPTIONS.
-async fn name_methods(request: Request, next: Next) -> Response {
-    let is_asked = request.method() == Method::OPTIONS;
+async fn add_allow_header(request: Request, next: Next) -> Response {
+    let is_options = request.method() == Method::OPTIONS;
     let mut response = next.run(request).await;
-    if is_asked {
+    if is_options {
         response.headers_mut().entry(ALLOW).or_insert(READ_METHODS);
     }
     response
@@ -98,7 +97,7 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
     } else if entries
         .iter()
         .map(|entry| &entry.handle)
-        .chain(endpoints.voters_seen())
+        .chain(endpoints.voter_monitor())
         .all(|handle| handle.is_alive(now))
     {
         text_response(StatusCode::OK, "alive")
@@ -113,7 +112,7 @@ async fn leaderz(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let entry = endpoints.one(query.as_deref())?;
+    let entry = endpoints.single_election(query.as_deref())?;
     let handle = &entry.handle;
     let now = clock::now().at;
     // Read the leadership state once, so that headers and status code agree.
@@ -126,16 +125,16 @@ async fn leaderz(
         None => handle.leader(now),
     };
     let mut headers = HeaderMap::new();
-    headers.insert(VALIDITY, number(remaining_ms));
+    headers.insert(VALIDITY_HEADER, numeric_header(remaining_ms));
     if let Some(leader) = &leader {
-        headers.insert(TERM, number(u128::from(leader.term)));
+        headers.insert(TERM_HEADER, numeric_header(u128::from(leader.term)));
         let identity = leader.identity.as_deref().unwrap_or_default();
-        headers.extend(HeaderValue::from_bytes(identity.as_bytes()).map(|name| (LEADER, name)));
+        headers.extend(HeaderValue::from_bytes(identity.as_bytes()).map(|name| (LEADER_HEADER, name)));
     }
     let other = leader.as_ref().and_then(|leader| leader.identity.as_deref());
     let (code, message) = match (&claim, other) {
         // Name the leader: a client that asks through a Service does not know which candidate has responded.
-        (Some(claim), name) if claim.leads_before_soft(now) => {
+        (Some(claim), name) if claim.is_before_soft_deadline(now) => {
             let name = name.unwrap_or("unknown");
             let term = claim.term;
             (
@@ -205,11 +204,11 @@ async fn status(
             .sort_by(|one, other| (&one.identity, &one.address).cmp(&(&other.identity, &other.address)));
         candidates
     };
-    let document = if endpoints.is_about_set(query) {
+    let document = if endpoints.targets_whole_set(query) {
         let candidates = listed(endpoints.directory.candidates(now.at));
         Json(Status::new(SetStatus::new(&endpoints.directory, now), None, candidates)).into_response()
     } else {
-        let entry = endpoints.one(query)?;
+        let entry = endpoints.single_election(query)?;
         let candidates = listed(entry.candidates(now.at));
         Json(Status::new(entry.handle.snapshot(now), entry.leader_work(now.at), candidates)).into_response()
     };
@@ -218,13 +217,13 @@ async fn status(
 
 async fn scrape(State(endpoints): State<Endpoints>) -> Response {
     match (endpoints.scrape)() {
-        Ok(text) => ([(CONTENT_TYPE, EXPOSITION)], text).into_response(),
+        Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_CONTENT_TYPE)], text).into_response(),
         Err(error) => {
             text_response(StatusCode::INTERNAL_SERVER_ERROR, format!("metrics cannot be written: {error}"))
         }
     }
 }
 
-pub(super) fn number(value: u128) -> HeaderValue {
+pub(super) fn numeric_header(value: u128) -> HeaderValue {
     HeaderValue::from(u64::try_from(value).unwrap_or(u64::MAX))
 }

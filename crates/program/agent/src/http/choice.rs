@@ -21,21 +21,23 @@ impl IntoResponse for ErrorResponse {
 }
 
 /// The decoded values of a parameter in a query.
-pub(super) fn parameter<'a>(query: Option<&'a str>, name: &'a str) -> impl Iterator<Item = Cow<'a, str>> {
+pub(super) fn query_values<'a>(query: Option<&'a str>, name: &'a str) -> impl Iterator<Item = Cow<'a, str>> {
     let pairs = form_urlencoded::parse(query.unwrap_or_default().as_bytes());
     pairs.filter(move |(key, _)| key == name).map(|(_, value)| value)
 }
 
 impl Endpoints {
-    /// Whether a request is about all elections of a set.
-    pub(super) fn is_about_set(&self, query: Option<&str>) -> bool {
-        self.directory.is_election_set() && parameter(query, "election").next().is_none()
+    pub(super) fn targets_whole_set(&self, query: Option<&str>) -> bool {
+        self.directory.is_election_set() && query_values(query, "election").next().is_none()
     }
 
     /// The elections that a request names, or all if it names none. Fails if this process does not take part
     /// in a named election.
-    pub(super) fn named(&self, query: Option<&str>) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
-        let names: Vec<_> = parameter(query, "election").collect();
+    pub(super) fn requested_elections(
+        &self,
+        query: Option<&str>,
+    ) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
+        let names: Vec<_> = query_values(query, "election").collect();
         if names.is_empty() {
             return Ok(self.directory.all());
         }
@@ -46,15 +48,15 @@ impl Endpoints {
         names.iter().map(find).collect()
     }
 
-    /// Like [`Self::named`], but also includes all `--limit` slots of each named election.
-    pub(super) fn named_with_slots(
+    /// Like [`Self::requested_elections`], but also includes all `--limit` slots of each named election.
+    pub(super) fn requested_elections_with_slots(
         &self,
         query: Option<&str>,
     ) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
-        let mut entries = self.named(query)?;
-        if !self.is_about_set(query) {
+        let mut entries = self.requested_elections(query)?;
+        if !self.targets_whole_set(query) {
             let names = entries.iter().map(|entry| &entry.handle.candidate_info().election);
-            let slots: Vec<_> = names.flat_map(|name| self.directory.further_slots(name)).collect();
+            let slots: Vec<_> = names.flat_map(|name| self.directory.extra_slots(name)).collect();
             entries.extend(slots);
         }
         Ok(entries)
@@ -62,8 +64,8 @@ impl Endpoints {
 
     /// The single election that a request is about. Fails unless the request identifies exactly one election
     /// of this process.
-    pub(super) fn one(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
-        let several = || {
+    pub(super) fn single_election(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
+        let ambiguous = || {
             let message = if self.leases.is_some() {
                 "this agent takes part in the elections that its clients name: name one, by ?election=NAME"
             } else {
@@ -71,10 +73,10 @@ impl Endpoints {
             };
             ErrorResponse(StatusCode::BAD_REQUEST, message.to_owned())
         };
-        if self.is_about_set(query) {
-            return Err(several());
+        if self.targets_whole_set(query) {
+            return Err(ambiguous());
         }
-        let mut named = self.named(query)?;
-        if named.len() > 1 { Err(several()) } else { named.pop().ok_or_else(several) }
+        let mut named = self.requested_elections(query)?;
+        if named.len() > 1 { Err(ambiguous()) } else { named.pop().ok_or_else(ambiguous) }
     }
 }

@@ -19,7 +19,7 @@ use quorate_runtime::ElectionHandle;
 use serde_json::json;
 
 use super::Endpoints;
-use super::resign::{BROWSERS, PROXIES, allowed, log_refusal};
+use super::resign::{BROWSER_REFUSAL, PROXY_REFUSAL, authorize, log_refusal};
 
 /// What `quorate agent` adds to the endpoints.
 #[derive(Clone)]
@@ -28,23 +28,23 @@ pub(crate) struct LeaseRoutes {
     /// The connection limit of each listener.
     pub(crate) max_connections: usize,
     /// Tracks whether the voters respond, even while the agent has no election.
-    pub(crate) voters_seen: ElectionHandle,
+    pub(crate) voter_monitor: ElectionHandle,
 }
 
 impl Endpoints {
     /// The handle that tracks whether the voters respond; `None` except in `quorate agent`.
-    pub(super) fn voters_seen(&self) -> Option<&ElectionHandle> {
-        self.leases.as_ref().map(|leases| &leases.voters_seen)
+    pub(super) fn voter_monitor(&self) -> Option<&ElectionHandle> {
+        self.leases.as_ref().map(|leases| &leases.voter_monitor)
     }
 }
 
 /// The lease routes wrapped in access control; `None` except in `quorate agent`.
-pub(super) fn guarded(endpoints: &Endpoints) -> Option<Router> {
+pub(super) fn authorized_routes(endpoints: &Endpoints) -> Option<Router> {
     let routes = endpoints.leases.as_ref()?.routes.clone();
-    Some(routes.route_layer(middleware::from_fn_with_state(endpoints.clone(), guard)))
+    Some(routes.route_layer(middleware::from_fn_with_state(endpoints.clone(), require_authorization)))
 }
 
-async fn guard(
+async fn require_authorization(
     State(endpoints): State<Endpoints>,
     Extension(connection): Extension<Arc<Connection>>,
     request: Request,
@@ -54,11 +54,11 @@ async fn guard(
     let has_token = headers.contains_key(AUTHORIZATION);
     let needs_host = connection.peer != Peer::Socket && !has_token;
     let is_forwarded = headers.keys().any(|name| name.as_str().starts_with("x-forwarded-"));
-    let message = match allowed(&endpoints, &connection, headers).await {
+    let message = match authorize(&endpoints, &connection, headers).await {
         Err(message) => message,
-        Ok(()) if headers.contains_key("sec-fetch-site") => BROWSERS,
-        Ok(()) if is_forwarded && !has_token => PROXIES,
-        Ok(()) if needs_host && !names_loopback(headers) => {
+        Ok(()) if headers.contains_key("sec-fetch-site") => BROWSER_REFUSAL,
+        Ok(()) if is_forwarded && !has_token => PROXY_REFUSAL,
+        Ok(()) if needs_host && !has_loopback_host(headers) => {
             "the Host must be localhost or a loopback address; any other needs the token of http.resignTokenFile"
         }
         Ok(()) => return next.run(request).await,
@@ -70,7 +70,7 @@ async fn guard(
 
 /// Whether each `Host` header is `localhost` or a loopback address. A request without `Host` passes, because
 /// browsers always send that header.
-fn names_loopback(headers: &HeaderMap) -> bool {
+fn has_loopback_host(headers: &HeaderMap) -> bool {
     headers.get_all(HOST).iter().all(|host| {
         Authority::try_from(host.as_bytes()).is_ok_and(|authority| {
             let host = authority.host();
@@ -88,10 +88,11 @@ mod tests {
 
     #[test]
     fn only_names_that_no_web_page_can_have_are_loopback() {
-        let is_it = |host| names_loopback(&HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]));
-        assert_eq!(["localhost", "LocalHost:9797", "127.0.0.1:1", "[::1]:9797"].map(is_it), [true; 4]);
+        let accepts =
+            |host| has_loopback_host(&HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]));
+        assert_eq!(["localhost", "LocalHost:9797", "127.0.0.1:1", "[::1]:9797"].map(accepts), [true; 4]);
         assert_eq!(
-            ["localhost.example", "127.0.0.1.example:80", "0.0.0.0", "a b", ""].map(is_it),
+            ["localhost.example", "127.0.0.1.example:80", "0.0.0.0", "a b", ""].map(accepts),
             [false; 5]
         );
     }

@@ -12,13 +12,12 @@ use quorate_steering::ElectionEntry;
 use quorate_steering::readiness::{Facts, Lease, Reason, Role, Startup, decide};
 
 use super::answers::text_response;
-use super::choice::{ErrorResponse, parameter};
+use super::choice::{ErrorResponse, query_values};
 use super::summary::summary;
 use super::{Endpoints, Readiness};
 use crate::planted;
 
-/// One request for readiness.
-pub(super) struct Probe<'a> {
+pub(super) struct ReadinessRequest<'a> {
     endpoints: &'a Endpoints,
     entries: Vec<Arc<ElectionEntry>>,
     role: Role,
@@ -29,13 +28,13 @@ pub(super) async fn readyz(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let probe = Probe::new(&endpoints, query.as_deref())?;
+    let probe = ReadinessRequest::new(&endpoints, query.as_deref())?;
     let revision = endpoints.directory.revision().borrow().clone();
     let reason = probe.reason(Startup {
         unready_work: probe.unready_work(),
         has_probe: endpoints.directory.work_policy().is_some_and(|policy| policy.has_readiness)
             || probe.awaits_first_health_check(),
-        is_command_untried: probe.is_true_of_each(ElectionHandle::has_untried_work),
+        is_command_untried: probe.holds_for_all(ElectionHandle::has_untried_work),
         revision: revision.as_ref(),
     });
     Ok(text_response(status_code(reason), probe.message(reason)))
@@ -45,10 +44,10 @@ fn status_code(reason: Reason<'_>) -> StatusCode {
     if reason.is_ready() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
 }
 
-impl<'a> Probe<'a> {
+impl<'a> ReadinessRequest<'a> {
     pub(super) fn new(endpoints: &'a Endpoints, query: Option<&str>) -> Result<Self, ErrorResponse> {
-        let entries = endpoints.named_with_slots(query)?;
-        let role = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
+        let entries = endpoints.requested_elections_with_slots(query)?;
+        let role = match (query_values(query, "role").next().as_deref(), endpoints.readiness) {
             (Some("leader"), _) => Role::Leader,
             (None, Readiness::Leader) => Role::LeaderPod,
             (Some("standby"), _) => Role::Standby,
@@ -78,7 +77,7 @@ impl<'a> Probe<'a> {
     }
 
     fn reason<'r>(&self, startup: Startup<'r>) -> Reason<'r> {
-        let mut standbys = self.handles().filter(|handle| !handle.leads_before_soft(self.now));
+        let mut standbys = self.handles().filter(|handle| !handle.is_before_soft_deadline(self.now));
         let facts = Facts {
             lease: self.lease(),
             is_able: self.is_able(),
@@ -86,7 +85,7 @@ impl<'a> Probe<'a> {
             has_no_names: self.endpoints.directory.has_no_names(),
             has_several_elections: self.entries.len() > 1,
             is_worker_unhealthy: self.handles().any(|handle| handle.work().is_worker_unhealthy()),
-            has_command_failed: self.is_true_of_each(ElectionHandle::has_failed_work),
+            has_command_failed: self.holds_for_all(ElectionHandle::has_failed_work),
             startup,
         };
         match decide(self.role, &facts) {
@@ -100,18 +99,18 @@ impl<'a> Probe<'a> {
     }
 
     /// Whether `fact` holds for every election of the request. False if there are no elections.
-    fn is_true_of_each(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
+    fn holds_for_all(&self, fact: fn(&ElectionHandle, Moment) -> bool) -> bool {
         !self.entries.is_empty() && self.handles().all(|handle| fact(handle, self.now))
     }
 
     /// Whether this process can take part in an election. `quorate agent` can be ready without any election,
     /// because its clients come and go.
     fn is_able(&self) -> bool {
-        self.handles().chain(self.endpoints.voters_seen()).any(ElectionHandle::is_able)
+        self.handles().chain(self.endpoints.voter_monitor()).any(ElectionHandle::is_able)
     }
 
     fn lease(&self) -> Lease {
-        if self.handles().any(|handle| handle.leads_before_soft(self.now)) {
+        if self.handles().any(|handle| handle.is_before_soft_deadline(self.now)) {
             Lease::Leading
         } else if self.handles().any(|handle| handle.holds(self.now)) {
             Lease::Ending
@@ -124,7 +123,7 @@ impl<'a> Probe<'a> {
         if self.handles().any(|handle| handle.is_serving(self.now)) {
             return None;
         }
-        let mut led = self.handles().filter(|handle| handle.leads_before_soft(self.now));
+        let mut led = self.handles().filter(|handle| handle.is_before_soft_deadline(self.now));
         led.find_map(|handle| handle.work_state(self.now))
     }
 
@@ -152,9 +151,9 @@ impl<'a> Probe<'a> {
     /// Appends the problem with the new voter list to `cause`, if that problem keeps the candidate from
     /// taking part.
     fn with_obstacle(&self, cause: &str) -> String {
-        let mut handles = self.handles().chain(self.endpoints.voters_seen());
+        let mut handles = self.handles().chain(self.endpoints.voter_monitor());
         let obstacle =
-            if self.is_able() { None } else { handles.find_map(ElectionHandle::new_list_obstacle) };
+            if self.is_able() { None } else { handles.find_map(ElectionHandle::new_voters_problem) };
         obstacle.map_or_else(|| cause.to_owned(), |obstacle| format!("{cause}: {obstacle}"))
     }
 }

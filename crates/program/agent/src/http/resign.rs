@@ -23,38 +23,39 @@ use quorate_steering::ElectionEntry;
 use subtle::ConstantTimeEq;
 
 use super::Endpoints;
-use super::answers::{TERM, number, text_response};
+use super::answers::{TERM_HEADER, numeric_header, text_response};
 use super::choice::ErrorResponse;
 
 /// The default of `forMs`: how long this candidate does not campaign after resigning.
-const STAND_BACK: Duration = Duration::from_secs(30);
+const DEFAULT_COOLDOWN: Duration = Duration::from_secs(30);
 /// The allowed range of `forMs`. After a shorter time this candidate would be re-elected first. For a longer
 /// time, stop the candidate instead.
-const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
+const COOLDOWN_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 /// How long a request waits for the work to stop, before the response says that it is still running.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two checks whether the lease of a candidate that is stuck in ending its leadership has expired.
-const STUCK_PAUSE: Duration = Duration::from_millis(100);
+const STUCK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout for reading the token's file: the file system may hang.
-const READING_LIMIT: Duration = Duration::from_secs(5);
+const TOKEN_READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum interval between log lines about refused requests.
-const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
+const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// The prefix of a token in the `Authorization` header.
 const BEARER: &[u8] = b"Bearer ";
-pub(super) const BROWSERS: &str = "requests of browsers are refused, because any web page could send them";
-pub(super) const PROXIES: &str =
+pub(super) const BROWSER_REFUSAL: &str =
+    "requests of browsers are refused, because any web page could send them";
+pub(super) const PROXY_REFUSAL: &str =
     "a request through a proxy needs the token of http.resignTokenFile; or ask directly";
 /// Headers that show that a proxy forwarded the request.
-const FORWARDED: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
+const PROXY_HEADERS: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
 /// When a refusal was last logged: repeated requests must not fill the log.
 #[derive(Clone, Default)]
-pub(super) struct Refusals(Arc<Mutex<Option<Moment>>>);
+pub(super) struct RefusalLogLimiter(Arc<Mutex<Option<Moment>>>);
 
-impl Refusals {
+impl RefusalLogLimiter {
     fn should_log(&self, now: Moment) -> bool {
         let mut last_logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = last_logged.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_INTERVAL);
+        let is_due = last_logged.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_LOG_INTERVAL);
         if is_due {
             *last_logged = Some(now);
         }
@@ -68,34 +69,40 @@ pub(super) async fn resign(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    if let Some(refused) = refusal(&endpoints, &connection, &headers, "resign").await {
+    if let Some(refused) = forbidden_response(&endpoints, &connection, &headers, "resign").await {
         return Ok(refused);
     }
     let query = query.as_deref();
-    let stand_back = match stand_back(query) {
-        Ok(stand_back) => stand_back,
+    let cooldown = match cooldown(query) {
+        Ok(cooldown) => cooldown,
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
-    let entries = endpoints.named_with_slots(query)?;
-    if stand_back.is_zero() {
+    let entries = endpoints.requested_elections_with_slots(query)?;
+    if cooldown.is_zero() {
         // An agent's wait also covers elections that have no client now.
         let names: BTreeSet<_> =
             entries.iter().map(|entry| &entry.handle.candidate_info().election).collect();
         let names_all = endpoints.leases.is_none() && names.len() == endpoints.directory.all().len();
-        return Ok(cancel(&endpoints, &connection, &entries, names_all || endpoints.is_about_set(query)));
+        return Ok(cancel_cooldown(
+            &endpoints,
+            &connection,
+            &entries,
+            names_all || endpoints.targets_whole_set(query),
+        ));
     }
     let is_election_set = endpoints.directory.is_election_set();
-    let for_ms = whole_ms(stand_back);
+    let for_ms = whole_ms(cooldown);
     tracing::info!(peer = %connection.peer, for_ms, elections = is_election_set.then_some(entries.len()), "asked to resign");
     let now = clock::now().at;
     let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.handle.term(now)?)));
     let led: Vec<_> = led.collect();
-    let away = endpoints.directory.resign(&entries, endpoints.is_about_set(query), stand_back);
-    let seconds = away.as_secs_f64();
+    let effective_cooldown =
+        endpoints.directory.resign(&entries, endpoints.targets_whole_set(query), cooldown);
+    let seconds = effective_cooldown.as_secs_f64();
     if let [(_, term), more @ ..] = &led[..] {
         let term = more.is_empty().then_some(*term);
-        let response = hand_over(led, term, seconds).await;
-        let header = term.map(|term| [(TERM, number(term.into()))]);
+        let response = handover_response(led, term, seconds).await;
+        let header = term.map(|term| [(TERM_HEADER, numeric_header(term.into()))]);
         return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), response).into_response());
     }
     let who = match &entries[..] {
@@ -109,7 +116,7 @@ pub(super) async fn resign(
 }
 
 /// Ends the wait of earlier requests, and stops no work.
-fn cancel(
+fn cancel_cooldown(
     endpoints: &Endpoints,
     connection: &Connection,
     entries: &[Arc<ElectionEntry>],
@@ -128,7 +135,7 @@ fn cancel(
 
 /// Parses `forMs`, the time for which this candidate must not campaign. The error is a message for the
 /// client.
-fn stand_back(query: Option<&str>) -> Result<Duration, String> {
+fn cooldown(query: Option<&str>) -> Result<Duration, String> {
     let pairs = || query.into_iter().flat_map(|query| query.split('&')).filter(|pair| !pair.is_empty());
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
     let is_known = |pair: &str| pair.starts_with("forMs=") || pair.starts_with("election=");
@@ -136,12 +143,12 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
         let message = "invalid query: give forMs=MILLISECONDS at most once, and election=NAME for each election to hand over; both are optional";
         return Err(message.to_owned());
     }
-    let Some(asked) = times().next() else { return Ok(STAND_BACK) };
-    let (shortest, longest) = STAND_BACK_RANGE;
-    let stand_back = asked.parse().ok().map(Duration::from_millis);
-    stand_back.filter(|asked| asked.is_zero() || (shortest..=longest).contains(asked)).ok_or_else(|| {
+    let Some(requested) = times().next() else { return Ok(DEFAULT_COOLDOWN) };
+    let (shortest, longest) = COOLDOWN_RANGE;
+    let cooldown = requested.parse().ok().map(Duration::from_millis);
+    cooldown.filter(|requested| requested.is_zero() || (shortest..=longest).contains(requested)).ok_or_else(|| {
         format!(
-            "forMs={asked:?} is not a valid time to stay out of the election; give whole milliseconds from {} to {}, or 0 to end the wait",
+            "forMs={requested:?} is not a valid time to stay out of the election; give whole milliseconds from {} to {}, or 0 to end the wait",
             shortest.as_millis(),
             longest.as_millis()
         )
@@ -150,47 +157,51 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
 
 /// How a leadership that was resigned has ended.
 #[derive(PartialEq, Eq)]
-enum Ending {
+enum HandoverOutcome {
     Released,
     /// The lease expired unreleased, because stopping the work or withdrawing the published leadership is stuck.
     Expired,
     /// The election's task has ended, because the agent is shutting down.
-    WithAgent,
+    AgentShutDown,
 }
 
-async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
+async fn wait_for_handover(entry: &ElectionEntry, term: Term) -> HandoverOutcome {
     let mut progress = entry.progress.clone();
     let handle = &entry.handle;
     let expired = async {
         while !handle.work().is_stuck() || handle.term(clock::now().at) == Some(term) {
-            tokio::time::sleep(STUCK_PAUSE).await;
+            tokio::time::sleep(STUCK_POLL_INTERVAL).await;
         }
     };
     tokio::select! {
         biased;
         settled = progress.wait_for(|progress| progress.settled >= term) => {
-            if settled.is_ok() { Ending::Released } else { Ending::WithAgent }
+            if settled.is_ok() { HandoverOutcome::Released } else { HandoverOutcome::AgentShutDown }
         }
-        () = expired => Ending::Expired,
+        () = expired => HandoverOutcome::Expired,
     }
 }
 
 /// Responds when the work has stopped and the voters have acknowledged the release, when the lease of a stuck candidate
 /// has expired, or after [`HANDOVER_TIMEOUT`].
-async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, seconds: f64) -> Response {
+async fn handover_response(
+    led: Vec<(Arc<ElectionEntry>, Term)>,
+    term: Option<Term>,
+    seconds: f64,
+) -> Response {
     let (what, whose) = match term {
         Some(term) => (format!("term {term} is"), "its"),
         None => (format!("{} elections are", led.len()), "their"),
     };
-    let endings = led.into_iter().map(|(entry, term)| async move { ending(&entry, term).await });
-    match tokio::time::timeout(HANDOVER_TIMEOUT, join_all(endings)).await {
-        Ok(endings) if endings.contains(&Ending::Expired) => {
+    let outcomes = led.into_iter().map(|(entry, term)| async move { wait_for_handover(&entry, term).await });
+    match tokio::time::timeout(HANDOVER_TIMEOUT, join_all(outcomes)).await {
+        Ok(outcomes) if outcomes.contains(&HandoverOutcome::Expired) => {
             let message = format!(
                 "{what} over: this candidate is stuck, so {whose} lease had to expire; the log has the cause"
             );
             text_response(StatusCode::OK, message)
         }
-        Ok(endings) if endings.contains(&Ending::WithAgent) => {
+        Ok(outcomes) if outcomes.contains(&HandoverOutcome::AgentShutDown) => {
             text_response(StatusCode::OK, format!("{what} over, because this process is shutting down"))
         }
         Ok(_) => {
@@ -207,48 +218,48 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
 }
 
 /// Returns a 403 response if the client may not request a handover.
-pub(super) async fn refusal(
+pub(super) async fn forbidden_response(
     endpoints: &Endpoints,
     connection: &Connection,
     headers: &HeaderMap,
-    wanted: &str,
+    action: &str,
 ) -> Option<Response> {
-    let message = allowed(endpoints, connection, headers).await.err()?;
-    log_refusal(endpoints, connection, wanted, message);
+    let message = authorize(endpoints, connection, headers).await.err()?;
+    log_refusal(endpoints, connection, action, message);
     Some(text_response(StatusCode::FORBIDDEN, message))
 }
 
-pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted: &str, message: &str) {
-    if endpoints.refusals.should_log(clock::now().at) {
-        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {message}");
+pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, action: &str, message: &str) {
+    if endpoints.refusal_log_limiter.should_log(clock::now().at) {
+        tracing::warn!(peer = %connection.peer, "asked to {action}, and refused: {message}");
     }
 }
 
 /// Authorizes a request. The error is a message that explains the refusal.
-pub(super) async fn allowed(
+pub(super) async fn authorize(
     endpoints: &Endpoints,
     connection: &Connection,
     headers: &HeaderMap,
 ) -> Result<(), &'static str> {
     if headers.contains_key(ORIGIN) {
-        return Err(BROWSERS);
+        return Err(BROWSER_REFUSAL);
     }
     match (headers.get(AUTHORIZATION), &endpoints.resign_token_file) {
         (Some(given), Some(file)) => {
             let token =
-                token(file.clone()).await.ok_or("http.resignTokenFile cannot be read, or is empty")?;
+                read_token(file.clone()).await.ok_or("http.resignTokenFile cannot be read, or is empty")?;
             // The name of the scheme is not case-sensitive; the token is.
             let (scheme, given) = given.as_bytes().split_at_checked(BEARER.len()).unwrap_or_default();
-            let is_it = given.trim_ascii_end().ct_eq(token.as_bytes());
-            if scheme.eq_ignore_ascii_case(BEARER) && is_it.into() {
+            let token_matches = given.trim_ascii_end().ct_eq(token.as_bytes());
+            if scheme.eq_ignore_ascii_case(BEARER) && token_matches.into() {
                 Ok(())
             } else {
                 Err("the token does not match http.resignTokenFile")
             }
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
-        (None, _) if FORWARDED.iter().any(|name| headers.contains_key(*name)) => Err(PROXIES),
-        (None, _) if is_here(connection.peer) => Ok(()),
+        (None, _) if PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)) => Err(PROXY_REFUSAL),
+        (None, _) if is_local_peer(connection.peer) => Ok(()),
         (None, _) => Err(
             "the request must come from this host over loopback, or have the token of http.resignTokenFile",
         ),
@@ -256,14 +267,14 @@ pub(super) async fn allowed(
 }
 
 /// Reads the token at each request, so that it can be rotated.
-async fn token(file: PathBuf) -> Option<String> {
+async fn read_token(file: PathBuf) -> Option<String> {
     let reading = tokio::task::spawn_blocking(move || files::read_token(&file));
-    tokio::time::timeout(READING_LIMIT, reading).await.ok()?.ok()?.ok()
+    tokio::time::timeout(TOKEN_READ_TIMEOUT, reading).await.ok()?.ok()?.ok()
 }
 
 /// Whether the client is a process of this host. Only the usual loopback addresses prove that: other addresses of this
 /// host may come from address translation, and a service mesh forwards requests of others from 127.0.0.6.
-fn is_here(peer: Peer) -> bool {
+fn is_local_peer(peer: Peer) -> bool {
     let Peer::Tcp(peer) = peer else { return true };
     let peer = peer.ip().to_canonical();
     peer == Ipv4Addr::LOCALHOST || peer == Ipv6Addr::LOCALHOST
@@ -277,12 +288,12 @@ mod tests {
     #[test]
     fn only_the_loopback_addresses_that_everybody_uses_are_this_host() {
         for here in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5", "[::1]:5"] {
-            assert!(is_here(Peer::Tcp(here.parse().unwrap())), "{here}");
+            assert!(is_local_peer(Peer::Tcp(here.parse().unwrap())), "{here}");
         }
         for elsewhere in
             ["127.0.0.6:5", "10.1.2.3:5", "[::ffff:10.1.2.4]:5", "[fe80::2]:5", "0.0.0.0:5", "[::]:5"]
         {
-            assert!(!is_here(Peer::Tcp(elsewhere.parse().unwrap())), "{elsewhere}");
+            assert!(!is_local_peer(Peer::Tcp(elsewhere.parse().unwrap())), "{elsewhere}");
         }
     }
 }

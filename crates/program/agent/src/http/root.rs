@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::Endpoints;
 use super::choice::ErrorResponse;
-use super::readyz::Probe;
+use super::readyz::ReadinessRequest;
 
 const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
@@ -24,7 +24,7 @@ const SCRIPT: &str = include_str!("page/page.js");
 
 /// The content security policy: the page loads its own style and script, sends requests to this agent, and
 /// can do nothing else.
-const POLICY: &str = "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /// The JSON response, in the format of Kubernetes' leader-elector sidecar.
@@ -38,12 +38,12 @@ pub(super) async fn root(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let code = Probe::new(&endpoints, query.as_deref())?.status_code_without_startup();
+    let code = ReadinessRequest::new(&endpoints, query.as_deref())?.status_code_without_startup();
     let mut response = if is_browser(&headers) {
-        file("text/html; charset=utf-8", PAGE)
+        static_file_response("text/html; charset=utf-8", PAGE)
     } else {
         // With several elections, the name is empty unless the request names one.
-        let entry = endpoints.one(query.as_deref());
+        let entry = endpoints.single_election(query.as_deref());
         let name = entry.map_or_else(|_| String::new(), |entry| leader_name(&entry.handle, clock::now().at));
         ([(CACHE_CONTROL, "no-store")], Json(LeaderName { name })).into_response()
     };
@@ -53,19 +53,19 @@ pub(super) async fn root(
 }
 
 pub(super) async fn style() -> Response {
-    file("text/css; charset=utf-8", STYLE)
+    static_file_response("text/css; charset=utf-8", STYLE)
 }
 
 pub(super) async fn script() -> Response {
-    file("text/javascript; charset=utf-8", SCRIPT)
+    static_file_response("text/javascript; charset=utf-8", SCRIPT)
 }
 
-fn file(kind: &'static str, text: &'static str) -> Response {
+fn static_file_response(kind: &'static str, text: &'static str) -> Response {
     let headers = [
         (CONTENT_TYPE, kind),
         // Do not cache: the next response may come from another version of Quorate.
         (CACHE_CONTROL, "no-store"),
-        (HeaderName::from_static("content-security-policy"), POLICY),
+        (HeaderName::from_static("content-security-policy"), CONTENT_SECURITY_POLICY),
         (HeaderName::from_static("x-content-type-options"), "nosniff"),
         (HeaderName::from_static("referrer-policy"), "no-referrer"),
     ];
@@ -84,7 +84,7 @@ fn is_browser(headers: &HeaderMap) -> bool {
 /// candidate of the same name in another cluster.
 fn leader_name(handle: &ElectionHandle, now: Moment) -> String {
     let own = &handle.candidate_info().identity;
-    if handle.leads_before_soft(now) {
+    if handle.is_before_soft_deadline(now) {
         return own.clone();
     }
     let other = handle.leader(now).and_then(|leader| leader.identity);

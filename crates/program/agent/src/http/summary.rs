@@ -14,13 +14,13 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
     let role = match entries {
         [] => "there are no elections to take part in".to_owned(),
         [only] => role(&only.handle, now),
-        _ => match handles.clone().filter(|handle| handle.leads_before_soft(now)).count() {
+        _ => match handles.clone().filter(|handle| handle.is_before_soft_deadline(now)).count() {
             0 => format!("standing by in {} elections", entries.len()),
             led => format!("leading {led} of {} elections", entries.len()),
         },
     };
     // All elections have the same voters, so any one of them can describe the quorum.
-    match endpoints.voters_seen().or_else(|| handles.next()) {
+    match endpoints.voter_monitor().or_else(|| handles.next()) {
         Some(handle) => format!("{role}; {}", quorum(handle)),
         None => role,
     }
@@ -28,7 +28,7 @@ pub(super) fn summary(endpoints: &Endpoints, entries: &[Arc<ElectionEntry>], now
 
 fn role(handle: &ElectionHandle, now: Moment) -> String {
     if let Some(claim) = handle.claim().filter(|claim| claim.holds(now)) {
-        let doing = if claim.leads_before_soft(now) { "leading" } else { "stepping down from" };
+        let doing = if claim.is_before_soft_deadline(now) { "leading" } else { "stepping down from" };
         return format!("{doing} term {}", claim.term);
     }
     match (handle.leader(now), handle.pause()) {

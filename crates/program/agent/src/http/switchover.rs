@@ -20,7 +20,7 @@ use url::form_urlencoded;
 use super::Endpoints;
 use super::answers::text_response;
 use super::choice::ErrorResponse;
-use super::resign::refusal;
+use super::resign::forbidden_response;
 
 /// How long a request waits for the next leader, and then for its work, before the response says what is missing.
 const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
@@ -35,31 +35,31 @@ pub(super) async fn switchover(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    if let Some(refused) = refusal(&endpoints, &connection, &headers, "switch over").await {
+    if let Some(refused) = forbidden_response(&endpoints, &connection, &headers, "switch over").await {
         return Ok(refused);
     }
-    let entry = endpoints.one(query.as_deref())?;
+    let entry = endpoints.single_election(query.as_deref())?;
     Ok(switch(&entry, connection.peer, &query.unwrap_or_default()).await)
 }
 
 async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
-    let Some((to, is_rehearsal)) = asked(query) else {
+    let Some((to, dry_run)) = parse_query(query) else {
         let message = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
         return text_response(StatusCode::BAD_REQUEST, message);
     };
-    tracing::info!(%peer, to, is_rehearsal, "asked to switch over");
+    tracing::info!(%peer, to, is_rehearsal = dry_run, "asked to switch over");
     let by = match peer {
         Peer::Tcp(address) => format!("{} over HTTP", address.ip().to_canonical()),
         Peer::Socket => "a client of the socket".to_owned(),
     };
     let plan = match entry
         .switchovers
-        .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
+        .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: dry_run })
         .await
     {
         Ok(plan) => plan,
         Err(reported @ SwitchoverError::LeadsAlready(_)) => {
-            let work = if is_rehearsal { WorkOutcome::Ready } else { present_work(entry).await };
+            let work = if dry_run { WorkOutcome::Ready } else { wait_for_current_work(entry).await };
             return text_response(
                 status_code(work == WorkOutcome::Ready, work),
                 work.qualify(&reported.to_string()),
@@ -67,7 +67,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
         }
         Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
     };
-    if is_rehearsal {
+    if dry_run {
         return text_response(StatusCode::OK, plan.message());
     }
     outcome(entry, &plan).await
@@ -81,17 +81,20 @@ async fn outcome(entry: &ElectionEntry, plan: &SwitchoverPlan) -> Response {
     let mut last_term = plan.from.term;
     for _ in 0..Succession::MAX_TERMS {
         let next = || handle.leader(clock::now().at).filter(|leader| leader.term > last_term);
-        let Some(next) = seen(HANDOVER_TIMEOUT, next).await else { break };
+        let Some(next) = poll_until_some(HANDOVER_TIMEOUT, next).await else { break };
         let work = work_outcome(entry, &plan.to, &next, true).await;
         if work == WorkOutcome::Ended {
-            let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
-            seen(GAP_TIMEOUT, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
+            let has_reason = |tenure: &Tenure| tenure.term == next.term && tenure.ended.is_some();
+            poll_until_some(GAP_TIMEOUT, || {
+                handle.snapshot(clock::now()).history.into_iter().find(has_reason)
+            })
+            .await;
         }
         let gap = || {
             let status = handle.snapshot(clock::now());
             gap_before(&status.history, &status.election, next.term)
         };
-        seen(GAP_TIMEOUT, gap).await;
+        poll_until_some(GAP_TIMEOUT, gap).await;
         let status = handle.snapshot(clock::now());
         let election = status.election.as_str();
         let history = &status.history[..];
@@ -115,7 +118,7 @@ fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
 }
 
 /// Waits until the current leader's work is ready. Used if the chosen candidate already leads.
-async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
+async fn wait_for_current_work(entry: &ElectionEntry) -> WorkOutcome {
     let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
     let Some(roster_store) = entry.switchovers.roster_store() else { return WorkOutcome::Ready };
     match unready_leader(&roster_store, &entry.handle.candidate_info().election, &leader).await {
@@ -147,31 +150,31 @@ async fn work_outcome(
 }
 
 /// Parses the query into the next leader's identity and the dry-run flag; `None` if the query is invalid.
-fn asked(query: &str) -> Option<(String, bool)> {
+fn parse_query(query: &str) -> Option<(String, bool)> {
     let mut to = None;
-    let mut is_rehearsal = false;
+    let mut dry_run = false;
     for (name, value) in form_urlencoded::parse(query.as_bytes()) {
         match (&*name, &*value) {
             ("to", identity) if to.is_none() && !identity.is_empty() => to = Some(identity.to_owned()),
-            ("dryRun", "true") => is_rehearsal = true,
+            ("dryRun", "true") => dry_run = true,
             ("dryRun", "false") | ("election", _) => {}
             _ => return None,
         }
     }
-    to.map(|to| (to, is_rehearsal))
+    to.map(|to| (to, dry_run))
 }
 
-/// Calls `look` until it returns something; `None` if that takes longer than `timeout`.
-async fn seen<T>(timeout: Duration, look: impl Fn() -> Option<T>) -> Option<T> {
-    let looking = async {
+/// Calls `poll` until it returns something; `None` if that takes longer than `timeout`.
+async fn poll_until_some<T>(timeout: Duration, poll: impl Fn() -> Option<T>) -> Option<T> {
+    let polling = async {
         loop {
-            match look() {
+            match poll() {
                 Some(seen) => return seen,
                 None => tokio::time::sleep(POLL_INTERVAL).await,
             }
         }
     };
-    tokio::time::timeout(timeout, looking).await.ok()
+    tokio::time::timeout(timeout, polling).await.ok()
 }
 
 #[cfg(test)]
@@ -180,11 +183,11 @@ mod tests {
 
     #[test]
     fn a_name_may_have_any_characters_and_other_parameters_are_refused() {
-        let to = |name: &str, is_rehearsal| Some((name.to_owned(), is_rehearsal));
-        assert_eq!(asked("to=orders-2"), to("orders-2", false));
-        assert_eq!(asked("dryRun=true&to=Z%C3%BCrich+%26+1"), to("Zürich & 1", true));
+        let to = |name: &str, dry_run| Some((name.to_owned(), dry_run));
+        assert_eq!(parse_query("to=orders-2"), to("orders-2", false));
+        assert_eq!(parse_query("dryRun=true&to=Z%C3%BCrich+%26+1"), to("Zürich & 1", true));
         for wrong in ["", "to=", "to=a&to=b", "dryRun=true", "to=a&dryRun=yes", "to=a&force=true"] {
-            assert_eq!(asked(wrong), None, "{wrong}");
+            assert_eq!(parse_query(wrong), None, "{wrong}");
         }
     }
 }

@@ -23,9 +23,8 @@ const TTL: Duration = Duration::from_secs(10);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Long enough for a busy machine to send a request between soft, hard and the end of validity.
 const MARGINS: Margins = Margins { stop_grace: Duration::from_secs(4), fence_margin: Duration::from_secs(2) };
-/// How long validity lasts after soft.
-const FROM_SOFT: Duration = Duration::from_secs(6);
-const MOMENT: Duration = Duration::from_millis(50);
+const VALIDITY_AFTER_SOFT: Duration = Duration::from_secs(6);
+const SHORT_DELAY: Duration = Duration::from_millis(50);
 
 struct Agent {
     handle: DriverHandle,
@@ -53,7 +52,7 @@ impl Agent {
         let (listener, address) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let closing = CancellationToken::new();
         let handle = election.driver_handle();
-        let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
+        let scrape: MetricsRenderer = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_steering::switchover_channel().0);
         let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
@@ -73,7 +72,7 @@ impl Agent {
         self.handle.elected(began, 8, now.at.plus(TTL), ElectionReason::Vacant);
     }
 
-    fn hear_from(&self, voters: &[usize], reachable: bool) {
+    fn set_reachable(&self, voters: &[usize], reachable: bool) {
         for &voter in voters {
             let view = VoterView { reachable, ..VoterView::default() };
             self.handle.set_voter(voter, VoterState { view, ..VoterState::default() });
@@ -135,7 +134,7 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
         response.ends_with("; the leader is me\n"),
         "the one that answers, not the one that asks: {response}"
     );
-    agent.lead_for(FROM_SOFT + MOMENT);
+    agent.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
     let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.soft) {
         tokio::task::yield_now().await;
@@ -146,7 +145,7 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
         !response.contains("quorate-validity-ms: 0\r\n"),
         "still valid, but no longer to begin something: {response}"
     );
-    agent.lead_for(MOMENT);
+    agent.lead_for(SHORT_DELAY);
     let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.until) {
         tokio::task::yield_now().await;
@@ -170,11 +169,11 @@ async fn livez_does_not_fail_because_of_voters_but_because_work_must_have_stoppe
 #[tokio::test]
 async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
     let agent = Agent::start();
-    agent.hear_from(&[0], true);
+    agent.set_reachable(&[0], true);
     assert_eq!(agent.code("/readyz").await, 503, "one of three");
-    agent.hear_from(&[2], true);
+    agent.set_reachable(&[2], true);
     assert_eq!(agent.code("/readyz").await, 200);
-    agent.hear_from(&[0, 1, 2], false);
+    agent.set_reachable(&[0, 1, 2], false);
     assert_eq!(agent.code("/readyz").await, 200, "voters lost later do not take it away");
     assert_eq!(agent.code("/readyz?role=leader").await, 503);
     assert_eq!(agent.code("/readyz?role=standby").await, 200);
@@ -196,13 +195,13 @@ async fn readyz_names_role_term_and_quorum() {
         body().await,
         "not able to take part (standing by; no leader is known; no quorum: 0 of 3 voters respond)\n"
     );
-    agent.hear_from(&[0, 1], true);
+    agent.set_reachable(&[0, 1], true);
     assert_eq!(body().await, "standing by; no leader is known; quorum: 2 of 3 voters respond\n");
     agent.lead_for(TTL);
     let term = agent.handle.term(clock::now().at).unwrap();
     assert_eq!(body().await, format!("leading term {term}; quorum: 2 of 3 voters respond\n"));
     agent.handle.withdraw(clock::now(), EndReason::Lost);
-    agent.hear_from(&[1], false);
+    agent.set_reachable(&[1], false);
     assert_eq!(body().await, "standing by; no leader is known; no quorum: 1 of 3 voters respond\n");
 }
 
@@ -210,7 +209,7 @@ async fn readyz_names_role_term_and_quorum() {
 async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
     let agent = Agent::start();
     agent.handle.for_work().report(WorkEvent::CommandExpected);
-    agent.hear_from(&[0, 1, 2], true);
+    agent.set_reachable(&[0, 1, 2], true);
     assert_eq!(agent.code("/readyz").await, 503, "nobody has run it");
     assert_eq!(agent.code("/readyz?role=standby").await, 200);
     agent.lead_for(TTL);
@@ -225,7 +224,7 @@ async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
 #[tokio::test]
 async fn readyz_follows_leadership_where_that_was_chosen() {
     let agent = Agent::start_with(Readiness::Leader);
-    agent.hear_from(&[0, 1, 2], true);
+    agent.set_reachable(&[0, 1, 2], true);
     assert_eq!(agent.code("/readyz").await, 503);
     assert_eq!(agent.code("/readyz?role=any").await, 200);
     agent.lead_for(TTL);
@@ -238,7 +237,7 @@ async fn watchers_are_notified_in_order_and_jeopardy_by_time_alone() {
     let mut watcher = agent.watch().await;
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["leader"]), ("leader-changed", &serde_json::Value::Null));
-    agent.lead_for(FROM_SOFT + MOMENT);
+    agent.lead_for(VALIDITY_AFTER_SOFT + SHORT_DELAY);
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["term"], &data["reason"]), ("elected", &7.into(), &"vacant".into()));
     assert_eq!(data["leader"]["identity"], "me");
@@ -358,11 +357,11 @@ async fn the_root_has_the_code_of_readyz_and_tells_a_browser_and_a_program_who_l
         (code, response.split_once("\r\n\r\n").unwrap().1.to_owned())
     };
     assert_eq!(program().await, (503, r#"{"name":""}"#.to_owned()), "no quorum yet");
-    agent.hear_from(&[0, 1], true);
+    agent.set_reachable(&[0, 1], true);
     assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()));
     agent.lead_for(TTL);
     assert_eq!(program().await, (200, r#"{"name":"me"}"#.to_owned()));
-    agent.lead_for(FROM_SOFT);
+    agent.lead_for(VALIDITY_AFTER_SOFT);
     assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()), "work must not begin any more");
     let (code, page) = agent.send_request("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
     assert!(code == 200 && page.contains("<!doctype html>"), "{page}");

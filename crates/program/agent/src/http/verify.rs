@@ -12,20 +12,20 @@ use quorate_proto::Term;
 use quorate_runtime::{Phase, Verification};
 
 use super::Endpoints;
-use super::answers::{TERM, VALIDITY, number, text_response};
-use super::choice::{ErrorResponse, parameter};
+use super::answers::{TERM_HEADER, VALIDITY_HEADER, numeric_header, text_response};
+use super::choice::{ErrorResponse, query_values};
 
 pub(super) async fn verify(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let entry = endpoints.one(query.as_deref())?;
-    let (term, at_most) = match parse(query.as_deref()) {
-        Ok(asked) => asked,
+    let entry = endpoints.single_election(query.as_deref())?;
+    let (term, max_validity) = match parse(query.as_deref()) {
+        Ok(requested) => requested,
         Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
-    Ok(match entry.verifier.verify(term, at_most).await {
-        Verification::Promised(validity) => promised(term, validity),
+    Ok(match entry.verifier.verify(term, max_validity).await {
+        Verification::Promised(validity) => confirmed_response(term, validity),
         Verification::Stopping => text_response(
             StatusCode::SERVICE_UNAVAILABLE,
             format!(
@@ -36,7 +36,7 @@ pub(super) async fn verify(
             text_response(StatusCode::CONFLICT, format!("a quorum confirmed term {confirmed}, not {term}"))
         }
         Verification::Unknown => {
-            let why = why_unknown(entry.handle.phase(clock::now().at));
+            let why = unknown_reason(entry.handle.phase(clock::now().at));
             text_response(StatusCode::SERVICE_UNAVAILABLE, format!("unknown: {why}"))
         }
     })
@@ -44,16 +44,16 @@ pub(super) async fn verify(
 
 /// Parses the query into the term to verify and the maximum validity that the caller wants.
 fn parse(query: Option<&str>) -> Result<(Term, Duration), &'static str> {
-    let term = parameter(query, "term").next().and_then(|text| text.parse().ok());
+    let term = query_values(query, "term").next().and_then(|text| text.parse().ok());
     let term = term.ok_or("missing or invalid term: use /verify?term=N, where N is a whole number")?;
-    let Some(asked) = parameter(query, "forMs").next() else { return Ok((term, Duration::MAX)) };
-    let for_ms = asked.parse().map_err(|_| {
+    let Some(requested) = query_values(query, "forMs").next() else { return Ok((term, Duration::MAX)) };
+    let for_ms = requested.parse().map_err(|_| {
         "invalid forMs: give the maximum duration of your operation in whole milliseconds, or leave it out to get the rest of the lease"
     })?;
     Ok((term, Duration::from_millis(for_ms)))
 }
 
-fn promised(term: Term, validity: Duration) -> Response {
+fn confirmed_response(term: Term, validity: Duration) -> Response {
     let confirmed = format!("a quorum confirmed term {term} after you asked");
     let validity_ms = validity.as_millis();
     let message = if validity_ms == 0 {
@@ -61,11 +61,12 @@ fn promised(term: Term, validity: Duration) -> Response {
     } else {
         format!("{confirmed}; nobody else leads within {validity_ms} ms of your request")
     };
-    let headers = [(TERM, number(term.into())), (VALIDITY, number(validity_ms))];
+    let headers =
+        [(TERM_HEADER, numeric_header(term.into())), (VALIDITY_HEADER, numeric_header(validity_ms))];
     (headers, text_response(StatusCode::OK, message)).into_response()
 }
 
-fn why_unknown(phase: Phase) -> &'static str {
+fn unknown_reason(phase: Phase) -> &'static str {
     match phase {
         Phase::Leading | Phase::Jeopardy | Phase::Stopping => "no quorum of voters confirmed in time",
         _ => "this candidate does not lead",

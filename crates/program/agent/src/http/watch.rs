@@ -15,7 +15,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use quorate_host::clock;
 use quorate_http::server::Connection;
-use quorate_runtime::{Alarm, ElectionEvent, ElectionHandle};
+use quorate_runtime::{DeadlineTimer, ElectionEvent, ElectionHandle};
 use quorate_steering::{Directory, ElectionEntry};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
@@ -29,7 +29,7 @@ use super::choice::ErrorResponse;
 const EVENT_QUEUE_CAPACITY: usize = 16;
 /// A watcher that accepts no event for this long is disconnected. The kernel accepts more only when a third
 /// of the socket's buffer is free, which takes a slow reader seconds.
-const STALL_LIMIT: Duration = Duration::from_secs(15);
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// An SSE comment at this interval lets both sides notice a broken connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
@@ -49,18 +49,18 @@ pub(super) async fn watch(
     let directory = endpoints.directory.clone();
     let is_election_set = directory.is_election_set();
     // The first events show the present state, one for each election.
-    let events = if endpoints.is_about_set(query.as_deref()) {
+    let events = if endpoints.targets_whole_set(query.as_deref()) {
         directory.follow(move |entry| events_of(entry, is_election_set)).boxed()
     } else {
-        let entry = endpoints.one(query.as_deref())?;
+        let entry = endpoints.single_election(query.as_deref())?;
         events_of(&entry, is_election_set)
     };
-    let Ok(place) = endpoints.watchers.try_acquire_owned() else {
+    let Ok(permit) = endpoints.watchers.try_acquire_owned() else {
         let message = "too many clients are watching; try again later".to_owned();
         return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, message));
     };
     let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
-    tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, place));
+    tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, permit));
     let events = stream::unfold(receiver, async |mut receiver| {
         let event = receiver.recv().await?;
         Some((Ok::<_, Infallible>(event), receiver))
@@ -90,9 +90,9 @@ fn events_of(entry: &ElectionEntry, is_election_set: bool) -> BoxStream<'static,
 async fn forward(
     mut events: BoxStream<'static, NamedEvent>,
     watcher: mpsc::Sender<Event>,
-    cut_off: CancellationToken,
+    disconnect: CancellationToken,
     closing: CancellationToken,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 ) {
     loop {
         let next = tokio::select! {
@@ -102,17 +102,17 @@ async fn forward(
             () = closing.cancelled() => return,
         };
         let Some(next) = next else { return };
-        let Some((election, next)) = next else { return cut_off.cancel() };
+        let Some((election, next)) = next else { return disconnect.cancel() };
         // Wait for room in the queue. A full queue need not mean a slow watcher, because thousands of
         // elections may have an event at once.
-        if watcher.send_timeout(event(election.as_deref(), &next), STALL_LIMIT).await.is_err() {
-            return cut_off.cancel();
+        if watcher.send_timeout(event(election.as_deref(), &next), STALL_TIMEOUT).await.is_err() {
+            return disconnect.cancel();
         }
     }
 }
 
 #[derive(Serialize)]
-struct Data<'a> {
+struct EventPayload<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     election: Option<&'a str>,
     #[serde(flatten)]
@@ -120,27 +120,29 @@ struct Data<'a> {
 }
 
 fn event(election: Option<&str>, events: &ElectionEvent) -> Event {
-    let data = serde_json::to_string(&Data { election, events }).unwrap_or_default();
+    let data = serde_json::to_string(&EventPayload { election, events }).unwrap_or_default();
     Event::default().event(events.kind.word()).id(events.id.to_string()).data(data)
 }
 
 /// Notifies watchers of changes that are due to time alone, also if the election's own task hangs. Ends only with an
 /// error, if the kernel refuses a timer.
-pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = io::Result<()>>> {
-    let mut alarm = Alarm::new()?;
+pub(super) fn notify_soft_deadlines(
+    directory: Directory,
+) -> io::Result<impl Future<Output = io::Result<()>>> {
+    let mut alarm = DeadlineTimer::new()?;
     let interval = directory.candidate_info().ttl / POLLS_PER_TTL;
     Ok(async move {
         loop {
             let next_scan = clock::now().at.plus(interval);
-            if directory.is_election_set() && !ElectionHandle::has_any_been_watched() {
+            if directory.is_election_set() && !ElectionHandle::was_any_election_watched() {
                 alarm.wait(next_scan, clock::now().at).await?;
                 continue;
             }
-            let if_soon = |entry: &Arc<ElectionEntry>| {
+            let due_before_next_scan = |entry: &Arc<ElectionEntry>| {
                 let soft = entry.handle.next_jeopardy(next_scan)?;
                 Some((soft, entry.work.clone()))
             };
-            let mut soon: Vec<_> = directory.all().iter().filter_map(if_soon).collect();
+            let mut soon: Vec<_> = directory.all().iter().filter_map(due_before_next_scan).collect();
             soon.sort_by_key(|(soft, _)| soft.boot_ns());
             for (soft, handle) in soon {
                 // Check again that the soft deadline is still near: most leases were renewed during the wait for

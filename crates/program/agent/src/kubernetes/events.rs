@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, PostParams};
-use quorate_runtime::{GateErrorKind, GateName, MetricEvent};
+use quorate_runtime::{MetricEvent, PublisherErrorKind, PublisherName};
 use quorate_steering::{RevisionStanding, RevisionStatus};
 use tokio::sync::{mpsc, watch};
 use tokio::time::MissedTickBehavior;
@@ -21,28 +21,29 @@ use tokio_util::sync::CancellationToken;
 pub(super) use self::kinds::PodEvent;
 pub(super) use self::recorder::EventRecorder;
 use self::recorder::RecordedEvent;
-use super::GateContext;
-use super::follow::Health;
-use super::object::{ELECTION, reference};
-use super::pace::Pace;
+use super::PublisherContext;
+use super::follow::ErrorTracker;
+use super::object::{ELECTION_ANNOTATION, pod_reference};
+use super::pace::JitteredBackoff;
 use super::server::RequestError;
 
 /// The maximum attempts to write an Event. With a backoff that doubles up to 10 s, these take a minute and a
 /// half.
-const ATTEMPTS: usize = 12;
+const MAX_ATTEMPTS: usize = 12;
 /// The minimum interval between summaries of rate-limited Events.
 const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Writes queued Events until `end` is cancelled, then makes one attempt for each remaining Event.
 pub(super) async fn write_events(
-    context: &GateContext,
+    context: &PublisherContext,
     mut recorded: mpsc::Receiver<RecordedEvent>,
     mut revision: watch::Receiver<Option<RevisionStatus>>,
     end: &CancellationToken,
 ) {
     let mut standing = RevisionStanding::Pending;
-    let health = Health::new(GateName::Events, context.election.clone(), context.server.metrics_sink());
-    let mut writer = EventWriter { context, health, end, last_name: 0 };
+    let error_tracker =
+        ErrorTracker::new(PublisherName::Events, context.election.clone(), context.server.metrics_sink());
+    let mut writer = EventWriter { context, error_tracker, end, last_name_suffix: 0 };
     let mut summaries = tokio::time::interval(SUMMARY_INTERVAL);
     summaries.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -73,44 +74,44 @@ fn is_planted_to_panic() -> bool {
 }
 
 struct EventWriter<'a> {
-    context: &'a GateContext,
-    health: Health,
+    context: &'a PublisherContext,
+    error_tracker: ErrorTracker,
     end: &'a CancellationToken,
     /// The number in the name of the last Event.
-    last_name: i128,
+    last_name_suffix: i128,
 }
 
 impl EventWriter<'_> {
     async fn deliver(&mut self, recorded: &RecordedEvent) {
         assert!(!is_planted_to_panic(), "a planted bug");
         let event = self.event(recorded);
-        let mut pace = Pace::default();
-        for _ in 0..ATTEMPTS {
+        let mut backoff = JitteredBackoff::default();
+        for _ in 0..MAX_ATTEMPTS {
             let error = match self.create(&event).await {
-                Ok(()) => return self.health.succeeded(),
+                Ok(()) => return self.error_tracker.succeeded(),
                 Err(error) => error,
             };
-            self.health.failed(&error);
+            self.error_tracker.failed(&error);
             tokio::select! {
                 biased;
                 () = self.end.cancelled() => break,
-                () = tokio::time::sleep(pace.next(error.wait)) => {}
+                () = tokio::time::sleep(backoff.next(error.wait)) => {}
             }
         }
-        self.context
-            .server
-            .metrics_sink()
-            .record(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+        self.context.server.metrics_sink().record(MetricEvent::PublisherFailed {
+            publisher: PublisherName::Events,
+            kind: PublisherErrorKind::Dropped,
+        });
     }
 
     async fn create(&self, event: &Event) -> Result<(), RequestError> {
-        let GateContext { server, pod, .. } = self.context;
+        let PublisherContext { server, pod, .. } = self.context;
         let create = async |client| {
             Api::<Event>::namespaced(client, &pod.namespace).create(&PostParams::default(), event).await
         };
-        match server.change(GateName::Events, create).await {
+        match server.send_write(PublisherName::Events, create).await {
             // An earlier attempt has written the Event, and only the response was lost.
-            Err(error) if error.kind == GateErrorKind::Conflict => Ok(()),
+            Err(error) if error.kind == PublisherErrorKind::Conflict => Ok(()),
             created => created.map(drop),
         }
     }
@@ -118,21 +119,21 @@ impl EventWriter<'_> {
     fn event(&mut self, RecordedEvent { at, election, event }: &RecordedEvent) -> Event {
         let pod = &self.context.pod;
         // Keep names unique even if two Events have the same timestamp.
-        self.last_name = at.as_nanosecond().max(self.last_name + 1);
-        let (reason, action, is_normal) = event.words();
+        self.last_name_suffix = at.as_nanosecond().max(self.last_name_suffix + 1);
+        let (reason, action, is_normal) = event.reason_action_and_type();
         Event {
             action: Some(action.to_owned()),
             event_time: Some(MicroTime(*at)),
             metadata: ObjectMeta {
                 // Kubernetes names its own Events in this way: by object and time.
-                name: Some(format!("{}.{:x}", pod.name, self.last_name)),
+                name: Some(format!("{}.{:x}", pod.name, self.last_name_suffix)),
                 namespace: Some(pod.namespace.clone()),
-                annotations: Some([(ELECTION.to_owned(), election.clone())].into()),
+                annotations: Some([(ELECTION_ANNOTATION.to_owned(), election.clone())].into()),
                 ..ObjectMeta::default()
             },
             note: Some(event.message(election)),
             reason: Some(reason.to_owned()),
-            regarding: Some(ObjectReference { api_version: Some("v1".to_owned()), ..reference(pod) }),
+            regarding: Some(ObjectReference { api_version: Some("v1".to_owned()), ..pod_reference(pod) }),
             reporting_controller: Some("quorate.dev/quorate".to_owned()),
             reporting_instance: Some(pod.name.clone()),
             type_: Some(if is_normal { "Normal" } else { "Warning" }.to_owned()),

@@ -3,19 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_http::api_server::REQUEST_LIMIT;
+use quorate_http::api_server::REQUEST_TIMEOUT;
 use quorate_proto::Term;
-use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink};
+use quorate_runtime::{MetricEvent, MetricsSink, PublisherErrorKind, PublisherName};
 use tokio::sync::watch;
 
-use super::pace::Pace;
+use super::pace::JitteredBackoff;
 use super::server::RequestError;
 
 /// The delay before a withdrawn object is checked again. By then, requests sent before the withdrawal have
 /// arrived or never will.
-const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);
+const WITHDRAWAL_RECHECK_DELAY: Duration = REQUEST_TIMEOUT.saturating_mul(2);
 /// How soon after the election work without a probe is expected to be ready.
-const QUICK_START: Duration = Duration::from_millis(200);
+const READINESS_WAIT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The desired state of a published object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,84 +28,86 @@ pub(super) enum DesiredObject {
 
 /// The result of a publisher's latest attempt to reconcile its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Tried {
+pub(super) struct ReconcileResult {
     goal: DesiredObject,
     /// Whether the object matches `goal`.
-    is_settled: bool,
+    is_in_sync: bool,
 }
 
 /// Receives the result of each attempt of one publisher.
-pub(super) type Tries = watch::Receiver<Option<Tried>>;
+pub(super) type ReconcileResults = watch::Receiver<Option<ReconcileResult>>;
 
 /// Maintains one Kubernetes object that shows the leader.
 pub(super) trait Publisher {
-    fn gate(&self) -> GateName;
+    fn publisher_name(&self) -> PublisherName;
 
-    /// Updates the object until it matches `wanted`, or at least shows nothing misleading. Cancel-safe.
-    async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError>;
+    /// Updates the object until it matches `desired`, or at least shows nothing misleading. Cancel-safe.
+    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError>;
 
     /// Drops the cached copy of the object, which may have changed.
-    fn forget(&mut self);
+    fn clear_cache(&mut self);
 
     /// The interval between checks of an object that already matches the desired state.
     fn resync_interval(&self) -> Duration;
 
     /// Called before each resync or retry. Drops the cached object by default.
     fn begin_resync(&mut self) {
-        self.forget();
+        self.clear_cache();
     }
 }
 
-/// Reconciles the publisher's object, with retries, until the sender of `wanted` is dropped.
-pub(super) async fn follow<M: Publisher>(
+/// Reconciles the publisher's object, with retries, until the sender of `desired` is dropped.
+pub(super) async fn run_publisher<M: Publisher>(
     mut publisher: M,
     election: String,
     metrics_sink: Arc<dyn MetricsSink>,
-    mut wanted: watch::Receiver<DesiredObject>,
-    tries: watch::Sender<Option<Tried>>,
+    mut desired: watch::Receiver<DesiredObject>,
+    results: watch::Sender<Option<ReconcileResult>>,
 ) {
-    let mut health = Health::new(publisher.gate(), election, metrics_sink);
-    let mut pace = Pace::default();
-    let mut has_turned = false;
+    let mut error_tracker = ErrorTracker::new(publisher.publisher_name(), election, metrics_sink);
+    let mut backoff = JitteredBackoff::default();
+    let mut has_goal_changed = false;
     loop {
-        let goal = *wanted.borrow_and_update();
-        if tries.borrow().is_some_and(|tried| tried.goal != goal) {
+        let goal = *desired.borrow_and_update();
+        if results.borrow().is_some_and(|tried| tried.goal != goal) {
             // Invalidate the previous result before sending a request for a different goal.
-            tries.send_replace(None);
+            results.send_replace(None);
         }
-        let made = tokio::select! {
+        let reconciled = tokio::select! {
             biased;
-            changed = wanted.changed() => Err(changed),
-            made = publisher.reconcile(goal) => Ok(made),
+            changed = desired.changed() => Err(changed),
+            reconciled = publisher.reconcile(goal) => Ok(reconciled),
         };
-        let rest = match made {
+        let delay = match reconciled {
             Err(Err(_)) => return,
             Err(Ok(())) => {
-                publisher.forget();
-                has_turned = true;
+                publisher.clear_cache();
+                has_goal_changed = true;
                 continue;
             }
             Ok(Ok(())) => {
-                health.succeeded();
-                pace = Pace::default();
-                tries.send_replace(Some(Tried { goal, is_settled: true }));
+                error_tracker.succeeded();
+                backoff = JitteredBackoff::default();
+                results.send_replace(Some(ReconcileResult { goal, is_in_sync: true }));
                 match goal {
                     DesiredObject::Leader(_) => Some(publisher.resync_interval()),
-                    DesiredObject::NotLeader(_) if std::mem::take(&mut has_turned) => Some(LATE_LIMIT),
+                    DesiredObject::NotLeader(_) if std::mem::take(&mut has_goal_changed) => {
+                        Some(WITHDRAWAL_RECHECK_DELAY)
+                    }
                     DesiredObject::NotLeader(_) => None,
                 }
             }
             Ok(Err(error)) => {
-                health.failed(&error);
-                publisher.forget();
-                tries.send_replace(Some(Tried { goal, is_settled: false }));
-                Some(pace.next(error.wait))
+                error_tracker.failed(&error);
+                publisher.clear_cache();
+                results.send_replace(Some(ReconcileResult { goal, is_in_sync: false }));
+                Some(backoff.next(error.wait))
             }
         };
         let changed = tokio::select! {
             biased;
-            changed = wanted.changed() => changed.map(|()| has_turned = true),
-            () = until(rest) => {
+            changed = desired.changed() => changed.map(|()| has_goal_changed = true),
+            () = sleep_or_pending(delay) => {
                 publisher.begin_resync();
                 Ok(())
             }
@@ -116,51 +118,55 @@ pub(super) async fn follow<M: Publisher>(
     }
 }
 
-/// Returns when the object of this publisher matches `wanted`, or when the publisher has ended.
-pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
-    let settled = Some(Tried { goal: wanted, is_settled: true });
+/// Returns when the object of this publisher matches `desired`, or when the publisher has ended.
+pub(super) async fn wait_until_in_sync(results: &mut ReconcileResults, desired: DesiredObject) {
+    let settled = Some(ReconcileResult { goal: desired, is_in_sync: true });
     // An error means that the process is shutting down.
-    let _ = tries.wait_for(|tried| *tried == settled).await;
+    let _ = results.wait_for(|tried| *tried == settled).await;
 }
 
 /// Returns when this publisher has tried to reach `goal`, with or without success, or when it has ended.
-pub(super) async fn until_attempted(tries: &mut Tries, goal: DesiredObject) {
-    let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+pub(super) async fn until_attempted(results: &mut ReconcileResults, goal: DesiredObject) {
+    let _ = results.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
 }
 
-/// Forwards `wanted` to the informational publishers (`later`) once each routing publisher (`first`) has tried to
+/// Forwards `desired` to the informational publishers (`informational`) once each routing publisher (`routing_results`) has tried to
 /// publish it. Routing is more urgent, and two concurrent writes to one pod would conflict. A withdrawal is
-/// forwarded at once, because a resigning leader waits only briefly for it. The routing publishers follow `routed`,
+/// forwarded at once, because a resigning leader waits only briefly for it. The routing publishers follow `desired_routing`,
 /// and are not awaited while the work is not ready.
-pub(super) async fn hold_back(
-    mut first: Vec<Tries>,
-    mut routed: watch::Receiver<DesiredObject>,
-    mut wanted: watch::Receiver<DesiredObject>,
-    later: watch::Sender<DesiredObject>,
+pub(super) async fn forward_after_routing(
+    mut routing_results: Vec<ReconcileResults>,
+    mut desired_routing: watch::Receiver<DesiredObject>,
+    mut desired: watch::Receiver<DesiredObject>,
+    informational: watch::Sender<DesiredObject>,
 ) {
     loop {
-        let goal = *wanted.borrow_and_update();
+        let goal = *desired.borrow_and_update();
         let tried = async {
             if matches!(goal, DesiredObject::NotLeader(_)) {
                 return;
             }
-            let _ = tokio::time::timeout(QUICK_START, routed.wait_for(|routed| *routed == goal)).await;
+            let _ = tokio::time::timeout(
+                READINESS_WAIT_TIMEOUT,
+                desired_routing.wait_for(|desired_routing| *desired_routing == goal),
+            )
+            .await;
             let first_has_tried = async {
-                for tries in &mut first {
-                    until_attempted(tries, goal).await;
+                for results in &mut routing_results {
+                    until_attempted(results, goal).await;
                 }
             };
             tokio::select! {
                 () = first_has_tried => {}
-                _ = routed.wait_for(|routed| *routed != goal) => {}
+                _ = desired_routing.wait_for(|desired_routing| *desired_routing != goal) => {}
             }
         };
         let changed = tokio::select! {
             biased;
-            changed = wanted.changed() => changed,
+            changed = desired.changed() => changed,
             () = tried => {
-                later.send_if_modified(|now| std::mem::replace(now, goal) != goal);
-                wanted.changed().await
+                informational.send_if_modified(|now| std::mem::replace(now, goal) != goal);
+                desired.changed().await
             }
         };
         if changed.is_err() {
@@ -169,43 +175,50 @@ pub(super) async fn hold_back(
     }
 }
 
-async fn until(rest: Option<Duration>) {
-    match rest {
-        Some(rest) => tokio::time::sleep(rest).await,
+async fn sleep_or_pending(delay: Option<Duration>) {
+    match delay {
+        Some(delay) => tokio::time::sleep(delay).await,
         None => std::future::pending().await,
     }
 }
 
 /// Tracks a publisher's errors: counts every failure, and logs only a new kind of error or a recovery.
-pub(super) struct Health {
-    gate: GateName,
+pub(super) struct ErrorTracker {
+    publisher: PublisherName,
     election: String,
     metrics_sink: Arc<dyn MetricsSink>,
     /// The kind of the failure that was logged last, until a request succeeds.
-    logged: Option<GateErrorKind>,
+    logged: Option<PublisherErrorKind>,
 }
 
-impl Health {
-    pub(super) fn new(gate: GateName, election: String, metrics_sink: Arc<dyn MetricsSink>) -> Self {
-        Self { gate, election, metrics_sink, logged: None }
+impl ErrorTracker {
+    pub(super) fn new(
+        publisher: PublisherName,
+        election: String,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Self {
+        Self { publisher, election, metrics_sink, logged: None }
     }
 
     pub(super) fn succeeded(&mut self) {
         if self.logged.take().is_none() {
             return;
         }
-        self.metrics_sink.record(MetricEvent::GateFailing { gate: self.gate, is_failing: false });
-        tracing::info!(election = %self.election, gate = self.gate.word(),
+        self.metrics_sink
+            .record(MetricEvent::PublisherFailing { publisher: self.publisher, is_failing: false });
+        tracing::info!(election = %self.election, gate = self.publisher.word(),
             "the Kubernetes object is up to date again");
     }
 
     pub(super) fn failed(&mut self, error: &RequestError) {
-        self.metrics_sink.record(MetricEvent::GateFailed { gate: self.gate, kind: error.kind });
+        self.metrics_sink
+            .record(MetricEvent::PublisherFailed { publisher: self.publisher, kind: error.kind });
         if self.logged.replace(error.kind) == Some(error.kind) {
             return;
         }
-        self.metrics_sink.record(MetricEvent::GateFailing { gate: self.gate, is_failing: true });
-        tracing::warn!(election = %self.election, gate = self.gate.word(), kind = error.kind.word(),
+        self.metrics_sink
+            .record(MetricEvent::PublisherFailing { publisher: self.publisher, is_failing: true });
+        tracing::warn!(election = %self.election, gate = self.publisher.word(), kind = error.kind.word(),
             error = %error.text, "cannot update the Kubernetes object; trying again. Leadership does not \
             depend on it");
     }
@@ -216,28 +229,28 @@ mod tests {
     #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
     use super::*;
 
-    struct Deaf;
+    struct NoopSink;
 
-    impl MetricsSink for Deaf {
+    impl MetricsSink for NoopSink {
         fn record(&self, _: MetricEvent) {}
     }
 
     /// An object that never gets to show a leader.
-    struct Unanswered;
+    struct HangingPublisher;
 
-    impl Publisher for Unanswered {
-        fn gate(&self) -> GateName {
-            GateName::PodLabel
+    impl Publisher for HangingPublisher {
+        fn publisher_name(&self) -> PublisherName {
+            PublisherName::PodLabel
         }
 
-        async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
-            if matches!(wanted, DesiredObject::Leader(_)) {
+        async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+            if matches!(desired, DesiredObject::Leader(_)) {
                 std::future::pending::<()>().await;
             }
             Ok(())
         }
 
-        fn forget(&mut self) {}
+        fn clear_cache(&mut self) {}
 
         fn resync_interval(&self) -> Duration {
             Duration::MAX
@@ -246,20 +259,20 @@ mod tests {
 
     #[tokio::test]
     async fn the_second_rank_waits_to_show_and_never_to_take_away() {
-        let (sender, tries) = watch::channel(None);
-        let (want, wanted) = watch::channel(DesiredObject::NotLeader(None));
-        let (later, mut passed_on) = watch::channel(DesiredObject::NotLeader(None));
+        let (sender, results) = watch::channel(None);
+        let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(None));
+        let (informational, mut forwarded) = watch::channel(DesiredObject::NotLeader(None));
         let test = async {
-            want.send_replace(DesiredObject::Leader(5));
+            desired_sender.send_replace(DesiredObject::Leader(5));
             tokio::task::yield_now().await;
-            assert_eq!(*passed_on.borrow(), DesiredObject::NotLeader(None), "nobody has tried");
-            sender.send_replace(Some(Tried { goal: DesiredObject::Leader(5), is_settled: false }));
-            passed_on.wait_for(|it| *it == DesiredObject::Leader(5)).await.unwrap();
-            want.send_replace(DesiredObject::NotLeader(Some(5)));
-            passed_on.wait_for(|it| *it == DesiredObject::NotLeader(Some(5))).await.unwrap();
+            assert_eq!(*forwarded.borrow(), DesiredObject::NotLeader(None), "nobody has tried");
+            sender.send_replace(Some(ReconcileResult { goal: DesiredObject::Leader(5), is_in_sync: false }));
+            forwarded.wait_for(|state| *state == DesiredObject::Leader(5)).await.unwrap();
+            desired_sender.send_replace(DesiredObject::NotLeader(Some(5)));
+            forwarded.wait_for(|state| *state == DesiredObject::NotLeader(Some(5))).await.unwrap();
         };
         tokio::select! {
-            () = hold_back(vec![tries], wanted.clone(), wanted, later) => {}
+            () = forward_after_routing(vec![results], desired.clone(), desired, informational) => {}
             () = test => return,
         }
         panic!("it ends only with anyone who wants something");
@@ -268,17 +281,17 @@ mod tests {
     /// Withdrawn, shown again, and withdrawn: the result of the first withdrawal does not count for the last.
     #[tokio::test]
     async fn what_was_settled_is_not_any_more_once_something_else_is_sent() {
-        let (want, wanted) = watch::channel(DesiredObject::NotLeader(Some(5)));
-        let (sender, mut tries) = watch::channel(None);
+        let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(Some(5)));
+        let (sender, mut results) = watch::channel(None);
         let test = async {
-            until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
-            want.send_replace(DesiredObject::Leader(5));
-            tries.wait_for(Option::is_none).await.unwrap();
-            want.send_replace(DesiredObject::NotLeader(Some(5)));
-            until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
+            wait_until_in_sync(&mut results, DesiredObject::NotLeader(Some(5))).await;
+            desired_sender.send_replace(DesiredObject::Leader(5));
+            results.wait_for(Option::is_none).await.unwrap();
+            desired_sender.send_replace(DesiredObject::NotLeader(Some(5)));
+            wait_until_in_sync(&mut results, DesiredObject::NotLeader(Some(5))).await;
         };
         tokio::select! {
-            () = follow(Unanswered, "orders".to_owned(), Arc::new(Deaf), wanted, sender) => {}
+            () = run_publisher(HangingPublisher, "orders".to_owned(), Arc::new(NoopSink), desired, sender) => {}
             () = test => return,
         }
         panic!("it ends only with anyone who wants something");

@@ -13,18 +13,18 @@ use kube::api::{Api, ObjectMeta, Patch, PatchParams};
 use quorate_config::PodInfo;
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::{GateErrorKind, GateName};
+use quorate_runtime::{PublisherErrorKind, PublisherName};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::GateContext;
+use super::PublisherContext;
 use super::follow::DesiredObject;
 use super::server::RequestError;
 
 /// The annotation keys for an object's election, term and holder. The holder is only informational.
-pub(super) const ELECTION: &str = "quorate.dev/election";
-pub(super) const TERM: &str = "quorate.dev/term";
-const HOLDER: &str = "quorate.dev/holder";
+pub(super) const ELECTION_ANNOTATION: &str = "quorate.dev/election";
+pub(super) const TERM_ANNOTATION: &str = "quorate.dev/term";
+const HOLDER_ANNOTATION: &str = "quorate.dev/holder";
 
 /// After this many conflicts in a row, each followed by reading and comparing again, a conflict counts as an error.
 const MAX_IMMEDIATE_RETRIES: usize = 4;
@@ -38,26 +38,26 @@ pub(super) const MIN_RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 /// # Errors
 ///
 /// If reading, comparing or writing the object fails, or conflicts persist.
-pub(super) async fn settle<Seen, Change>(
-    mut known: Option<Seen>,
-    read: impl AsyncFn() -> Result<Seen, RequestError>,
-    change: impl Fn(&Seen) -> Result<Option<Change>, RequestError>,
-    write: impl AsyncFn(&Seen, Change) -> Result<Seen, RequestError>,
-) -> Result<Seen, RequestError> {
+pub(super) async fn read_modify_write<Observed, Change>(
+    mut cached: Option<Observed>,
+    read: impl AsyncFn() -> Result<Observed, RequestError>,
+    change: impl Fn(&Observed) -> Result<Option<Change>, RequestError>,
+    write: impl AsyncFn(&Observed, Change) -> Result<Observed, RequestError>,
+) -> Result<Observed, RequestError> {
     let mut conflicts = 0;
     loop {
         let once = async {
-            let seen = match known.take() {
-                Some(seen) => seen,
+            let observed = match cached.take() {
+                Some(observed) => observed,
                 None => read().await?,
             };
-            match change(&seen)? {
-                Some(change) => write(&seen, change).await,
-                None => Ok(seen),
+            match change(&observed)? {
+                Some(change) => write(&observed, change).await,
+                None => Ok(observed),
             }
         };
         match once.await {
-            Err(error) if error.kind == GateErrorKind::Conflict && conflicts < MAX_IMMEDIATE_RETRIES => {
+            Err(error) if error.kind == PublisherErrorKind::Conflict && conflicts < MAX_IMMEDIATE_RETRIES => {
                 conflicts += 1;
             }
             settled => return settled,
@@ -65,15 +65,15 @@ pub(super) async fn settle<Seen, Change>(
     }
 }
 
-pub(super) fn annotations(context: &GateContext, term: Term) -> BTreeMap<String, String> {
+pub(super) fn annotations(context: &PublisherContext, term: Term) -> BTreeMap<String, String> {
     let election = context.election.clone();
     let holder = context.identity.clone();
-    [(ELECTION, election), (TERM, term.to_string()), (HOLDER, holder)]
+    [(ELECTION_ANNOTATION, election), (TERM_ANNOTATION, term.to_string()), (HOLDER_ANNOTATION, holder)]
         .map(|(key, value)| (key.to_owned(), value))
         .into()
 }
 
-/// Like [`settle`], but writes by server-side apply with the resource version that was read. A leader first
+/// Like [`read_modify_write`], but writes by server-side apply with the resource version that was read. A leader first
 /// creates a missing object as `blank`, which names no holder. So every write of a holder is guarded by a
 /// version, and cannot overwrite an object that another client has just created.
 ///
@@ -81,9 +81,9 @@ pub(super) fn annotations(context: &GateContext, term: Term) -> BTreeMap<String,
 ///
 /// If reading, comparing or writing the object fails, or conflicts persist.
 pub(super) async fn publish<K>(
-    (context, gate, name): (&GateContext, GateName, &str),
-    known: Option<K>,
-    wanted: DesiredObject,
+    (context, publisher, name): (&PublisherContext, PublisherName, &str),
+    cached: Option<K>,
+    desired: DesiredObject,
     blank: impl Fn() -> K,
     change: impl Fn(&K) -> Result<Option<K>, RequestError>,
 ) -> Result<Option<K>, RequestError>
@@ -94,27 +94,27 @@ where
         + Serialize
         + DeserializeOwned,
 {
-    let GateContext { server, pod, .. } = context;
+    let PublisherContext { server, pod, .. } = context;
     let apply = async |object: K, params: &PatchParams| {
         let patch = Patch::Apply(object);
         let write = async |client| Api::namespaced(client, &pod.namespace).patch(name, params, &patch).await;
-        server.change(gate, write).await.map(Some)
+        server.send_write(publisher, write).await.map(Some)
     };
     let read = async || {
         let find = async |client| Api::namespaced(client, &pod.namespace).get_opt(name).await;
-        match (server.send_request(find).await?, wanted) {
+        match (server.send_request(find).await?, desired) {
             (None, DesiredObject::Leader(_)) => apply(blank(), &PatchParams::apply("quorate-making")).await,
             (found, _) => Ok(found),
         }
     };
     // Use one field manager for all terms, because the API server keeps manager names forever.
     let write = async |_: &_, object| apply(object, &PatchParams::apply("quorate").force()).await;
-    let change = |seen: &Option<K>| seen.as_ref().map_or(Ok(None), &change);
-    settle(known.map(Some), read, change, write).await
+    let change = |observed: &Option<K>| observed.as_ref().map_or(Ok(None), &change);
+    read_modify_write(cached.map(Some), read, change, write).await
 }
 
 /// A reference to the pod, for other objects.
-pub(super) fn reference(pod: &PodInfo) -> ObjectReference {
+pub(super) fn pod_reference(pod: &PodInfo) -> ObjectReference {
     ObjectReference {
         kind: Some("Pod".to_owned()),
         name: Some(pod.name.clone()),
@@ -125,7 +125,7 @@ pub(super) fn reference(pod: &PodInfo) -> ObjectReference {
 }
 
 /// The owner of an object. Kubernetes removes an object once all its owners are gone.
-pub(super) fn belongs_to(kind: &str, name: &str, uid: Option<&str>) -> Option<Vec<OwnerReference>> {
+pub(super) fn owner_references(kind: &str, name: &str, uid: Option<&str>) -> Option<Vec<OwnerReference>> {
     let uid = uid?.to_owned();
     let api_version = "v1".to_owned();
     let kind = kind.to_owned();
@@ -142,17 +142,17 @@ pub(super) fn term_of(meta: &ObjectMeta, key: &str) -> Option<Term> {
     meta.annotations.as_ref()?.get(key)?.parse().ok()
 }
 
-pub(super) fn text<'a>(texts: Option<&'a BTreeMap<String, String>>, key: &str) -> Option<&'a str> {
+pub(super) fn map_value<'a>(texts: Option<&'a BTreeMap<String, String>>, key: &str) -> Option<&'a str> {
     texts?.get(key).map(String::as_str)
 }
 
 /// The error for an object of a newer term. `what` is its kind and name.
-pub(super) fn outdated(what: &str, newer: Term, term: Term) -> RequestError {
+pub(super) fn newer_term_error(what: &str, newer: Term, term: Term) -> RequestError {
     let message = format!(
         "{what} was written with the newer term {newer}, and this candidate has {term}: not changed; if nobody leads with {newer} any more, \
          remove its annotation with the term"
     );
-    RequestError::new(GateErrorKind::Outdated, message)
+    RequestError::new(PublisherErrorKind::Outdated, message)
 }
 
 /// Checks that an object may be written with server-side apply.
@@ -165,32 +165,32 @@ pub(super) fn check_owner(
     what: &str,
     election: &str,
     label: (&str, &str),
-    names_somebody: bool,
+    has_holder: bool,
     term: Term,
 ) -> Result<(), RequestError> {
-    if text(meta.labels.as_ref(), label.0) != Some(label.1) {
+    if map_value(meta.labels.as_ref(), label.0) != Some(label.1) {
         let message = format!(
             "{what} does not belong to Quorate (no label {}={}): give another name",
             label.0, label.1
         );
-        return Err(RequestError::new(GateErrorKind::Foreign, message));
+        return Err(RequestError::new(PublisherErrorKind::Foreign, message));
     }
-    match text(meta.annotations.as_ref(), ELECTION) {
+    match map_value(meta.annotations.as_ref(), ELECTION_ANNOTATION) {
         Some(other) if other != election => {
             let message = format!("{what} belongs to the election {other}: give each election its own");
-            return Err(RequestError::new(GateErrorKind::Foreign, message));
+            return Err(RequestError::new(PublisherErrorKind::Foreign, message));
         }
         // Quorate never writes a holder without the election annotation, so this object belongs to another program.
-        None if names_somebody => {
+        None if has_holder => {
             let message = format!(
                 "{what} has a holder and no election, so it does not belong to Quorate: give another name"
             );
-            return Err(RequestError::new(GateErrorKind::Foreign, message));
+            return Err(RequestError::new(PublisherErrorKind::Foreign, message));
         }
         Some(_) | None => {}
     }
-    match term_of(meta, TERM) {
-        Some(newer) if newer > term => Err(outdated(what, newer, term)),
+    match term_of(meta, TERM_ANNOTATION) {
+        Some(newer) if newer > term => Err(newer_term_error(what, newer, term)),
         Some(_) | None => Ok(()),
     }
 }

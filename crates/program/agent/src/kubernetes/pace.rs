@@ -6,21 +6,21 @@ use quorate_supervisor::gate::Backoff;
 
 /// The initial backoff: long enough for a conflict or a brief outage to pass, and no burden on the API
 /// server.
-const MIN_PAUSE: Duration = Duration::from_millis(200);
+const MIN_BACKOFF: Duration = Duration::from_millis(200);
 /// The maximum backoff, which bounds the delay of an update after the API server recovers. Three candidates
 /// retrying at this rate add little load.
-const MAX_PAUSE: Duration = Duration::from_secs(10);
+const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
 /// A retry delay that doubles with each failure in a row.
-pub(super) struct Pace(Backoff);
+pub(super) struct JitteredBackoff(Backoff);
 
-impl Default for Pace {
+impl Default for JitteredBackoff {
     fn default() -> Self {
-        Self(Backoff::new(MIN_PAUSE, MAX_PAUSE))
+        Self(Backoff::new(MIN_BACKOFF, MAX_BACKOFF))
     }
 }
 
-impl Pace {
+impl JitteredBackoff {
     /// The next delay: a random 50 to 100 % of the backoff, so that candidates do not retry together. Never
     /// below `min`, the delay that the server requested.
     pub(super) fn next(&mut self, min: Option<Duration>) -> Duration {
@@ -38,16 +38,16 @@ mod tests {
 
     #[test]
     fn pauses_double_up_to_their_limit_and_no_two_are_alike() {
-        let mut pace = Pace::default();
-        let pauses: Vec<_> = (0..8).map(|_| pace.next(None)).collect();
-        assert!(pauses[0] >= MIN_PAUSE / 2 && pauses[0] <= MIN_PAUSE, "{pauses:?}");
-        assert!(pauses[7] >= MAX_PAUSE / 2 && pauses[7] <= MAX_PAUSE, "{pauses:?}");
+        let mut backoff = JitteredBackoff::default();
+        let pauses: Vec<_> = (0..8).map(|_| backoff.next(None)).collect();
+        assert!(pauses[0] >= MIN_BACKOFF / 2 && pauses[0] <= MIN_BACKOFF, "{pauses:?}");
+        assert!(pauses[7] >= MAX_BACKOFF / 2 && pauses[7] <= MAX_BACKOFF, "{pauses:?}");
         assert_ne!(pauses[6], pauses[7], "two candidates would ask together");
     }
 
     #[test]
     fn the_server_is_left_alone_for_as_long_as_it_asks() {
-        let wanted = Duration::from_secs(30);
-        assert!(Pace::default().next(Some(wanted)) >= wanted);
+        let desired = Duration::from_secs(30);
+        assert!(JitteredBackoff::default().next(Some(desired)) >= desired);
     }
 }

@@ -11,14 +11,14 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ListParams, ObjectMeta, PartialObjectMeta, Patch, PatchParams};
 use quorate_proto::Term;
-use quorate_runtime::{GateErrorKind, GateName};
+use quorate_runtime::{PublisherErrorKind, PublisherName};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use super::GateContext;
+use super::PublisherContext;
 use super::events::PodEvent;
 use super::follow::{DesiredObject, Publisher};
-use super::object::{MIN_RESYNC_INTERVAL, outdated, settle, term_of, text};
+use super::object::{MIN_RESYNC_INTERVAL, map_value, newer_term_error, read_modify_write, term_of};
 use super::server::RequestError;
 
 const LEADER: &str = "leader";
@@ -28,7 +28,7 @@ const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 const LEADER_COST: &str = "1";
 /// Consecutive refusals to list pods before the permission counts as missing. A starting API server refuses
 /// all clients until it has loaded the roles.
-const REFUSALS: u32 = 3;
+const MAX_LIST_REFUSALS: u32 = 3;
 
 /// A pod without its spec and status.
 type Meta = PartialObjectMeta<Pod>;
@@ -39,9 +39,9 @@ enum PodField {
 }
 
 pub(super) struct PodPublisher {
-    context: Rc<GateContext>,
+    context: Rc<PublisherContext>,
     kind: PodField,
-    seen: Option<ObjectMeta>,
+    observed: Option<ObjectMeta>,
     /// The number of consecutive refusals to list pods.
     refusals: u32,
     /// Whether this candidate holds the lease, even if its work is not ready. Set only for the label
@@ -51,72 +51,76 @@ pub(super) struct PodPublisher {
 
 impl PodPublisher {
     pub(super) fn label(
-        context: Rc<GateContext>,
+        context: Rc<PublisherContext>,
         key: String,
         lease: watch::Receiver<DesiredObject>,
     ) -> Self {
         let term_key = format!("{key}-term");
         let election_key = format!("{key}-election");
         let kind = PodField::Label { key, term_key, election_key };
-        Self { context, kind, seen: None, refusals: 0, lease: Some(lease) }
+        Self { context, kind, observed: None, refusals: 0, lease: Some(lease) }
     }
 
-    pub(super) fn deletion_cost(context: Rc<GateContext>) -> Self {
-        Self { context, kind: PodField::DeletionCost, seen: None, refusals: 0, lease: None }
+    pub(super) fn deletion_cost(context: Rc<PublisherContext>) -> Self {
+        Self { context, kind: PodField::DeletionCost, observed: None, refusals: 0, lease: None }
     }
 
     async fn read(&self) -> Result<ObjectMeta, RequestError> {
-        let GateContext { server, pod, .. } = &*self.context;
+        let PublisherContext { server, pod, .. } = &*self.context;
         let read =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).get_metadata(&pod.name).await;
         Ok(server.send_request(read).await?.metadata)
     }
 
-    /// Patches a pod's metadata. Fails with a conflict if the pod has changed since `seen` was read.
+    /// Patches a pod's metadata. Fails with a conflict if the pod has changed since `observed` was read.
     async fn write(
         &self,
         name: &str,
-        seen: &ObjectMeta,
+        observed: &ObjectMeta,
         mut change: Value,
     ) -> Result<ObjectMeta, RequestError> {
-        let GateContext { server, pod, .. } = &*self.context;
-        change["resourceVersion"] = json!(seen.resource_version);
+        let PublisherContext { server, pod, .. } = &*self.context;
+        change["resourceVersion"] = json!(observed.resource_version);
         let patch = Patch::Merge(json!({"metadata": change}));
         let write = async |client| {
             let pods = Api::<Meta>::namespaced(client, &pod.namespace);
             pods.patch_status(name, &PatchParams::default(), &patch).await
         };
-        Ok(server.change(self.gate(), write).await?.metadata)
+        Ok(server.send_write(self.publisher_name(), write).await?.metadata)
     }
 
-    async fn make_own(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
-        let known = match self.kind {
-            PodField::Label { .. } => self.seen.take(),
+    async fn reconcile_own_pod(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
+        let cached = match self.kind {
+            PodField::Label { .. } => self.observed.take(),
             // Read the pod again, because writing the label has changed its resource version.
             PodField::DeletionCost => None,
         };
-        let change = |seen: &ObjectMeta| self.kind.change(seen, &self.context.election, wanted);
-        let write = async |seen: &ObjectMeta, change| self.write(&self.context.pod.name, seen, change).await;
-        self.seen = Some(settle(known, async || self.read().await, change, write).await?);
+        let change =
+            |observed: &ObjectMeta| self.kind.needed_patch(observed, &self.context.election, desired);
+        let write =
+            async |observed: &ObjectMeta, change| self.write(&self.context.pod.name, observed, change).await;
+        self.observed = Some(read_modify_write(cached, async || self.read().await, change, write).await?);
         Ok(())
     }
 
     /// Removes the label from every other pod that has it for this election with an older term.
-    async fn repair(&self, term: Term) -> Result<(), RequestError> {
+    async fn remove_stale_labels(&self, term: Term) -> Result<(), RequestError> {
         let PodField::Label { key, term_key, election_key } = &self.kind else { return Ok(()) };
-        let GateContext { server, pod, election, recorder, .. } = &*self.context;
+        let PublisherContext { server, pod, election, recorder, .. } = &*self.context;
         let selector = ListParams::default().labels(&format!("{key}={LEADER}"));
         let list =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).list_metadata(&selector).await;
         for other in server.send_request(list).await?.items {
             let meta = other.metadata;
             let name = meta.name.clone().unwrap_or_default();
-            let is_ours = text(meta.annotations.as_ref(), election_key) == Some(election);
+            let is_ours = map_value(meta.annotations.as_ref(), election_key) == Some(election);
             if name == pod.name || !is_ours {
                 continue;
             }
             match term_of(&meta, term_key) {
-                Some(newer) if newer > term => return Err(outdated(&format!("the pod {name}"), newer, term)),
+                Some(newer) if newer > term => {
+                    return Err(newer_term_error(&format!("the pod {name}"), newer, term));
+                }
                 Some(_) | None => {}
             }
             let change = json!({"labels": {key: null}, "annotations": {term_key: term.to_string()}});
@@ -126,7 +130,7 @@ impl PodPublisher {
                     recorder.record(election, PodEvent::StaleLabelRepaired { pod: name });
                 }
                 // The pod is gone.
-                Err(error) if error.kind == GateErrorKind::Missing => {}
+                Err(error) if error.kind == PublisherErrorKind::Missing => {}
                 Err(error) => return Err(error),
             }
         }
@@ -135,44 +139,44 @@ impl PodPublisher {
 }
 
 impl Publisher for PodPublisher {
-    fn gate(&self) -> GateName {
+    fn publisher_name(&self) -> PublisherName {
         match self.kind {
-            PodField::Label { .. } => GateName::PodLabel,
-            PodField::DeletionCost => GateName::PodDeletionCost,
+            PodField::Label { .. } => PublisherName::PodLabel,
+            PodField::DeletionCost => PublisherName::PodDeletionCost,
         }
     }
 
-    async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
         let lease = self.lease.as_ref().map(|lease| *lease.borrow());
-        if let (DesiredObject::NotLeader(_), Some(DesiredObject::Leader(term))) = (wanted, lease) {
-            self.make_own(wanted).await?;
+        if let (DesiredObject::NotLeader(_), Some(DesiredObject::Leader(term))) = (desired, lease) {
+            self.reconcile_own_pod(desired).await?;
             // Remove a deposed leader's label even while this pod's work is not ready. A failure must not
             // hold up a handover: the repair is repeated, and its error reported, when the work is ready.
-            let _ = self.repair(term).await;
+            let _ = self.remove_stale_labels(term).await;
             return Ok(());
         }
         // Unlabel other pods first, because two labelled pods are worse than none. Without the permission to
         // list pods, this pod still gets the label.
-        let repaired = match wanted {
-            DesiredObject::Leader(term) => self.repair(term).await,
+        let repaired = match desired {
+            DesiredObject::Leader(term) => self.remove_stale_labels(term).await,
             DesiredObject::NotLeader(_) => Ok(()),
         };
         match &repaired {
-            Ok(()) if matches!(wanted, DesiredObject::Leader(_)) => self.refusals = 0,
+            Ok(()) if matches!(desired, DesiredObject::Leader(_)) => self.refusals = 0,
             Ok(()) => {}
-            Err(error) if error.kind == GateErrorKind::Forbidden => {
-                self.refusals = (self.refusals + 1).min(REFUSALS);
-                if self.refusals < REFUSALS {
+            Err(error) if error.kind == PublisherErrorKind::Forbidden => {
+                self.refusals = (self.refusals + 1).min(MAX_LIST_REFUSALS);
+                if self.refusals < MAX_LIST_REFUSALS {
                     return repaired;
                 }
             }
             Err(_) => return repaired,
         }
-        self.make_own(wanted).await.and(repaired)
+        self.reconcile_own_pod(desired).await.and(repaired)
     }
 
-    fn forget(&mut self) {
-        self.seen = None;
+    fn clear_cache(&mut self) {
+        self.observed = None;
     }
 
     fn resync_interval(&self) -> Duration {
@@ -182,43 +186,43 @@ impl Publisher for PodPublisher {
 
 impl PodField {
     /// The metadata patch for this pod; `None` if no write is needed.
-    fn change(
+    fn needed_patch(
         &self,
-        seen: &ObjectMeta,
+        observed: &ObjectMeta,
         election: &str,
-        wanted: DesiredObject,
+        desired: DesiredObject,
     ) -> Result<Option<Value>, RequestError> {
         let Self::Label { key, term_key, election_key } = self else {
-            let has = text(seen.annotations.as_ref(), DELETION_COST) == Some(LEADER_COST);
-            return Ok(match wanted {
-                DesiredObject::Leader(_) if !has => {
+            let is_set = map_value(observed.annotations.as_ref(), DELETION_COST) == Some(LEADER_COST);
+            return Ok(match desired {
+                DesiredObject::Leader(_) if !is_set => {
                     Some(json!({"annotations": {DELETION_COST: LEADER_COST}}))
                 }
-                DesiredObject::NotLeader(_) if has => Some(json!({"annotations": {DELETION_COST: null}})),
+                DesiredObject::NotLeader(_) if is_set => Some(json!({"annotations": {DELETION_COST: null}})),
                 DesiredObject::Leader(_) | DesiredObject::NotLeader(_) => None,
             });
         };
-        let has = text(seen.labels.as_ref(), key) == Some(LEADER);
-        let theirs = text(seen.annotations.as_ref(), election_key);
-        if has && theirs.is_some_and(|theirs| theirs != election) {
-            let theirs = theirs.unwrap_or_default();
+        let is_set = map_value(observed.labels.as_ref(), key) == Some(LEADER);
+        let annotated_election = map_value(observed.annotations.as_ref(), election_key);
+        if is_set && annotated_election.is_some_and(|annotated_election| annotated_election != election) {
+            let annotated_election = annotated_election.unwrap_or_default();
             let message = format!(
-                "the election {theirs} marks this pod with {key} too: give each its own gates.podLabel.key"
+                "the election {annotated_election} marks this pod with {key} too: give each its own gates.podLabel.key"
             );
-            return Err(RequestError::new(GateErrorKind::Foreign, message));
+            return Err(RequestError::new(PublisherErrorKind::Foreign, message));
         }
-        let newest = if theirs == Some(election) { term_of(seen, term_key) } else { None };
-        match wanted {
+        let newest = if annotated_election == Some(election) { term_of(observed, term_key) } else { None };
+        match desired {
             DesiredObject::Leader(term) => match newest {
-                Some(newer) if newer > term => Err(outdated("this pod", newer, term)),
-                Some(same) if same == term && has => Ok(None),
+                Some(newer) if newer > term => Err(newer_term_error("this pod", newer, term)),
+                Some(same) if same == term && is_set => Ok(None),
                 Some(_) | None => Ok(Some(json!({"labels": {key: LEADER},
                     "annotations": {term_key: term.to_string(), election_key: election}}))),
             },
-            DesiredObject::NotLeader(None) => Ok(has.then(|| json!({"labels": {key: null}}))),
+            DesiredObject::NotLeader(None) => Ok(is_set.then(|| json!({"labels": {key: null}}))),
             // Write the term even if there is no label to remove. That changes the resource version, so a delayed
             // request to set the label fails.
-            DesiredObject::NotLeader(Some(term)) if has || newest < Some(term) => {
+            DesiredObject::NotLeader(Some(term)) if is_set || newest < Some(term) => {
                 let newest = newest.unwrap_or_default().max(term);
                 Ok(Some(json!({"labels": {key: null},
                     "annotations": {term_key: newest.to_string(), election_key: election}})))

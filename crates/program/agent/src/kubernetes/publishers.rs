@@ -3,37 +3,40 @@
 use std::rc::Rc;
 
 use futures_util::future::{FutureExt, LocalBoxFuture, join_all};
-use quorate_config::GateSettings;
+use quorate_config::PublisherSettings;
 use quorate_host::clock;
-use quorate_runtime::{Alarm, ElectionHandle};
+use quorate_runtime::{DeadlineTimer, ElectionHandle};
 use quorate_supervisor::gate::GateCommand;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::spawn_local;
 use tokio_util::sync::CancellationToken;
 
-use super::GateContext;
-use super::follow::{DesiredObject, Publisher, Tries, follow, hold_back, until_attempted, until_settled};
-use super::mirror::Mirror;
+use super::PublisherContext;
+use super::follow::{
+    DesiredObject, Publisher, ReconcileResults, forward_after_routing, run_publisher, until_attempted,
+    wait_until_in_sync,
+};
+use super::mirror::LeasePublisher;
 use super::pod::PodPublisher;
-use super::slice::Slices;
+use super::slice::EndpointSlicePublisher;
 
 type Task = LocalBoxFuture<'static, ()>;
 
 /// Runs all configured publishers until shutdown, or until the election drops its end of the command channel.
 pub(super) async fn publish(
-    context: Rc<GateContext>,
-    gates: GateSettings,
+    context: Rc<PublisherContext>,
+    settings: PublisherSettings,
     election: ElectionHandle,
     commands: mpsc::Receiver<GateCommand>,
-    alarm: Alarm,
+    alarm: DeadlineTimer,
     shutdown: &CancellationToken,
 ) {
-    let wanted = watch::Sender::new(DesiredObject::NotLeader(None));
-    let routed = watch::Sender::new(DesiredObject::NotLeader(None));
-    let mut publishers = Publishers { context, wanted, routed, tries: Vec::new() };
-    let tasks = publishers.begin(gates);
+    let desired = watch::Sender::new(DesiredObject::NotLeader(None));
+    let desired_routing = watch::Sender::new(DesiredObject::NotLeader(None));
+    let mut publishers = Publishers { context, desired, desired_routing, results: Vec::new() };
+    let tasks = publishers.create_tasks(settings);
     let lifecycle = async {
-        shutdown.run_until_cancelled(publishers.obey(&election, commands, alarm)).await;
+        shutdown.run_until_cancelled(publishers.handle_gate_commands(&election, commands, alarm)).await;
         publishers.finish_withdrawal().await;
     };
     tokio::select! {
@@ -44,55 +47,61 @@ pub(super) async fn publish(
 }
 
 struct Publishers {
-    context: Rc<GateContext>,
+    context: Rc<PublisherContext>,
     /// The desired state of the objects that show the lease holder.
-    wanted: watch::Sender<DesiredObject>,
+    desired: watch::Sender<DesiredObject>,
     /// The desired state of the objects that route traffic. These name a leader only while its work is ready.
-    routed: watch::Sender<DesiredObject>,
+    desired_routing: watch::Sender<DesiredObject>,
     /// The latest attempt of each publisher.
-    tries: Vec<Tries>,
+    results: Vec<ReconcileResults>,
 }
 
 impl Publishers {
     /// Creates the tasks of the configured publishers. The tasks run until `self` is dropped.
-    fn begin(&mut self, gates: GateSettings) -> Vec<Task> {
+    fn create_tasks(&mut self, settings: PublisherSettings) -> Vec<Task> {
         let context = || Rc::clone(&self.context);
-        let label = gates.pod_label.map(|key| PodPublisher::label(context(), key, self.wanted.subscribe()));
-        let cost = gates.pod_deletion_cost.then(|| PodPublisher::deletion_cost(context()));
-        let slices = gates.endpoint_slice.map(|service| Slices::new(context(), service));
-        let mirror = gates.lease_mirror.map(|name| Mirror::new(context(), name));
-        let (later, wanted_later) = watch::channel(*self.wanted.borrow());
+        let label =
+            settings.pod_label.map(|key| PodPublisher::label(context(), key, self.desired.subscribe()));
+        let cost = settings.pod_deletion_cost.then(|| PodPublisher::deletion_cost(context()));
+        let slices = settings.endpoint_slice.map(|service| EndpointSlicePublisher::new(context(), service));
+        let mirror = settings.lease_mirror.map(|name| LeasePublisher::new(context(), name));
+        let (later, delayed_desired) = watch::channel(*self.desired.borrow());
         let mut tasks = Vec::new();
-        tasks.extend(label.map(|label| self.add_publisher(label, self.routed.subscribe())));
-        tasks.extend(slices.map(|slices| self.add_publisher(slices, self.routed.subscribe())));
+        tasks.extend(label.map(|label| self.add_publisher(label, self.desired_routing.subscribe())));
+        tasks.extend(slices.map(|slices| self.add_publisher(slices, self.desired_routing.subscribe())));
         tasks.push(
-            hold_back(self.tries.clone(), self.routed.subscribe(), self.wanted.subscribe(), later)
-                .boxed_local(),
+            forward_after_routing(
+                self.results.clone(),
+                self.desired_routing.subscribe(),
+                self.desired.subscribe(),
+                later,
+            )
+            .boxed_local(),
         );
-        tasks.extend(cost.map(|cost| self.add_publisher(cost, wanted_later.clone())));
-        tasks.extend(mirror.map(|mirror| self.add_publisher(mirror, wanted_later)));
+        tasks.extend(cost.map(|cost| self.add_publisher(cost, delayed_desired.clone())));
+        tasks.extend(mirror.map(|mirror| self.add_publisher(mirror, delayed_desired)));
         tasks
     }
 
     fn add_publisher(
         &mut self,
         publisher: impl Publisher + 'static,
-        wanted: watch::Receiver<DesiredObject>,
+        desired: watch::Receiver<DesiredObject>,
     ) -> Task {
-        let (sender, tries) = watch::channel(None);
-        self.tries.push(tries);
+        let (sender, results) = watch::channel(None);
+        self.results.push(results);
         let metrics_sink = self.context.server.metrics_sink();
         let election = self.context.election.clone();
-        follow(publisher, election, metrics_sink, wanted, sender).boxed_local()
+        run_publisher(publisher, election, metrics_sink, desired, sender).boxed_local()
     }
 
     /// Handles the election's `Open` and `Close` commands. Publishes this candidate as leader between them, unless
     /// the soft deadline has passed.
-    async fn obey(
+    async fn handle_gate_commands(
         &self,
         election: &ElectionHandle,
         mut commands: mpsc::Receiver<GateCommand>,
-        mut alarm: Alarm,
+        mut alarm: DeadlineTimer,
     ) {
         // `open` is the term between `Open` and `Close`. `last` is the most recently opened term.
         let mut open = None;
@@ -102,12 +111,12 @@ impl Publishers {
             let now = clock::now().at;
             let claim = election.claim().filter(|claim| Some(claim.term) == open);
             let soft = claim.map(|claim| claim.soft).filter(|&soft| now.is_before(soft));
-            let is_waiting = soft.is_some();
-            let leader_if = |is_so: bool| match open {
-                Some(term) if is_so => DesiredObject::Leader(term),
+            let is_leading = soft.is_some();
+            let leader_if = |condition: bool| match open {
+                Some(term) if condition => DesiredObject::Leader(term),
                 Some(_) | None => DesiredObject::NotLeader(last),
             };
-            self.want(leader_if(is_waiting), leader_if(is_waiting && election.is_serving(now)));
+            self.set_desired(leader_if(is_leading), leader_if(is_leading && election.is_serving(now)));
             tokio::select! {
                 biased;
                 command = commands.recv() => match command {
@@ -115,40 +124,41 @@ impl Publishers {
                     Some(GateCommand::Open(term)) => (open, last) = (Some(term), Some(term)),
                     Some(GateCommand::Close(_, done)) => {
                         open = None;
-                        self.want(DesiredObject::NotLeader(last), DesiredObject::NotLeader(last));
+                        self.set_desired(DesiredObject::NotLeader(last), DesiredObject::NotLeader(last));
                         self.acknowledge(done);
                     }
                 },
                 _ = deadline_changes.changed() => {}
-                rung = alarm.wait(soft.unwrap_or(now), now), if is_waiting => drop(rung),
+                fired = alarm.wait(soft.unwrap_or(now), now), if is_leading => drop(fired),
             }
         }
     }
 
     /// Waits for the first attempt to withdraw the last leadership, which may take longer than the release waits.
     async fn finish_withdrawal(&self) {
-        let goal = *self.wanted.borrow();
+        let goal = *self.desired.borrow();
         if let DesiredObject::NotLeader(Some(_)) = goal {
-            for mut publisher in self.tries.clone() {
+            for mut publisher in self.results.clone() {
                 until_attempted(&mut publisher, goal).await;
             }
         }
     }
 
-    fn want(&self, wanted: DesiredObject, routed: DesiredObject) {
-        self.routed.send_if_modified(|now| std::mem::replace(now, routed) != routed);
-        self.wanted.send_if_modified(|now| std::mem::replace(now, wanted) != wanted);
+    fn set_desired(&self, desired: DesiredObject, desired_routing: DesiredObject) {
+        self.desired_routing
+            .send_if_modified(|now| std::mem::replace(now, desired_routing) != desired_routing);
+        self.desired.send_if_modified(|now| std::mem::replace(now, desired) != desired);
     }
 
     /// Signals `done` once every object matches the current desired state, unless the receiver is dropped
     /// first.
     fn acknowledge(&self, mut done: oneshot::Sender<()>) {
-        let tries = self.tries.clone();
-        let wanted = *self.wanted.borrow();
+        let results = self.results.clone();
+        let desired = *self.desired.borrow();
         spawn_local(async move {
             let settled = async {
-                for mut publisher in tries {
-                    until_settled(&mut publisher, wanted).await;
+                for mut publisher in results {
+                    wait_until_in_sync(&mut publisher, desired).await;
                 }
             };
             tokio::select! {

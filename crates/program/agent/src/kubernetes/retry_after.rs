@@ -35,9 +35,9 @@ impl RetryAfter {
     }
 
     /// The remaining time of the requested delay.
-    pub(super) fn left(&self) -> Option<Duration> {
+    pub(super) fn remaining(&self) -> Option<Duration> {
         let until = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
-        Some(until.observer_elapsed(clock::now().at)).filter(|left| !left.is_zero())
+        Some(until.observer_elapsed(clock::now().at)).filter(|remaining| !remaining.is_zero())
     }
 }
 
@@ -64,10 +64,14 @@ mod tests {
     #[test]
     fn the_longest_pause_counts_up_to_a_limit() {
         let retry_after = RetryAfter::default();
-        assert_eq!(retry_after.left(), None);
+        assert_eq!(retry_after.remaining(), None);
         for seconds in [u64::MAX, 1] {
             retry_after.record(&Response::builder().header(RETRY_AFTER, seconds).body(()).unwrap());
         }
-        assert!(retry_after.left().is_some_and(|left| left > MAX_WAIT / 2 && left <= MAX_WAIT));
+        assert!(
+            retry_after
+                .remaining()
+                .is_some_and(|remaining| remaining > MAX_WAIT / 2 && remaining <= MAX_WAIT)
+        );
     }
 }

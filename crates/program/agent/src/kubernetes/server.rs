@@ -12,9 +12,9 @@ use std::time::Duration;
 use kube::Client;
 use kube::client::ClientBuilder;
 use quorate_host::clock;
-use quorate_http::api_server::{self, ConfigError, REQUEST_LIMIT};
+use quorate_http::api_server::{self, ConfigError, REQUEST_TIMEOUT};
 use quorate_proto::Moment;
-use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink, printable};
+use quorate_runtime::{MetricEvent, MetricsSink, PublisherErrorKind, PublisherName, printable};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -23,13 +23,13 @@ use tower::util::MapResponseLayer;
 use super::retry_after::{MAX_WAIT, RetryAfter};
 
 /// The backoff after a 429 response that specifies no delay.
-const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+const THROTTLED_BACKOFF: Duration = Duration::from_secs(1);
 /// How long a client is used. After 50 s kube would read its files again, on the thread of all publishers.
-const CLIENT_AGE: Duration = Duration::from_secs(45);
+const MAX_CLIENT_AGE: Duration = Duration::from_secs(45);
 
 #[derive(Debug)]
 pub(super) struct RequestError {
-    pub(super) kind: GateErrorKind,
+    pub(super) kind: PublisherErrorKind,
     /// The error message, including a remedy.
     pub(super) text: String,
     /// How long the server asks to wait.
@@ -37,7 +37,7 @@ pub(super) struct RequestError {
 }
 
 impl RequestError {
-    pub(super) fn new(kind: GateErrorKind, text: impl Into<String>) -> Self {
+    pub(super) fn new(kind: PublisherErrorKind, text: impl Into<String>) -> Self {
         Self { kind, text: text.into(), wait: None }
     }
 }
@@ -46,23 +46,23 @@ impl From<ConfigError> for RequestError {
     fn from(error: ConfigError) -> Self {
         match error {
             ConfigError::Unreadable { cause, remedy } => {
-                Self::new(GateErrorKind::Credentials, format!("{}: {remedy}", printable(&cause)))
+                Self::new(PublisherErrorKind::Credentials, format!("{}: {remedy}", printable(&cause)))
             }
-            ConfigError::Proxy(_) => Self::new(GateErrorKind::Unreachable, error.to_string()),
+            ConfigError::Proxy(_) => Self::new(PublisherErrorKind::Unreachable, error.to_string()),
         }
     }
 }
 
 /// A client, and whether kube would reread its token file. kube runs a credential plugin only when a token
 /// expires.
-type Connected = Result<(Client, bool), RequestError>;
+type ConnectResult = Result<(Client, bool), RequestError>;
 
 pub(super) struct ApiClient {
     metrics_sink: Arc<dyn MetricsSink>,
     /// The current client, with its creation time if kube would reread its token file.
     client: RefCell<Option<(Client, Option<Moment>)>>,
     /// The task that creates the next client. The task continues if the request that started it is cancelled.
-    making: Mutex<Option<JoinHandle<Connected>>>,
+    connect_task: Mutex<Option<JoinHandle<ConnectResult>>>,
     retry_after: RetryAfter,
 }
 
@@ -71,7 +71,7 @@ impl ApiClient {
         Self {
             metrics_sink: report,
             client: RefCell::new(None),
-            making: Mutex::new(None),
+            connect_task: Mutex::new(None),
             retry_after: RetryAfter::default(),
         }
     }
@@ -80,7 +80,7 @@ impl ApiClient {
         Arc::clone(&self.metrics_sink)
     }
 
-    /// Sends a request, limited by [`REQUEST_LIMIT`]. Repeats it once if the token may have been replaced meanwhile.
+    /// Sends a request, limited by [`REQUEST_TIMEOUT`]. Repeats it once if the token may have been replaced meanwhile.
     pub(super) async fn send_request<T>(
         &self,
         request: impl AsyncFn(Client) -> kube::Result<T>,
@@ -88,7 +88,7 @@ impl ApiClient {
         let was_connected = self.client.borrow().is_some();
         let response = self.send_once(&request).await;
         match &response {
-            Err(error) if error.kind == GateErrorKind::Unauthorized && was_connected => {
+            Err(error) if error.kind == PublisherErrorKind::Unauthorized && was_connected => {
                 self.send_once(&request).await
             }
             Ok(_) | Err(_) => response,
@@ -99,15 +99,17 @@ impl ApiClient {
         &self,
         request: impl AsyncFn(Client) -> kube::Result<T>,
     ) -> Result<T, RequestError> {
-        let response = tokio::time::timeout(REQUEST_LIMIT, async {
+        let response = tokio::time::timeout(REQUEST_TIMEOUT, async {
             let client = self.client().await?;
-            request(client).await.map_err(|error| failure(&error, self.retry_after.left()))
+            request(client).await.map_err(|error| classify_error(&error, self.retry_after.remaining()))
         });
-        let response = response.await.unwrap_or_else(|_| Err(self.late()));
+        let response = response.await.unwrap_or_else(|_| Err(self.timeout_error()));
         if let Err(RequestError { kind, .. }) = &response
             && matches!(
                 kind,
-                GateErrorKind::Timeout | GateErrorKind::Unreachable | GateErrorKind::Unauthorized
+                PublisherErrorKind::Timeout
+                    | PublisherErrorKind::Unreachable
+                    | PublisherErrorKind::Unauthorized
             )
         {
             // Drop the client, because its connections, token or CA certificates may be outdated.
@@ -117,86 +119,94 @@ impl ApiClient {
     }
 
     /// Like [`Self::send_request`], and counts the request in the metric of writes.
-    pub(super) async fn change<T>(
+    pub(super) async fn send_write<T>(
         &self,
-        gate: GateName,
+        publisher: PublisherName,
         request: impl AsyncFn(Client) -> kube::Result<T>,
     ) -> Result<T, RequestError> {
-        self.metrics_sink.record(MetricEvent::GateWrote(gate));
+        self.metrics_sink.record(MetricEvent::PublisherWrote(publisher));
         self.send_request(request).await
     }
 
     /// Builds the error for a timeout, which either the server or the loading of credentials has caused.
-    fn late(&self) -> RequestError {
+    fn timeout_error(&self) -> RequestError {
         // A held lock means that another publisher is still waiting for the client to be created.
-        if self.making.try_lock().is_ok_and(|making| making.is_none()) {
-            return RequestError::new(GateErrorKind::Timeout, format!("no answer within {REQUEST_LIMIT:?}"));
+        if self.connect_task.try_lock().is_ok_and(|connect_task| connect_task.is_none()) {
+            return RequestError::new(
+                PublisherErrorKind::Timeout,
+                format!("no answer within {REQUEST_TIMEOUT:?}"),
+            );
         }
         let text = format!(
-            "the API server's address, token or CA certificates cannot be read within {REQUEST_LIMIT:?}: check whether their file system hangs"
+            "the API server's address, token or CA certificates cannot be read within {REQUEST_TIMEOUT:?}: check whether their file system hangs"
         );
-        RequestError::new(GateErrorKind::Credentials, text)
+        RequestError::new(PublisherErrorKind::Credentials, text)
     }
 
     async fn client(&self) -> Result<Client, RequestError> {
-        let mut making = self.making.lock().await;
-        if let Some((client, made)) = self.client.borrow().as_ref()
-            && made.is_none_or(|made| clock::now().at.leader_elapsed(made) < CLIENT_AGE)
+        let mut connect_task = self.connect_task.lock().await;
+        if let Some((client, created)) = self.client.borrow().as_ref()
+            && created.is_none_or(|created| clock::now().at.leader_elapsed(created) < MAX_CLIENT_AGE)
         {
             return Ok(client.clone());
         }
         let runtime = Handle::current();
         let retry_after = self.retry_after.clone();
-        let attempt =
-            making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect(retry_after))));
-        let made = attempt.await;
-        *making = None;
-        let made = made
-            .unwrap_or_else(|error| Err(RequestError::new(GateErrorKind::Credentials, error_chain(&error))));
+        let attempt = connect_task
+            .get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect(retry_after))));
+        let created = attempt.await;
+        *connect_task = None;
+        let created = created.unwrap_or_else(|error| {
+            Err(RequestError::new(PublisherErrorKind::Credentials, error_chain(&error)))
+        });
         // Fall back to the previous client, because some setups delete the token file once the process has
         // read it.
-        let former = self.client.take().map(|(client, made)| (client, made.is_some()));
-        let (client, reads_token) = made.or_else(|error| former.ok_or(error))?;
+        let former = self.client.take().map(|(client, created)| (client, created.is_some()));
+        let (client, reads_token) = created.or_else(|error| former.ok_or(error))?;
         self.client.replace(Some((client.clone(), reads_token.then(|| clock::now().at))));
         Ok(client)
     }
 }
 
-async fn connect(retry_after: RetryAfter) -> Connected {
+async fn connect(retry_after: RetryAfter) -> ConnectResult {
     let config = api_server::config().await?;
     let reads_token = config.auth_info.token_file.is_some();
     let builder = ClientBuilder::try_from(config).map_err(|error| api_server::unreadable(&error))?;
-    let noting = MapResponseLayer::new(move |response| {
+    let retry_after_layer = MapResponseLayer::new(move |response| {
         retry_after.record(&response);
         response
     });
-    Ok((builder.with_layer(&noting).build(), reads_token))
+    Ok((builder.with_layer(&retry_after_layer).build(), reads_token))
 }
 
 /// Classifies a kube error. `retry_after` is the remaining delay from a `Retry-After` header.
-fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
+fn classify_error(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
     use kube::Error as E;
     match error {
         E::Api(status) => {
             let (kind, remedy) = match status.code {
-                401 => (GateErrorKind::Unauthorized, ": the token is invalid or has expired"),
-                403 => (GateErrorKind::Forbidden, ": grant the permissions in deploy/rbac for this feature"),
-                404 => (GateErrorKind::Missing, ""),
-                409 => (GateErrorKind::Conflict, ""),
-                429 => (GateErrorKind::Throttled, ""),
-                500.. => (GateErrorKind::Server, ""),
-                _ => (GateErrorKind::Rejected, ""),
+                401 => (PublisherErrorKind::Unauthorized, ": the token is invalid or has expired"),
+                403 => {
+                    (PublisherErrorKind::Forbidden, ": grant the permissions in deploy/rbac for this feature")
+                }
+                404 => (PublisherErrorKind::Missing, ""),
+                409 => (PublisherErrorKind::Conflict, ""),
+                429 => (PublisherErrorKind::Throttled, ""),
+                500.. => (PublisherErrorKind::Server, ""),
+                _ => (PublisherErrorKind::Rejected, ""),
             };
-            let asked = status.details.as_ref().map(|details| details.retry_after_seconds);
-            let asked =
-                asked.filter(|&seconds| seconds > 0).map(|seconds| Duration::from_secs(seconds.into()));
-            let asked = asked.max(retry_after).map(|asked| asked.min(MAX_WAIT));
-            let wait = asked.or((kind == GateErrorKind::Throttled).then_some(THROTTLED_PAUSE));
+            let requested = status.details.as_ref().map(|details| details.retry_after_seconds);
+            let requested =
+                requested.filter(|&seconds| seconds > 0).map(|seconds| Duration::from_secs(seconds.into()));
+            let requested = requested.max(retry_after).map(|requested| requested.min(MAX_WAIT));
+            let wait = requested.or((kind == PublisherErrorKind::Throttled).then_some(THROTTLED_BACKOFF));
             RequestError { kind, text: printable(&status.message) + remedy, wait }
         }
-        E::SerdeError(_) | E::FromUtf8(_) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
-        E::Auth(_) => RequestError::new(GateErrorKind::Credentials, error_chain(error)),
-        _ if is_not_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
+        E::SerdeError(_) | E::FromUtf8(_) => {
+            RequestError::new(PublisherErrorKind::Garbage, error_chain(error))
+        }
+        E::Auth(_) => RequestError::new(PublisherErrorKind::Credentials, error_chain(error)),
+        _ if is_not_http(error) => RequestError::new(PublisherErrorKind::Garbage, error_chain(error)),
         _ => {
             let text = error_chain(error);
             // webpki reports this error if a server presents a CA certificate as its own.
@@ -205,7 +215,7 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
             } else {
                 ""
             };
-            RequestError::new(GateErrorKind::Unreachable, text + remedy)
+            RequestError::new(PublisherErrorKind::Unreachable, text + remedy)
         }
     }
 }

@@ -12,12 +12,13 @@ use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::{Api, ObjectMeta};
-use quorate_runtime::{GateErrorKind, GateName};
+use quorate_runtime::{PublisherErrorKind, PublisherName};
 
-use super::GateContext;
+use super::PublisherContext;
 use super::follow::{DesiredObject, Publisher};
 use super::object::{
-    MIN_RESYNC_INTERVAL, TERM, annotations, belongs_to, check_owner, publish, reference, term_of, text,
+    MIN_RESYNC_INTERVAL, TERM_ANNOTATION, annotations, check_owner, map_value, owner_references,
+    pod_reference, publish, term_of,
 };
 use super::server::RequestError;
 
@@ -25,15 +26,15 @@ const SERVICE_NAME: &str = "kubernetes.io/service-name";
 const MANAGED_BY: (&str, &str) = ("endpointslice.kubernetes.io/managed-by", "quorate.dev");
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Family {
+enum IpFamily {
     V4,
     V6,
 }
 
-impl Family {
+impl IpFamily {
     const BOTH: [Self; 2] = [Self::V4, Self::V6];
 
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::V4 => "IPv4",
             Self::V6 => "IPv6",
@@ -45,57 +46,65 @@ impl Family {
     }
 }
 
-pub(super) struct Slices {
-    context: Rc<GateContext>,
+pub(super) struct EndpointSlicePublisher {
+    context: Rc<PublisherContext>,
     service: String,
     /// The Service's ports and IP address families, while they are known.
-    shape: Option<(Vec<EndpointPort>, Vec<Family>)>,
+    ports_and_families: Option<(Vec<EndpointPort>, Vec<IpFamily>)>,
     /// The owner reference to the Service, once the Service has been read.
     owner: Option<Vec<OwnerReference>>,
-    /// The cached slices, in the order of [`Family::BOTH`].
-    seen: [Option<EndpointSlice>; 2],
-    /// The desired state at the time when `seen` was cached.
-    made: Option<DesiredObject>,
+    /// The cached slices, in the order of [`IpFamily::BOTH`].
+    observed: [Option<EndpointSlice>; 2],
+    /// The desired state at the time when `observed` was cached.
+    last_desired: Option<DesiredObject>,
 }
 
-impl Slices {
-    pub(super) fn new(context: Rc<GateContext>, service: String) -> Self {
-        Self { context, service, shape: None, owner: None, seen: [None, None], made: None }
+impl EndpointSlicePublisher {
+    pub(super) fn new(context: Rc<PublisherContext>, service: String) -> Self {
+        Self {
+            context,
+            service,
+            ports_and_families: None,
+            owner: None,
+            observed: [None, None],
+            last_desired: None,
+        }
     }
 
-    async fn shape(&mut self) -> Result<(Vec<EndpointPort>, Vec<Family>), RequestError> {
-        if let Some(shape) = &self.shape {
-            return Ok(shape.clone());
+    async fn ports_and_families(&mut self) -> Result<(Vec<EndpointPort>, Vec<IpFamily>), RequestError> {
+        if let Some(ports_and_families) = &self.ports_and_families {
+            return Ok(ports_and_families.clone());
         }
-        let GateContext { server, pod, .. } = &*self.context;
+        let PublisherContext { server, pod, .. } = &*self.context;
         let name = &self.service;
         let read = async |client| Api::<Service>::namespaced(client, &pod.namespace).get_opt(name).await;
         let Some(service) = server.send_request(read).await? else {
             let message = format!("the Service {name} does not exist: create one without a selector");
-            return Err(RequestError::new(GateErrorKind::Missing, message));
+            return Err(RequestError::new(PublisherErrorKind::Missing, message));
         };
-        self.owner = belongs_to("Service", name, service.metadata.uid.as_deref());
-        let shape = shape_of(name, service)?;
-        Ok(self.shape.insert(shape).clone())
+        self.owner = owner_references("Service", name, service.metadata.uid.as_deref());
+        let ports_and_families = parse_service(name, service)?;
+        Ok(self.ports_and_families.insert(ports_and_families).clone())
     }
 
-    async fn make_one(
+    async fn reconcile_slice(
         &mut self,
-        family: Family,
+        family: IpFamily,
         ports: &[EndpointPort],
-        wanted: DesiredObject,
+        desired: DesiredObject,
     ) -> Result<(), RequestError> {
-        let name = format!("{}-{}", self.service, family.word().to_lowercase());
-        let known = self.seen[family as usize].take();
-        let object = (&*self.context, GateName::EndpointSlice, name.as_str());
-        let change = |seen: &EndpointSlice| self.change(&name, family, ports, seen, wanted);
-        self.seen[family as usize] =
-            publish(object, known, wanted, || self.slice(&name, family), change).await?;
+        let name = format!("{}-{}", self.service, family.as_str().to_lowercase());
+        let cached = self.observed[family as usize].take();
+        let object = (&*self.context, PublisherName::EndpointSlice, name.as_str());
+        let needed_update =
+            |observed: &EndpointSlice| self.needed_update(&name, family, ports, observed, desired);
+        self.observed[family as usize] =
+            publish(object, cached, desired, || self.slice(&name, family), needed_update).await?;
         Ok(())
     }
 
     /// A slice without endpoints.
-    fn slice(&self, name: &str, family: Family) -> EndpointSlice {
+    fn slice(&self, name: &str, family: IpFamily) -> EndpointSlice {
         let labels = [(SERVICE_NAME, self.service.as_str()), MANAGED_BY];
         let metadata = ObjectMeta {
             name: Some(name.to_owned()),
@@ -103,50 +112,55 @@ impl Slices {
             labels: Some(labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()),
             ..ObjectMeta::default()
         };
-        EndpointSlice { address_type: family.word().to_owned(), endpoints: Vec::new(), metadata, ports: None }
+        EndpointSlice {
+            address_type: family.as_str().to_owned(),
+            endpoints: Vec::new(),
+            metadata,
+            ports: None,
+        }
     }
 
     /// The slice to write; `None` if no write is needed.
-    fn change(
+    fn needed_update(
         &self,
         name: &str,
-        family: Family,
+        family: IpFamily,
         ports: &[EndpointPort],
-        seen: &EndpointSlice,
-        wanted: DesiredObject,
+        observed: &EndpointSlice,
+        desired: DesiredObject,
     ) -> Result<Option<EndpointSlice>, RequestError> {
-        let GateContext { pod, election, .. } = &*self.context;
+        let PublisherContext { pod, election, .. } = &*self.context;
         let what = format!("the EndpointSlice {name}");
-        let written = term_of(&seen.metadata, TERM);
-        let names_us = names_pod(seen, &pod.name);
-        let (term, endpoints) = match wanted {
+        let written_term = term_of(&observed.metadata, TERM_ANNOTATION);
+        let is_own = has_pod_endpoint(observed, &pod.name);
+        let (term, endpoints) = match desired {
             DesiredObject::Leader(term) => (term, self.endpoints(family)),
             // Leave a slice alone once a new leader has written its term. Clear a slice that names this pod,
             // even if an earlier process in the pod wrote it.
-            DesiredObject::NotLeader(Some(term)) if names_us || written < Some(term) => (term, Vec::new()),
-            DesiredObject::NotLeader(None) if names_us => (written.unwrap_or_default(), Vec::new()),
+            DesiredObject::NotLeader(Some(term)) if is_own || written_term < Some(term) => (term, Vec::new()),
+            DesiredObject::NotLeader(None) if is_own => (written_term.unwrap_or_default(), Vec::new()),
             DesiredObject::NotLeader(_) => return Ok(None),
         };
-        check_owner(&seen.metadata, &what, election, MANAGED_BY, !seen.endpoints.is_empty(), term)?;
-        let is_so = written == Some(term)
-            && seen.endpoints == endpoints
-            && seen.ports.as_deref().unwrap_or_default() == ports
-            && seen.metadata.owner_references == self.owner
-            && text(seen.metadata.labels.as_ref(), SERVICE_NAME) == Some(&self.service);
-        if is_so {
+        check_owner(&observed.metadata, &what, election, MANAGED_BY, !observed.endpoints.is_empty(), term)?;
+        let is_up_to_date = written_term == Some(term)
+            && observed.endpoints == endpoints
+            && observed.ports.as_deref().unwrap_or_default() == ports
+            && observed.metadata.owner_references == self.owner
+            && map_value(observed.metadata.labels.as_ref(), SERVICE_NAME) == Some(&self.service);
+        if is_up_to_date {
             return Ok(None);
         }
         let mut slice = self.slice(name, family);
-        slice.metadata.resource_version.clone_from(&seen.metadata.resource_version);
+        slice.metadata.resource_version.clone_from(&observed.metadata.resource_version);
         slice.metadata.annotations = Some(annotations(&self.context, term));
         slice.metadata.owner_references.clone_from(&self.owner);
         (slice.endpoints, slice.ports) = (endpoints, Some(ports.to_vec()));
         Ok(Some(slice))
     }
 
-    fn endpoints(&self, family: Family) -> Vec<Endpoint> {
+    fn endpoints(&self, family: IpFamily) -> Vec<Endpoint> {
         let pod = &self.context.pod;
-        let address = pod.addresses.iter().find(|&&address| Family::of(address) == family);
+        let address = pod.addresses.iter().find(|&&address| IpFamily::of(address) == family);
         let endpoint = |address: &IpAddr| Endpoint {
             addresses: vec![address.to_string()],
             conditions: Some(EndpointConditions {
@@ -155,41 +169,42 @@ impl Slices {
                 terminating: Some(false),
             }),
             node_name: pod.node.clone(),
-            target_ref: Some(reference(pod)),
+            target_ref: Some(pod_reference(pod)),
             ..Endpoint::default()
         };
         address.map(endpoint).into_iter().collect()
     }
 }
 
-impl Publisher for Slices {
-    fn gate(&self) -> GateName {
-        GateName::EndpointSlice
+impl Publisher for EndpointSlicePublisher {
+    fn publisher_name(&self) -> PublisherName {
+        PublisherName::EndpointSlice
     }
 
-    async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+    async fn reconcile(&mut self, desired: DesiredObject) -> Result<(), RequestError> {
         // Drop the cache in a new term, because other leaders may have written meanwhile.
-        if self.made.replace(wanted) != Some(wanted) && matches!(wanted, DesiredObject::Leader(_)) {
-            self.seen = [None, None];
+        if self.last_desired.replace(desired) != Some(desired) && matches!(desired, DesiredObject::Leader(_))
+        {
+            self.observed = [None, None];
         }
-        let (ports, families) = self.shape().await?;
-        let has = |family| self.context.pod.addresses.iter().any(|&address| Family::of(address) == family);
+        let (ports, families) = self.ports_and_families().await?;
+        let has = |family| self.context.pod.addresses.iter().any(|&address| IpFamily::of(address) == family);
         if !families.iter().any(|&family| has(family)) {
-            let families = families.iter().map(|family| family.word()).collect::<Vec<_>>().join(" and ");
+            let families = families.iter().map(|family| family.as_str()).collect::<Vec<_>>().join(" and ");
             let message = format!(
                 "the Service {} has {families} addresses, and POD_IP and POD_IPS give this pod none",
                 self.service
             );
-            return Err(RequestError::new(GateErrorKind::Rejected, message));
+            return Err(RequestError::new(PublisherErrorKind::Rejected, message));
         }
-        for family in Family::BOTH.into_iter().filter(|family| families.contains(family)) {
-            self.make_one(family, &ports, wanted).await?;
+        for family in IpFamily::BOTH.into_iter().filter(|family| families.contains(family)) {
+            self.reconcile_slice(family, &ports, desired).await?;
         }
         Ok(())
     }
 
-    fn forget(&mut self) {
-        (self.shape, self.seen) = (None, [None, None]);
+    fn clear_cache(&mut self) {
+        (self.ports_and_families, self.observed) = (None, [None, None]);
     }
 
     fn resync_interval(&self) -> Duration {
@@ -197,24 +212,24 @@ impl Publisher for Slices {
     }
 }
 
-fn names_pod(slice: &EndpointSlice, pod: &str) -> bool {
+fn has_pod_endpoint(slice: &EndpointSlice, pod: &str) -> bool {
     let name = |endpoint: &Endpoint| endpoint.target_ref.as_ref().and_then(|target| target.name.clone());
     slice.endpoints.iter().any(|endpoint| name(endpoint).as_deref() == Some(pod))
 }
 
 /// The ports and IP address families of a Service whose endpoints Quorate may write.
-fn shape_of(name: &str, service: Service) -> Result<(Vec<EndpointPort>, Vec<Family>), RequestError> {
+fn parse_service(name: &str, service: Service) -> Result<(Vec<EndpointPort>, Vec<IpFamily>), RequestError> {
     let spec = service.spec.unwrap_or_default();
     if spec.selector.is_some_and(|selector| !selector.is_empty()) {
         let message = format!(
             "the Service {name} has a selector, so Kubernetes writes its endpoints: remove the selector"
         );
-        return Err(RequestError::new(GateErrorKind::Foreign, message));
+        return Err(RequestError::new(PublisherErrorKind::Foreign, message));
     }
     let ports = spec.ports.unwrap_or_default().into_iter().map(|port| endpoint_port(name, port));
     let ports = ports.collect::<Result<Vec<_>, _>>()?;
     let has = |family: &str| spec.ip_families.as_ref().is_some_and(|all| all.iter().any(|one| one == family));
-    let families = Family::BOTH.into_iter().filter(|family| has(family.word())).collect();
+    let families = IpFamily::BOTH.into_iter().filter(|family| has(family.as_str())).collect();
     Ok((ports, families))
 }
 
@@ -226,7 +241,7 @@ fn endpoint_port(service: &str, port: ServicePort) -> Result<EndpointPort, Reque
             let message = format!(
                 "the Service {service} has the targetPort {named}, and a named port needs a selector: give the number"
             );
-            return Err(RequestError::new(GateErrorKind::Rejected, message));
+            return Err(RequestError::new(PublisherErrorKind::Rejected, message));
         }
     };
     Ok(EndpointPort {

@@ -18,40 +18,46 @@ use quorate_supervisor::gate::{Gate, GateKind};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::{MAX_PAUSE_OF_TTL, RETRY_PAUSE};
+use super::{RETRY_INTERVAL, WRITE_DELAY_TTL_DIVISOR};
 
 /// The state of the status file, as reported by the writer thread.
 #[derive(Default)]
-pub(super) struct Shown {
+pub(super) struct FileState {
     /// The deadlines in the file, by election.
     pub(super) deadlines: BTreeMap<String, Moment>,
-    /// The last write has failed.
-    pub(super) is_broken: bool,
+    pub(super) has_write_error: bool,
 }
 
 /// Shows one election's leadership in the status file, and meanwhile checks that the file's deadline does not pass.
-pub(super) struct WatchedGate {
+pub(super) struct StatusFileGate {
     writer: Box<dyn Gate>,
     election: String,
     directory: Directory,
-    shown: watch::Receiver<Shown>,
+    file_state: watch::Receiver<FileState>,
     has_lapsed: Arc<AtomicBool>,
     /// The task that watches the file, if any. Dropping the set aborts the task.
-    watching: JoinSet<()>,
+    watch_task: JoinSet<()>,
 }
 
-impl WatchedGate {
+impl StatusFileGate {
     pub(super) fn new(
         writer: Box<dyn Gate>,
         election: String,
         directory: Directory,
-        shown: watch::Receiver<Shown>,
+        file_state: watch::Receiver<FileState>,
     ) -> Self {
-        Self { writer, election, directory, shown, has_lapsed: Arc::default(), watching: JoinSet::new() }
+        Self {
+            writer,
+            election,
+            directory,
+            file_state,
+            has_lapsed: Arc::default(),
+            watch_task: JoinSet::new(),
+        }
     }
 }
 
-impl Gate for WatchedGate {
+impl Gate for StatusFileGate {
     fn kind(&self) -> GateKind {
         if self.has_lapsed.load(Ordering::Relaxed) { GateKind::LapsedStatusFile } else { self.writer.kind() }
     }
@@ -61,10 +67,10 @@ impl Gate for WatchedGate {
         self.has_lapsed = Arc::default();
         let Some(entry) = self.directory.find(&self.election) else { return };
         let directory = self.directory.clone();
-        let shown = self.shown.clone();
+        let file_state = self.file_state.clone();
         let has_lapsed = Arc::clone(&self.has_lapsed);
-        self.watching.spawn(async move {
-            lapsed(&entry, &shown).await;
+        self.watch_task.spawn(async move {
+            wait_for_stale_deadline(&entry, &file_state).await;
             tracing::error!(election = %entry.handle.candidate_info().election, term,
                 "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
             has_lapsed.store(true, Ordering::Relaxed);
@@ -76,36 +82,36 @@ impl Gate for WatchedGate {
     }
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
-        self.watching = JoinSet::new();
+        self.watch_task = JoinSet::new();
         let closed = self.writer.close(reason);
         if !self.has_lapsed.load(Ordering::Relaxed) {
             return closed;
         }
-        let mut shown = self.shown.clone();
+        let mut file_state = self.file_state.clone();
         Box::pin(async move {
             closed.await;
             // An error means that the file's thread has ended, with the process.
-            let _ = shown.wait_for(|shown| !shown.is_broken).await;
+            let _ = file_state.wait_for(|file_state| !file_state.has_write_error).await;
         })
     }
 }
 
 /// Completes when this candidate still leads, but the deadline in the status file has passed.
-async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
+async fn wait_for_stale_deadline(entry: &ElectionEntry, file_state: &watch::Receiver<FileState>) {
     let handle = &entry.handle;
     let info = entry.handle.candidate_info();
     // Allow time to write the file, in case the lease was renewed just before the file's deadline.
-    let grace = RETRY_PAUSE.max(info.ttl / MAX_PAUSE_OF_TTL);
+    let grace = RETRY_INTERVAL.max(info.ttl / WRITE_DELAY_TTL_DIVISOR);
     // Start with the lease's current deadline, so that a file that is never written is detected too.
     let Some(mut deadline) = handle.until() else { return std::future::pending().await };
     loop {
-        let written = shown.borrow().deadlines.get(&info.election).copied();
+        let written = file_state.borrow().deadlines.get(&info.election).copied();
         deadline = written.map_or(deadline, |written| written.latest(deadline));
         let now = clock::now().at;
         let limit = deadline.plus(grace);
         if now.is_before(limit) {
             tokio::time::sleep(limit.observer_elapsed(now)).await;
-        } else if handle.leads_before_soft(now) {
+        } else if handle.is_before_soft_deadline(now) {
             return;
         } else {
             // The lease is not being renewed either. The election task handles that case.

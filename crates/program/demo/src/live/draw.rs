@@ -14,14 +14,14 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Borders, Paragraph, Wrap};
 
 pub(super) use self::palette::Palette;
-use self::palette::strong;
+use self::palette::bold;
 use super::headline::headline;
 use super::model::{Entry, Model, View};
-use crate::cluster::{NAMES, QUORUM, VOTERS};
-use crate::printer::{UNBROKEN, wrapped};
+use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
+use crate::printer::{NO_BREAK_SPACE, wrap_text};
 
 /// The smallest screen on which all rows are whole, the log has room for two entries, and the explanation fits.
-pub(super) const SMALLEST: (u16, u16) = (80, 22);
+pub(super) const MIN_SCREEN_SIZE: (u16, u16) = (80, 22);
 /// The text after the program's name.
 const TITLE: &str = "elects one leader by a majority of independent Redis servers";
 /// The number of lines that a headline needs at the smallest width.
@@ -31,8 +31,8 @@ const LOG_INDENT: usize = 8;
 
 pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Palette) {
     let area = frame.area();
-    if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
-        return too_small(frame, area);
+    if area.width < MIN_SCREEN_SIZE.0 || area.height < MIN_SCREEN_SIZE.1 {
+        return draw_too_small_notice(frame, area);
     }
     if model.view != View::Live {
         return explanation::draw(frame, area, model, palette);
@@ -41,7 +41,7 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Pal
     let [title, head, candidates, voters, log, footer] = Layout::vertical([
         Constraint::Length(1),
         Constraint::Length(HEADLINE_HEIGHT),
-        height(1 + NAMES.len()),
+        height(1 + CANDIDATE_NAMES.len()),
         height(1 + VOTERS.len()),
         Constraint::Min(0),
         Constraint::Length(footer::HEIGHT),
@@ -51,8 +51,10 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Pal
     draw_title(frame, title, model, now, palette);
     let (tone, text) = headline(model, now);
     let head = padded(head);
-    let lines: Vec<Line> =
-        wrapped(&text, usize::from(head.width)).iter().map(|line| Line::raw(spaced(line))).collect();
+    let lines: Vec<Line> = wrap_text(&text, usize::from(head.width))
+        .iter()
+        .map(|line| Line::raw(with_plain_spaces(line)))
+        .collect();
     frame.render_widget(Paragraph::new(lines).style(palette.headline(tone)), head);
 
     let info = "real processes; the bar shows how much validity is left";
@@ -64,8 +66,8 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Pal
     footer::draw(frame, footer, model, palette);
 }
 
-fn too_small(frame: &mut Frame, area: Rect) {
-    let (width, height) = SMALLEST;
+fn draw_too_small_notice(frame: &mut Frame, area: Rect) {
+    let (width, height) = MIN_SCREEN_SIZE;
     let message = format!(
         "This needs {width} columns and {height} lines, and there are {} and {}: make the window larger, or press q and \
          run quorate demo --script.",
@@ -76,7 +78,7 @@ fn too_small(frame: &mut Frame, area: Rect) {
 
 fn draw_title(frame: &mut Frame, area: Rect, model: &Model, now: Duration, palette: Palette) {
     let title =
-        Line::from(vec![Span::styled("Quorate", strong()), Span::styled(format!(" {TITLE}"), Style::new())]);
+        Line::from(vec![Span::styled("Quorate", bold()), Span::styled(format!(" {TITLE}"), Style::new())]);
     frame.render_widget(Paragraph::new(title), padded(area));
     let seconds = now.saturating_sub(model.begun).as_secs();
     let clock = Line::styled(format!("{}:{:02}", seconds / 60, seconds % 60), palette.faint());
@@ -86,7 +88,7 @@ fn draw_title(frame: &mut Frame, area: Rect, model: &Model, now: Duration, palet
 /// Draws a section: a horizontal rule with a title, and lines below it.
 fn section(frame: &mut Frame, area: Rect, name: &str, info: &str, lines: Vec<Line>, palette: Palette) {
     let title = Line::from(vec![
-        Span::styled(format!(" {name} "), strong()),
+        Span::styled(format!(" {name} "), bold()),
         Span::styled(format!("· {info} "), palette.faint()),
     ]);
     let block = Block::new().borders(Borders::TOP).border_style(palette.faint()).title(title);
@@ -119,16 +121,16 @@ fn log_lines(model: &Model, area: Rect, palette: Palette) -> Vec<Line<'static>> 
 fn entry_lines(entry: &Entry, width: usize, palette: Palette) -> Vec<Line<'static>> {
     let style = palette.entry(entry.tone);
     let mut time = format!("{:>6.1}  ", entry.at.as_secs_f64());
-    let lines = wrapped(&entry.text, width);
+    let lines = wrap_text(&entry.text, width);
     let with_time = |text: String| {
         let time = std::mem::replace(&mut time, " ".repeat(LOG_INDENT));
-        Line::from(vec![Span::styled(time, palette.faint()), Span::styled(spaced(&text), style)])
+        Line::from(vec![Span::styled(time, palette.faint()), Span::styled(with_plain_spaces(&text), style)])
     };
     lines.into_iter().map(with_time).collect()
 }
 
-fn spaced(text: &str) -> String {
-    text.replace(UNBROKEN, " ")
+fn with_plain_spaces(text: &str) -> String {
+    text.replace(NO_BREAK_SPACE, " ")
 }
 
 fn padded(area: Rect) -> Rect {

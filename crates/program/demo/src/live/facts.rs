@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::Term;
 use serde::Deserialize;
 
-pub(super) use crate::cluster::{Act, Actor, ProcessCommand};
+pub(super) use crate::cluster::{Actor, ProcessAction, ProcessCommand};
 
 /// An input of the live demo's model, with its time on `CLOCK_MONOTONIC`.
 #[derive(Clone, Debug)]
@@ -21,22 +21,25 @@ pub(super) enum DemoEventKind {
     /// A command failed, and why.
     Failed(ProcessCommand, String),
     /// A candidate's process exited without being killed. The text describes the exit status.
-    Ended(usize, String),
+    Exited(usize, String),
     /// A candidate's response, and when the request was sent.
-    Status { candidate: usize, sent: Duration, status: Status },
-    /// A candidate did not respond.
-    Silence(usize),
+    Status {
+        candidate: usize,
+        sent: Duration,
+        status: Status,
+    },
+    NoResponse(usize),
     /// An event from a candidate's `/watch`.
-    News(usize, News),
+    WatchEvent(usize, WatchEvent),
     /// What a voter stores; `None` if it does not respond.
-    Recollection(usize, Option<Recollection>),
+    VoterSnapshot(usize, Option<VoterSnapshot>),
 }
 
 /// The part of `/status` that is shown.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Status {
-    pub(super) phase: SeenPhase,
+    pub(super) phase: CandidatePhase,
     pub(super) term: Option<Term>,
     pub(super) validity_remaining_ms: u64,
     pub(super) leader: Option<SeenLeader>,
@@ -54,7 +57,7 @@ pub(super) struct SeenVoter {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum SeenPhase {
+pub(super) enum CandidatePhase {
     Observing,
     Electing,
     Leading,
@@ -71,22 +74,22 @@ pub(super) struct SeenLeader {
 
 /// One event of `/watch`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct News {
+pub(super) struct WatchEvent {
     pub(super) event: String,
-    pub(super) data: NewsData,
+    pub(super) data: WatchEventData,
 }
 
 /// The part of an event's data that is shown.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(super) struct NewsData {
+pub(super) struct WatchEventData {
     pub(super) term: Option<Term>,
     pub(super) reason: Option<String>,
 }
 
 /// A snapshot of a voter's stored data and lease key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Recollection {
-    pub(super) standing: SeenStanding,
+pub(super) struct VoterSnapshot {
+    pub(super) standing: VoterStanding,
     /// An ID that changes whenever the voter loses its data.
     pub(super) instance: String,
     /// The largest term stored for the election.
@@ -99,9 +102,9 @@ pub(super) struct Recollection {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SeenStanding {
+pub(super) enum VoterStanding {
     /// The voter stores nothing.
-    Blank,
+    Empty,
     Joining,
     Member,
 }

@@ -4,25 +4,27 @@ use std::time::Duration;
 
 use super::facts::Actor;
 use super::model::{Model, ProcessState, Tone};
-use crate::cluster::{NAMES, QUORUM, VOTERS};
-use crate::times::{named, shown};
+use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
+use crate::times::{format_duration, format_named_limit};
 
 pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
     if let Some(violation) = model.leaderships.violation() {
         return (Tone::Bad, format!("NOT AS PROMISED: {violation}. This is a bug: please report it."));
     }
-    match (model.leader(), model.believer(now)) {
-        (Some(reign), _) => led(model, NAMES[reign.candidate]),
-        (None, Some((candidate, until))) => fading(model, candidate, until.saturating_sub(now)),
-        (None, None) if is_starting(model) => (Tone::Plain, starting(model)),
-        (None, None) => (Tone::Bad, vacant(model)),
+    match (model.leader(), model.valid_lease_holder(now)) {
+        (Some(leadership), _) => leader_headline(model, CANDIDATE_NAMES[leadership.candidate]),
+        (None, Some((candidate, until))) => {
+            expiring_lease_headline(model, candidate, until.saturating_sub(now))
+        }
+        (None, None) if is_starting(model) => (Tone::Plain, startup_headline(model)),
+        (None, None) => (Tone::Bad, leaderless_headline(model)),
     }
 }
 
-fn led(model: &Model, name: &str) -> (Tone, String) {
+fn leader_headline(model: &Model, name: &str) -> (Tone, String) {
     let up = model.voters_up();
     let all = VOTERS.len();
-    let renewed = shown(model.times.renew);
+    let renewed = format_duration(model.times.renew);
     match up {
         QUORUM => (
             Tone::Good,
@@ -48,14 +50,14 @@ fn led(model: &Model, name: &str) -> (Tone, String) {
 }
 
 /// The headline if no candidate reports that it leads, but the lease of `candidate` is still valid.
-fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
-    let name = NAMES[candidate];
-    let watch = named("O", model.times.watch);
+fn expiring_lease_headline(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
+    let name = CANDIDATE_NAMES[candidate];
+    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
     let text = match model.state(Actor::Candidate(candidate)) {
-        ProcessState::Stopped => format!(
+        ProcessState::Suspended => format!(
             "{name} is stopped, and if it went on now, it would still lead for {} more. So the others wait: \
-             {watch} after its last renewal.",
-            shown(left)
+             {takeover_wait} after its last renewal.",
+            format_duration(left)
         ),
         _ => format!(
             "{name} is giving up: its work stops in the validity that is left. Nobody else can lead before that is over."
@@ -67,23 +69,23 @@ fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
 /// Whether nobody has led yet, and the user has broken nothing.
 fn is_starting(model: &Model) -> bool {
     let runs = |state: ProcessState| matches!(state, ProcessState::Up | ProcessState::Starting);
-    model.leaderships.reigns.is_empty()
-        && model.voters.iter().all(|voter| runs(voter.state) && voter.forgot.is_none())
+    model.leaderships.observed_terms.is_empty()
+        && model.voters.iter().all(|voter| runs(voter.state) && voter.pending_rejoin.is_none())
         && model.candidates.iter().any(|candidate| runs(candidate.state))
 }
 
-fn starting(model: &Model) -> String {
-    let watch = named("O", model.times.watch);
+fn startup_headline(model: &Model) -> String {
+    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
     format!(
-        "Starting: the first leader is elected after {watch}. Candidates cannot distinguish new voters from ones that have forgotten a leader."
+        "Starting: the first leader is elected after {takeover_wait}. Candidates cannot distinguish new voters from ones that have forgotten a leader."
     )
 }
 
 /// The headline if no candidate has a valid lease.
-fn vacant(model: &Model) -> String {
+fn leaderless_headline(model: &Model) -> String {
     let up = model.voters_up();
     let all = VOTERS.len();
-    let watch = named("O", model.times.watch);
+    let takeover_wait = format_named_limit("O", model.times.takeover_wait);
     let runs = |n: usize| matches!(model.candidates[n].state, ProcessState::Up | ProcessState::Starting);
     if up < QUORUM {
         return format!(
@@ -91,7 +93,7 @@ fn vacant(model: &Model) -> String {
              {all}), then press e, d or r."
         );
     }
-    if !(0..NAMES.len()).any(runs) {
+    if !(0..CANDIDATE_NAMES.len()).any(runs) {
         return "Nobody wants to lead: no candidate runs. n starts one.".to_owned();
     }
     let without_data = up - model.members();
@@ -99,12 +101,12 @@ fn vacant(model: &Model) -> String {
         let who =
             if without_data == 1 { "1 voter has".to_owned() } else { format!("{without_data} voters have") };
         return format!(
-            "Nobody may lead yet: {who} no data, and may have lost that of a leader. All wait for {watch}; by then any \
+            "Nobody may lead yet: {who} no data, and may have lost that of a leader. All wait for {takeover_wait}; by then any \
              such leader has stopped."
         );
     }
     format!(
-        "Nobody leads. The candidates watch the voters' records: one that has not changed for {watch} has no \
+        "Nobody leads. The candidates watch the voters' records: one that has not changed for {takeover_wait} has no \
          leader any more."
     )
 }

@@ -2,57 +2,57 @@
 
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
-use super::facts::{Act, Actor};
+use super::facts::{Actor, ProcessAction};
 
 /// The action that a key press requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wish {
+pub(super) enum KeyCommand {
     Quit,
     /// Show or hide the page that explains the demo.
     Explain,
     /// Choose the process that the keys act on.
-    Choose(Actor),
+    Select(Actor),
     /// Select the leader, and follow changes of leader.
-    ChooseLeader,
+    SelectLeader,
     /// Choose the process above.
     Up,
     /// Choose the process below.
     Down,
     /// Apply this action to the chosen process.
-    Do(Act),
+    Apply(ProcessAction),
 }
 
 /// Maps a key to its action. Letters are case-insensitive, so that caps lock does no harm.
-pub(super) fn meaning(key: KeyEvent) -> Option<Wish> {
+pub(super) fn key_binding(key: KeyEvent) -> Option<KeyCommand> {
     if key.modifiers.contains(KeyModifiers::CONTROL) {
-        return (key.code == KeyCode::Char('c')).then_some(Wish::Quit);
+        return (key.code == KeyCode::Char('c')).then_some(KeyCommand::Quit);
     }
     let letter = match key.code {
         KeyCode::Char(letter) => letter.to_ascii_lowercase(),
-        KeyCode::Up => return Some(Wish::Up),
-        KeyCode::Down => return Some(Wish::Down),
-        KeyCode::F(1) => return Some(Wish::Explain),
+        KeyCode::Up => return Some(KeyCommand::Up),
+        KeyCode::Down => return Some(KeyCommand::Down),
+        KeyCode::F(1) => return Some(KeyCommand::Explain),
         _ => return None,
     };
     Some(match letter {
-        'q' => Wish::Quit,
-        '?' => Wish::Explain,
-        'a' => Wish::Choose(Actor::Candidate(0)),
-        'b' => Wish::Choose(Actor::Candidate(1)),
-        'c' => Wish::Choose(Actor::Candidate(2)),
-        '1' => Wish::Choose(Actor::Voter(0)),
-        '2' => Wish::Choose(Actor::Voter(1)),
-        '3' => Wish::Choose(Actor::Voter(2)),
-        '4' => Wish::Choose(Actor::Voter(3)),
-        '5' => Wish::Choose(Actor::Voter(4)),
-        'l' => Wish::ChooseLeader,
-        'k' => Wish::Do(Act::Kill),
-        's' => Wish::Do(Act::Stop),
-        'r' => Wish::Do(Act::Resume),
-        'g' => Wish::Do(Act::End),
-        'n' => Wish::Do(Act::Start),
-        'e' => Wish::Do(Act::StartEmpty),
-        'd' => Wish::Do(Act::StartWithData),
+        'q' => KeyCommand::Quit,
+        '?' => KeyCommand::Explain,
+        'a' => KeyCommand::Select(Actor::Candidate(0)),
+        'b' => KeyCommand::Select(Actor::Candidate(1)),
+        'c' => KeyCommand::Select(Actor::Candidate(2)),
+        '1' => KeyCommand::Select(Actor::Voter(0)),
+        '2' => KeyCommand::Select(Actor::Voter(1)),
+        '3' => KeyCommand::Select(Actor::Voter(2)),
+        '4' => KeyCommand::Select(Actor::Voter(3)),
+        '5' => KeyCommand::Select(Actor::Voter(4)),
+        'l' => KeyCommand::SelectLeader,
+        'k' => KeyCommand::Apply(ProcessAction::Kill),
+        's' => KeyCommand::Apply(ProcessAction::Suspend),
+        'r' => KeyCommand::Apply(ProcessAction::Resume),
+        'g' => KeyCommand::Apply(ProcessAction::Terminate),
+        'n' => KeyCommand::Apply(ProcessAction::Start),
+        'e' => KeyCommand::Apply(ProcessAction::StartEmpty),
+        'd' => KeyCommand::Apply(ProcessAction::StartWithData),
         _ => return None,
     })
 }
@@ -60,32 +60,35 @@ pub(super) fn meaning(key: KeyEvent) -> Option<Wish> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{NAMES, VOTERS};
+    use crate::cluster::{CANDIDATE_NAMES, VOTERS};
 
-    fn typed(letter: char) -> Option<Wish> {
-        meaning(KeyEvent::new(KeyCode::Char(letter), KeyModifiers::NONE))
+    fn typed(letter: char) -> Option<KeyCommand> {
+        key_binding(KeyEvent::new(KeyCode::Char(letter), KeyModifiers::NONE))
     }
 
     #[test]
     fn everybody_is_chosen_by_the_first_letter_or_the_number_of_the_name() {
-        for (n, name) in NAMES.iter().enumerate() {
-            assert_eq!(name.chars().next().and_then(typed), Some(Wish::Choose(Actor::Candidate(n))));
+        for (n, name) in CANDIDATE_NAMES.iter().enumerate() {
+            assert_eq!(name.chars().next().and_then(typed), Some(KeyCommand::Select(Actor::Candidate(n))));
         }
         for (n, name) in VOTERS.iter().enumerate() {
-            assert_eq!(name.chars().last().and_then(typed), Some(Wish::Choose(Actor::Voter(n))));
+            assert_eq!(name.chars().last().and_then(typed), Some(KeyCommand::Select(Actor::Voter(n))));
         }
     }
 
     #[test]
     fn capitals_mean_the_same_and_other_keys_mean_nothing() {
-        assert_eq!(typed('K'), Some(Wish::Do(Act::Kill)));
+        assert_eq!(typed('K'), Some(KeyCommand::Apply(ProcessAction::Kill)));
         assert_eq!(typed('x'), None);
-        assert_eq!(meaning(KeyEvent::new(KeyCode::Enter, KeyModifiers::NONE)), None);
+        assert_eq!(key_binding(KeyEvent::new(KeyCode::Enter, KeyModifiers::NONE)), None);
     }
 
     #[test]
     fn ctrl_c_quits_and_is_not_the_c_of_cat() {
-        assert_eq!(meaning(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL)), Some(Wish::Quit));
-        assert_eq!(meaning(KeyEvent::new(KeyCode::Char('k'), KeyModifiers::CONTROL)), None);
+        assert_eq!(
+            key_binding(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL)),
+            Some(KeyCommand::Quit)
+        );
+        assert_eq!(key_binding(KeyEvent::new(KeyCode::Char('k'), KeyModifiers::CONTROL)), None);
     }
 }

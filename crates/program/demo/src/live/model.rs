@@ -6,17 +6,18 @@ mod wishes;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-pub(super) use self::wishes::Reaction;
+pub(super) use self::wishes::KeyOutcome;
 use super::facts::{
-    Act, Actor, DemoEvent, DemoEventKind, ProcessCommand, Recollection, SeenPhase, SeenStanding, Status,
+    Actor, CandidatePhase, DemoEvent, DemoEventKind, ProcessAction, ProcessCommand, Status, VoterSnapshot,
+    VoterStanding,
 };
 use crate::ask::LeaderzResponse;
-use crate::cluster::{NAMES, VOTERS};
+use crate::cluster::{CANDIDATE_NAMES, VOTERS};
 use crate::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use crate::times::Times;
 
 /// How many entries of the log are kept: more than fit on any screen.
-const LOG_KEPT: usize = 200;
+const MAX_LOG_ENTRIES: usize = 200;
 
 /// The state of a candidate's or a voter's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,9 +25,9 @@ pub(super) enum ProcessState {
     Starting,
     Up,
     /// Suspended by SIGSTOP.
-    Stopped,
+    Suspended,
     /// Shutting down after SIGTERM.
-    Ending,
+    Terminating,
     Down,
 }
 
@@ -42,18 +43,17 @@ pub(super) struct Candidate {
 #[derive(Clone, Debug)]
 pub(super) struct Voter {
     pub(super) state: ProcessState,
-    pub(super) recollection: Option<Recollection>,
+    pub(super) snapshot: Option<VoterSnapshot>,
     /// The time of the voter's latest restart, and its instance ID before that restart. Cleared once the
     /// voter votes again.
-    pub(super) forgot: Option<(Duration, Option<String>)>,
+    pub(super) pending_rejoin: Option<(Duration, Option<String>)>,
 }
 
 /// How a log entry or a headline is highlighted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
     Plain,
-    /// An action of the user.
-    Yours,
+    UserAction,
     Good,
     Bad,
 }
@@ -69,7 +69,7 @@ pub(super) struct Entry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum View {
     /// The explanation at the beginning, when only the voters run.
-    Beginning,
+    Intro,
     /// The explanation, opened by a key.
     Explanation,
     Live,
@@ -77,15 +77,15 @@ pub(super) enum View {
 
 /// Which process the keys act on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Choice {
+enum Selection {
     /// The candidate that leads, or led last.
     Leader,
-    This(Actor),
+    Process(Actor),
 }
 
 /// When and how the latest leadership ended, for the log entry of the next leadership.
 #[derive(Clone, Debug)]
-struct Loss {
+struct LeadershipLoss {
     at: Duration,
     how: String,
 }
@@ -97,119 +97,119 @@ pub(super) struct Model {
     pub(super) times: Times,
     /// When the candidates were started.
     pub(super) begun: Duration,
-    pub(super) candidates: [Candidate; NAMES.len()],
+    pub(super) candidates: [Candidate; CANDIDATE_NAMES.len()],
     pub(super) voters: [Voter; VOTERS.len()],
     pub(super) leaderships: LeadershipLog,
     pub(super) log: VecDeque<Entry>,
     /// Why the last key press had no effect.
-    pub(super) why_not: Option<String>,
+    pub(super) rejection: Option<String>,
     pub(super) view: View,
-    choice: Choice,
+    selection: Selection,
     /// The candidate that leads, or led last.
     last_leader: usize,
-    loss: Option<Loss>,
+    loss: Option<LeadershipLoss>,
 }
 
 impl Model {
     /// The initial state: all voters run, and the candidates start once the user leaves the first page.
     pub(super) fn new(server: String, times: Times) -> Self {
         let candidate = Candidate { state: ProcessState::Starting, status: None, until: None };
-        let voter = Voter { state: ProcessState::Up, recollection: None, forgot: None };
+        let voter = Voter { state: ProcessState::Up, snapshot: None, pending_rejoin: None };
         Self {
             server,
             times,
             begun: Duration::ZERO,
-            candidates: [const { None::<()> }; NAMES.len()].map(|_| candidate.clone()),
+            candidates: [const { None::<()> }; CANDIDATE_NAMES.len()].map(|_| candidate.clone()),
             voters: [const { None::<()> }; VOTERS.len()].map(|_| voter.clone()),
             leaderships: LeadershipLog::default(),
             log: VecDeque::new(),
-            why_not: None,
-            view: View::Beginning,
-            choice: Choice::Leader,
+            rejection: None,
+            view: View::Intro,
+            selection: Selection::Leader,
             last_leader: 0,
             loss: None,
         }
     }
 
     /// Updates the model after an event.
-    pub(super) fn take(&mut self, happening: DemoEvent) {
-        let DemoEvent { at, what } = happening;
+    pub(super) fn handle_event(&mut self, event: DemoEvent) {
+        let DemoEvent { at, what } = event;
         match what {
-            DemoEventKind::Done(order) => {
-                self.log_done(at, order);
-                self.done(at, order);
+            DemoEventKind::Done(command) => {
+                self.log_command(at, command);
+                self.on_command_done(at, command);
             }
-            DemoEventKind::Failed(order, why) => {
-                self.set_state(order.actor, ProcessState::Down);
-                let what = if order.act == Act::Kill { "end" } else { "start" };
-                self.log_entry(at, Tone::Bad, format!("{} did not {what}: {why}", order.actor.name()));
+            DemoEventKind::Failed(command, why) => {
+                self.set_state(command.actor, ProcessState::Down);
+                let what = if command.action == ProcessAction::Kill { "end" } else { "start" };
+                self.log_entry(at, Tone::Bad, format!("{} did not {what}: {why}", command.actor.name()));
             }
-            DemoEventKind::Ended(candidate, how) => {
-                self.log_ended(at, candidate, &how);
-                self.down(candidate);
+            DemoEventKind::Exited(candidate, how) => {
+                self.log_exit(at, candidate, &how);
+                self.mark_down(candidate);
             }
-            DemoEventKind::Status { candidate, sent, status } => self.answered(candidate, sent, at, status),
-            DemoEventKind::Silence(candidate) => {
+            DemoEventKind::Status { candidate, sent, status } => self.on_status(candidate, sent, at, status),
+            DemoEventKind::NoResponse(candidate) => {
                 self.candidates[candidate].status = None;
                 self.leaderships.close(candidate);
             }
-            DemoEventKind::News(candidate, events) => self.log_news(at, candidate, &events),
-            DemoEventKind::Recollection(voter, recollection) => self.recalled(at, voter, recollection),
+            DemoEventKind::WatchEvent(candidate, events) => self.log_watch_event(at, candidate, &events),
+            DemoEventKind::VoterSnapshot(voter, snapshot) => self.on_voter_snapshot(at, voter, snapshot),
         }
     }
 
-    fn done(&mut self, at: Duration, order: ProcessCommand) {
-        match (order.actor, order.act) {
-            (Actor::Candidate(candidate), Act::Kill) => self.down(candidate),
-            (Actor::Candidate(candidate), Act::Start) => {
+    fn on_command_done(&mut self, at: Duration, command: ProcessCommand) {
+        match (command.actor, command.action) {
+            (Actor::Candidate(candidate), ProcessAction::Kill) => self.mark_down(candidate),
+            (Actor::Candidate(candidate), ProcessAction::Start) => {
                 self.candidates[candidate].state = ProcessState::Up;
                 self.leaderships.open(candidate, at);
             }
-            (actor, Act::Kill) => self.set_state(actor, ProcessState::Down),
-            (actor, Act::Stop) => self.set_state(actor, ProcessState::Stopped),
-            (actor, Act::End) => self.set_state(actor, ProcessState::Ending),
-            (actor, Act::Resume | Act::Start) => self.set_state(actor, ProcessState::Up),
-            (actor, Act::StartEmpty | Act::StartWithData) => {
+            (actor, ProcessAction::Kill) => self.set_state(actor, ProcessState::Down),
+            (actor, ProcessAction::Suspend) => self.set_state(actor, ProcessState::Suspended),
+            (actor, ProcessAction::Terminate) => self.set_state(actor, ProcessState::Terminating),
+            (actor, ProcessAction::Resume | ProcessAction::Start) => self.set_state(actor, ProcessState::Up),
+            (actor, ProcessAction::StartEmpty | ProcessAction::StartWithData) => {
                 self.set_state(actor, ProcessState::Up);
                 if let Actor::Voter(voter) = actor {
                     let voter = &mut self.voters[voter];
-                    let before = voter.recollection.take().map(|recollection| recollection.instance);
-                    voter.forgot = Some((at, before));
+                    let before = voter.snapshot.take().map(|snapshot| snapshot.instance);
+                    voter.pending_rejoin = Some((at, before));
                 }
             }
         }
     }
 
-    fn down(&mut self, candidate: usize) {
+    fn mark_down(&mut self, candidate: usize) {
         self.candidates[candidate] = Candidate { state: ProcessState::Down, status: None, until: None };
         self.leaderships.close(candidate);
     }
 
-    fn answered(&mut self, candidate: usize, sent: Duration, received: Duration, status: Status) {
+    fn on_status(&mut self, candidate: usize, sent: Duration, received: Duration, status: Status) {
         let validity = Duration::from_millis(status.validity_remaining_ms);
-        let code = if status.phase == SeenPhase::Leading { 200 } else { 503 };
+        let code = if status.phase == CandidatePhase::Leading { 200 } else { 503 };
         let term = status.term.or(status.leader.as_ref().map(|leader| leader.term));
         let response = LeaderzResponse { code, term, validity };
         self.leaderships.record(candidate, Sample { sent, received, response });
         if code == 200 {
             self.last_leader = candidate;
         }
-        let place = &mut self.candidates[candidate];
-        place.until = (!validity.is_zero()).then_some(sent + validity);
-        place.status = Some(status);
+        let process = &mut self.candidates[candidate];
+        process.until = (!validity.is_zero()).then_some(sent + validity);
+        process.status = Some(status);
     }
 
-    fn recalled(&mut self, at: Duration, voter: usize, recollection: Option<Recollection>) {
-        let place = &mut self.voters[voter];
-        if let (Some((since, before)), Some(now)) = (&place.forgot, &recollection) {
-            let is_back = now.standing == SeenStanding::Member && before.as_ref() != Some(&now.instance);
+    fn on_voter_snapshot(&mut self, at: Duration, voter: usize, snapshot: Option<VoterSnapshot>) {
+        let process = &mut self.voters[voter];
+        if let (Some((since, before)), Some(now)) = (&process.pending_rejoin, &snapshot) {
+            let is_back = now.standing == VoterStanding::Member && before.as_ref() != Some(&now.instance);
             if is_back {
                 let since = *since;
-                place.forgot = None;
-                self.log_back(at, voter, since);
+                process.pending_rejoin = None;
+                self.log_rejoin(at, voter, since);
             }
         }
-        self.voters[voter].recollection = recollection;
+        self.voters[voter].snapshot = snapshot;
     }
 
     pub(super) fn state(&self, actor: Actor) -> ProcessState {
@@ -231,31 +231,30 @@ impl Model {
     pub(super) fn leader(&self) -> Option<ObservedTerm> {
         self.leaderships
             .leader()
-            .filter(|reign| self.candidates[reign.candidate].state != ProcessState::Stopped)
+            .filter(|leadership| self.candidates[leadership.candidate].state != ProcessState::Suspended)
     }
 
     /// The candidate whose lease may still be valid, and the lease's end. Prefers the leader, then the latest
     /// end.
-    pub(super) fn believer(&self, now: Duration) -> Option<(usize, Duration)> {
-        let believes = |(n, candidate): (usize, &Candidate)| {
+    pub(super) fn valid_lease_holder(&self, now: Duration) -> Option<(usize, Duration)> {
+        let valid_lease = |(n, candidate): (usize, &Candidate)| {
             candidate.until.filter(|until| *until > now).map(|until| (n, until))
         };
-        let all = self.candidates.iter().enumerate().filter_map(believes);
-        let leader = self.leader().map(|reign| reign.candidate);
+        let all = self.candidates.iter().enumerate().filter_map(valid_lease);
+        let leader = self.leader().map(|leadership| leadership.candidate);
         all.max_by_key(|(n, until)| (Some(*n) == leader, *until))
     }
 
     /// The process that the keys act on.
-    pub(super) fn chosen(&self) -> Actor {
-        match self.choice {
-            Choice::Leader => Actor::Candidate(self.last_leader),
-            Choice::This(actor) => actor,
+    pub(super) fn selected(&self) -> Actor {
+        match self.selection {
+            Selection::Leader => Actor::Candidate(self.last_leader),
+            Selection::Process(actor) => actor,
         }
     }
 
-    /// Whether the selection follows changes of leader.
-    pub(super) fn follows_the_leader(&self) -> bool {
-        self.choice == Choice::Leader
+    pub(super) fn selection_follows_leader(&self) -> bool {
+        self.selection == Selection::Leader
     }
 
     /// How many voters run.
@@ -266,16 +265,16 @@ impl Model {
     /// How many of the running voters may vote.
     pub(super) fn members(&self) -> usize {
         let is_member = |voter: &&Voter| {
-            let standing = voter.recollection.as_ref().map(|recollection| recollection.standing);
+            let standing = voter.snapshot.as_ref().map(|snapshot| snapshot.standing);
             voter.state == ProcessState::Up
-                && voter.forgot.is_none()
-                && standing == Some(SeenStanding::Member)
+                && voter.pending_rejoin.is_none()
+                && standing == Some(VoterStanding::Member)
         };
         self.voters.iter().filter(is_member).count()
     }
 
     fn log_entry(&mut self, at: Duration, tone: Tone, text: impl Into<String>) {
-        if self.log.len() == LOG_KEPT {
+        if self.log.len() == MAX_LOG_ENTRIES {
             self.log.pop_front();
         }
         self.log.push_back(Entry { at: at.saturating_sub(self.begun), tone, text: text.into() });

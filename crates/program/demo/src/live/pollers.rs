@@ -10,11 +10,11 @@ use anyhow::Context;
 use quorate_local_redis::{Control, LocalError};
 use quorate_proto::observer_wait;
 
-use super::facts::{DemoEvent, DemoEventKind, News, Recollection, SeenStanding};
+use super::facts::{DemoEvent, DemoEventKind, VoterSnapshot, VoterStanding, WatchEvent};
 use crate::ask::HttpConnection;
-use crate::cluster::{LEASE, MEMORY, RECORD};
+use crate::cluster::{LEASE_KEY, MEMORY_KEY, RECORD_FIELD};
 use crate::poller::Poller;
-use crate::times::{ASK_LIMIT, now};
+use crate::times::{REQUEST_TIMEOUT, now};
 
 /// Time between two requests to a candidate: as often as the screen is redrawn.
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
@@ -31,18 +31,19 @@ pub(super) fn poll_candidate(
     address: SocketAddr,
     events: &Sender<DemoEvent>,
 ) -> anyhow::Result<Vec<Poller>> {
-    let stream = listen(address).context("a candidate does not answer")?;
+    let stream = open_watch_stream(address).context("a candidate does not answer")?;
     let mut reader = BufReader::new(stream.try_clone()?);
-    let news = events.clone();
+    let watch_events = events.clone();
     let watch =
-        Poller::start(STATUS_INTERVAL, move || follow(candidate, &mut reader, &news))?.closing(stream);
+        Poller::start(STATUS_INTERVAL, move || forward_watch_events(candidate, &mut reader, &watch_events))?
+            .shut_down_on_drop(stream);
     let mut connection = HttpConnection::new(address);
     let events = events.clone();
     let status = Poller::start(STATUS_INTERVAL, move || {
         let sent = now();
         let response = connection.read("/status").and_then(|body| Ok(serde_json::from_slice(&body)?));
         let answered = |status| DemoEventKind::Status { candidate, sent, status };
-        send(&events, response.map_or(DemoEventKind::Silence(candidate), answered));
+        send(&events, response.map_or(DemoEventKind::NoResponse(candidate), answered));
     })?;
     Ok(vec![status, watch])
 }
@@ -60,10 +61,10 @@ pub(super) fn poll_voter(
     let mut connection = None;
     let events = events.clone();
     Poller::start(VOTER_INTERVAL, move || {
-        let mut control = connection.take().or_else(|| Control::open(&socket, ASK_LIMIT).ok());
-        let recollection = control.as_mut().and_then(|control| recollection_of(control).ok());
-        connection = if recollection.is_some() { control } else { None };
-        send(&events, DemoEventKind::Recollection(voter, recollection));
+        let mut control = connection.take().or_else(|| Control::open(&socket, REQUEST_TIMEOUT).ok());
+        let snapshot = control.as_mut().and_then(|control| read_snapshot(control).ok());
+        connection = if snapshot.is_some() { control } else { None };
+        send(&events, DemoEventKind::VoterSnapshot(voter, snapshot));
     })
 }
 
@@ -72,14 +73,14 @@ fn send(events: &Sender<DemoEvent>, what: DemoEventKind) {
     let _ = events.send(DemoEvent { at: now(), what });
 }
 
-fn listen(address: SocketAddr) -> io::Result<TcpStream> {
-    let mut stream = TcpStream::connect_timeout(&address, ASK_LIMIT)?;
+fn open_watch_stream(address: SocketAddr) -> io::Result<TcpStream> {
+    let mut stream = TcpStream::connect_timeout(&address, REQUEST_TIMEOUT)?;
     stream.write_all(b"GET /watch HTTP/1.1\r\nHost: demo\r\n\r\n")?;
     Ok(stream)
 }
 
 /// Reads server-sent events. Lines other than `event:` and `data:`, such as the sizes of HTTP chunks, are skipped.
-fn follow(candidate: usize, reader: impl BufRead, events: &Sender<DemoEvent>) {
+fn forward_watch_events(candidate: usize, reader: impl BufRead, events: &Sender<DemoEvent>) {
     let mut event = String::new();
     for line in reader.lines() {
         let Ok(line) = line else { return };
@@ -87,34 +88,44 @@ fn follow(candidate: usize, reader: impl BufRead, events: &Sender<DemoEvent>) {
             name.trim().clone_into(&mut event);
         } else if let Some(data) = line.strip_prefix("data:") {
             let Ok(data) = serde_json::from_str(data) else { continue };
-            send(events, DemoEventKind::News(candidate, News { event: std::mem::take(&mut event), data }));
+            send(
+                events,
+                DemoEventKind::WatchEvent(candidate, WatchEvent { event: std::mem::take(&mut event), data }),
+            );
         }
     }
 }
 
-fn recollection_of(control: &mut Control) -> Result<Recollection, LocalError> {
-    let memory =
-        control.send_request(&["HMGET", MEMORY, ":instance", ":floor", ":waited", ":told", RECORD])?;
-    let left = control.send_request(&["PTTL", LEASE])?;
-    Ok(recollection(&memory, &left, now()))
+fn read_snapshot(control: &mut Control) -> Result<VoterSnapshot, LocalError> {
+    let memory = control.send_request(&[
+        "HMGET",
+        MEMORY_KEY,
+        ":instance",
+        ":floor",
+        ":waited",
+        ":told",
+        RECORD_FIELD,
+    ])?;
+    let left = control.send_request(&["PTTL", LEASE_KEY])?;
+    Ok(snapshot(&memory, &left, now()))
 }
 
 /// Parses the fields of the hash in which a voter stores its data, one per line, and the lease key's TTL in ms,
 /// which is negative if there is no key.
-fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
+fn snapshot(memory: &str, left_ms: &str, now: Duration) -> VoterSnapshot {
     let mut fields = memory.split('\n');
     let mut next = || fields.next().unwrap_or_default();
     let instance = next();
     let floor = next();
     let waited = next();
-    let told = next();
+    let longest_ttl = next();
     let record = next();
     let ms = |text: &str| Duration::from_millis(text.parse().unwrap_or_default());
-    let is_old_enough = !floor.is_empty() && ms(waited) >= observer_wait(ms(told));
+    let is_old_enough = !floor.is_empty() && ms(waited) >= observer_wait(ms(longest_ttl));
     let standing = match (instance.is_empty(), record.is_empty()) {
-        (true, _) => SeenStanding::Blank,
-        (false, true) if !is_old_enough => SeenStanding::Joining,
-        _ => SeenStanding::Member,
+        (true, _) => VoterStanding::Empty,
+        (false, true) if !is_old_enough => VoterStanding::Joining,
+        _ => VoterStanding::Member,
     };
     // The record's fields are version, released, term, TTL, holder, and the holder's own details.
     let mut record = record.splitn(6, ' ').skip(1);
@@ -124,7 +135,7 @@ fn recollection(memory: &str, left_ms: &str, now: Duration) -> Recollection {
         Some(serde_json::from_str::<serde_json::Value>(who).ok()?["identity"].as_str()?.to_owned())
     });
     let lease_until = left_ms.parse().ok().map(|left| now + Duration::from_millis(left));
-    Recollection { standing, instance: instance.to_owned(), term, holder, is_released, lease_until }
+    VoterSnapshot { standing, instance: instance.to_owned(), term, holder, is_released, lease_until }
 }
 
 #[cfg(test)]
@@ -139,20 +150,20 @@ mod tests {
     #[test]
     fn a_voter_that_holds_a_lease_says_of_whom_and_for_how_long() {
         let memory = "x 1 y\n5\n0\n3000\n4 0 1767323045678 3000 quorate:00ff {\"identity\":\"ann\"}";
-        let seen = recollection(memory, "2500", NOW);
-        assert_eq!((seen.standing, seen.term), (SeenStanding::Member, Some(1_767_323_045_678)));
+        let seen = snapshot(memory, "2500", NOW);
+        assert_eq!((seen.standing, seen.term), (VoterStanding::Member, Some(1_767_323_045_678)));
         assert_eq!((seen.holder.as_deref(), seen.is_released), (Some("ann"), false));
         assert_eq!(seen.lease_until, Some(NOW + Duration::from_millis(2_500)));
     }
 
     #[test]
     fn a_voter_without_data_is_blank_and_joining_until_its_memory_is_old_enough() {
-        let standing = |memory| recollection(memory, "-2", NOW).standing;
-        assert_eq!(standing("\n\n\n\n"), SeenStanding::Blank);
-        assert_eq!(standing("z\n\n9000\n3000\n"), SeenStanding::Joining, "no floor");
-        assert_eq!(standing("z\n5\n3000\n3000\n"), SeenStanding::Joining, "younger than O");
-        assert_eq!(standing("z\n5\n3032\n3000\n"), SeenStanding::Member);
-        let free = recollection("z\n5\n3032\n3000\n", "-2", NOW);
+        let standing = |memory| snapshot(memory, "-2", NOW).standing;
+        assert_eq!(standing("\n\n\n\n"), VoterStanding::Empty);
+        assert_eq!(standing("z\n\n9000\n3000\n"), VoterStanding::Joining, "no floor");
+        assert_eq!(standing("z\n5\n3000\n3000\n"), VoterStanding::Joining, "younger than O");
+        assert_eq!(standing("z\n5\n3032\n3000\n"), VoterStanding::Member);
+        let free = snapshot("z\n5\n3032\n3000\n", "-2", NOW);
         assert_eq!((free.holder, free.lease_until), (None, None));
     }
 
@@ -160,11 +171,11 @@ mod tests {
     fn news_are_read_out_of_a_chunked_stream() {
         let stream = "HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\n\r\n5a\r\nevent: elected\ndata: \
                       {\"term\":7,\"validityRemainingMs\":9,\"reason\":\"released\",\"leader\":null}\nid: 1\n\n\r\n";
-        let (sender, told) = mpsc::channel();
-        follow(1, stream.as_bytes(), &sender);
-        let DemoEventKind::News(1, events) = told.try_recv().unwrap().what else { unreachable!() };
+        let (sender, receiver) = mpsc::channel();
+        forward_watch_events(1, stream.as_bytes(), &sender);
+        let DemoEventKind::WatchEvent(1, events) = receiver.try_recv().unwrap().what else { unreachable!() };
         assert_eq!((events.event.as_str(), events.data.term), ("elected", Some(7)));
         assert_eq!(events.data.reason.as_deref(), Some("released"));
-        assert!(told.try_recv().is_err());
+        assert!(receiver.try_recv().is_err());
     }
 }

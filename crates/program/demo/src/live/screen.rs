@@ -17,9 +17,9 @@ use ratatui::{DefaultTerminal, Frame};
 
 /// The most key presses handled per frame, more than anyone types in that time. Further keys wait for the
 /// next frame.
-const KEYS_AT_ONCE: usize = 32;
+const MAX_KEYS_PER_FRAME: usize = 32;
 
-static IS_OURS: AtomicBool = AtomicBool::new(false);
+static IS_TERMINAL_TAKEN_OVER: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug)]
 pub(super) struct Screen {
@@ -33,9 +33,9 @@ impl Screen {
     ///
     /// There is no terminal; its state is unchanged.
     pub(super) fn enter() -> io::Result<Self> {
-        IS_OURS.store(true, Ordering::SeqCst);
+        IS_TERMINAL_TAKEN_OVER.store(true, Ordering::SeqCst);
         let terminal = ratatui::try_init().inspect_err(|_| restore())?;
-        let (sender, keys) = sync_channel(KEYS_AT_ONCE);
+        let (sender, keys) = sync_channel(MAX_KEYS_PER_FRAME);
         let screen = Self { terminal: ManuallyDrop::new(terminal), keys };
         std::thread::Builder::new().name("demo-keys".to_owned()).spawn(move || read_keys(&sender))?;
         Ok(screen)
@@ -55,7 +55,7 @@ impl Screen {
     /// The terminal cannot be read.
     pub(super) fn keys(&self, limit: Duration) -> io::Result<Vec<KeyEvent>> {
         match self.keys.recv_timeout(limit) {
-            Ok(first) => Ok(once(first).chain(self.keys.try_iter()).take(KEYS_AT_ONCE).collect()),
+            Ok(first) => Ok(once(first).chain(self.keys.try_iter()).take(MAX_KEYS_PER_FRAME).collect()),
             Err(RecvTimeoutError::Timeout) => Ok(Vec::new()),
             Err(RecvTimeoutError::Disconnected) => Err(io::Error::other("the terminal cannot be read")),
         }
@@ -82,7 +82,7 @@ fn read_keys(sender: &SyncSender<KeyEvent>) {
 
 /// Restores the terminal, if the demo has taken it over.
 pub(super) fn restore() {
-    if IS_OURS.swap(false, Ordering::SeqCst) {
+    if IS_TERMINAL_TAKEN_OVER.swap(false, Ordering::SeqCst) {
         // Restoring fails only if the terminal is gone.
         let _ = ratatui::try_restore();
         let _ = execute!(stdout(), Show);

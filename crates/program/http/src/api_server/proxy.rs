@@ -8,7 +8,7 @@
 use std::net::IpAddr;
 
 /// Whether `NO_PROXY` covers a server, or the server is on this host.
-pub(super) fn is_direct(host: &str, port: u16, no_proxy: &str) -> bool {
+pub(super) fn bypasses_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
     let host = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.').to_ascii_lowercase();
     let ip = host.parse::<IpAddr>().ok();
     if host == "localhost" || ip.is_some_and(|ip| ip.to_canonical().is_loopback()) {
@@ -53,10 +53,10 @@ fn covers_address(rule: &str, ip: IpAddr, port: u16) -> bool {
             && length <= width
             && (network ^ ip).checked_shr(width - length).unwrap_or(0) == 0;
     }
-    let is_it = |text: &str| text.trim_matches(['[', ']']).parse() == Ok(ip);
+    let matches_ip = |text: &str| text.trim_matches(['[', ']']).parse() == Ok(ip);
     let with_port =
-        || rule.rsplit_once(':').is_some_and(|(text, digits)| is_it(text) && digits.parse() == Ok(port));
-    is_it(rule) || with_port()
+        || rule.rsplit_once(':').is_some_and(|(text, digits)| matches_ip(text) && digits.parse() == Ok(port));
+    matches_ip(rule) || with_port()
 }
 
 #[cfg(test)]
@@ -81,7 +81,7 @@ mod tests {
             ("localhost", ""),
             ("[::1]", ""),
         ] {
-            assert!(is_direct(host, 6443, no_proxy), "{host} by {no_proxy}");
+            assert!(bypasses_proxy(host, 6443, no_proxy), "{host} by {no_proxy}");
         }
     }
 
@@ -97,7 +97,7 @@ mod tests {
             ("10.1.2.3", "10.1.2.0/33"),
             ("10.1.2.3", "10.1.2"),
         ] {
-            assert!(!is_direct(host, 6443, no_proxy), "{host} by {no_proxy}");
+            assert!(!bypasses_proxy(host, 6443, no_proxy), "{host} by {no_proxy}");
         }
     }
 }

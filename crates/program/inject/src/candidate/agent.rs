@@ -4,11 +4,11 @@
 
 use serde_json::{Value, json};
 
-use super::parts::Parts;
+use super::parts::PodParts;
 use super::{NAME, containers, names, options};
 use crate::Report;
 use crate::fields::{self, Object, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 
 pub(super) const VARIABLE: &str = "QUORATE_SOCKET";
 pub(super) const VOLUME: &str = "quorate-socket";
@@ -17,21 +17,21 @@ pub(super) const SOCKET: &str = "/run/quorate/agent.sock";
 
 /// Adds the agent's container, and gives its socket to the clients.
 pub(super) fn add(
-    parts: &Parts,
+    parts: &PodParts,
     object: &mut Value,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
-    let Parts { workload, settings, pod, .. } = parts;
+    let PodParts { workload, settings, pod, .. } = parts;
     record.clients = names(&containers(pod).cloned().collect::<Vec<_>>());
     record.clients.retain(|name| settings.containers.contains(name));
     if record.clients.is_empty() {
         record.clients = names(items(&pod["containers"]));
     }
     let is_client = |container: &Value| record.clients.iter().any(|name| name == fields::name(container));
-    containers(pod).filter(|container| is_client(container)).try_for_each(refuse_taken)?;
+    containers(pod).filter(|container| is_client(container)).try_for_each(refuse_socket_conflicts)?;
 
-    let spec = workload.in_template(object, &["spec"])?;
+    let spec = workload.template_mapping_mut(object, &["spec"])?;
     for client in containers_mut(spec).filter(|container| is_client(container)) {
         let Some(client) = client.as_object_mut() else { continue };
         fields::append(client, "env", vec![json!({"name": VARIABLE, "value": SOCKET})])?;
@@ -72,14 +72,14 @@ fn containers_mut(spec: &mut Object) -> impl Iterator<Item = &mut Value> {
     lists.filter_map(|(_, list)| list.as_array_mut()).flatten()
 }
 
-fn refuse_taken(client: &Value) -> Result<(), String> {
+fn refuse_socket_conflicts(client: &Value) -> Result<(), String> {
     let name = fields::name(client);
-    let is_there = |mount: &Value| {
+    let is_at_path = |mount: &Value| {
         mount["mountPath"].as_str().is_some_and(|path| path.trim_end_matches('/') == DIRECTORY)
     };
     if items(&client["env"]).iter().any(|variable| fields::name(variable) == VARIABLE) {
         Err(format!("the container {name} sets {VARIABLE}: remove that, inject sets it to {SOCKET}"))
-    } else if items(&client["volumeMounts"]).iter().any(is_there) {
+    } else if items(&client["volumeMounts"]).iter().any(is_at_path) {
         Err(format!(
             "the container {name} has a volume at {DIRECTORY}, the place of the socket: mount it elsewhere"
         ))

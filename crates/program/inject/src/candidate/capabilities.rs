@@ -6,22 +6,22 @@
 
 use serde_json::Value;
 
-use super::parts::Parts;
+use super::parts::PodParts;
 use crate::Report;
 use crate::fields::{self, Object, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 
 const KILL: &str = "KILL";
 /// Setuid programs with which a non-root process changes its user.
 const SETUID_PROGRAMS: [&str; 3] = ["sudo", "su", "doas"];
 
 /// The pod spec and the container's `securityContext`, which together determine the container's privileges.
-struct Rights<'a> {
+struct Privileges<'a> {
     pod: &'a Value,
     context: &'a Value,
 }
 
-impl Rights<'_> {
+impl Privileges<'_> {
     /// Whether the container runs as root, or `None` if that depends on the image.
     fn is_root(&self) -> Option<bool> {
         let contexts = [self.context, &self.pod["securityContext"]];
@@ -31,45 +31,47 @@ impl Rights<'_> {
     }
 
     /// Whether `add` or `drop` has a capability, in a spelling that all runtimes accept.
-    fn lists(&self, list: &str, name: &str) -> bool {
+    fn lists_capability(&self, list: &str, name: &str) -> bool {
         let mut listed = items(&self.context["capabilities"][list]).iter().filter_map(Value::as_str);
         listed.any(|listed| listed.eq_ignore_ascii_case(name))
     }
 
-    /// Like [`Self::lists`], but also matches the prefix `CAP_`, which only some runtimes accept.
-    fn may_list(&self, list: &str, name: &str) -> bool {
-        self.lists(list, name) || self.lists(list, &format!("CAP_{name}"))
+    /// Like [`Self::lists_capability`], but also matches the prefix `CAP_`, which only some runtimes accept.
+    fn may_list_capability(&self, list: &str, name: &str) -> bool {
+        self.lists_capability(list, name) || self.lists_capability(list, &format!("CAP_{name}"))
     }
 
     fn adds_setuid(&self) -> bool {
-        self.may_list("add", "SETUID") || self.lists("add", "ALL")
+        self.may_list_capability("add", "SETUID") || self.lists_capability("add", "ALL")
     }
 
     /// Whether the container may have `SETUID`, which runtimes grant by default, like `KILL`. A name in
     /// `drop` overrides `add`, and `add` overrides `ALL` in `drop`.
     fn may_have_setuid(&self) -> bool {
         self.context["privileged"] == true
-            || !self.lists("drop", "SETUID") && (self.adds_setuid() || !self.lists("drop", "ALL"))
+            || !self.lists_capability("drop", "SETUID")
+                && (self.adds_setuid() || !self.lists_capability("drop", "ALL"))
     }
 
     fn has_kill(&self) -> bool {
         self.context["privileged"] == true
-            || !self.may_list("drop", KILL) && (self.lists("add", KILL) || !self.lists("drop", "ALL"))
+            || !self.may_list_capability("drop", KILL)
+                && (self.lists_capability("add", KILL) || !self.lists_capability("drop", "ALL"))
     }
 }
 
 /// Adds the capability `KILL` if the candidate needs it. Warns with a remedy if `KILL` cannot be added or
 /// would not help.
 pub(super) fn allow_signals(
-    parts: &Parts,
+    parts: &PodParts,
     command: &[Value],
     container: &mut Object,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) {
-    let Parts { pod, work, settings, .. } = parts;
-    let rights = Rights { pod, context: &work["securityContext"] };
-    if !rights.may_have_setuid() {
+    let PodParts { pod, work, settings, .. } = parts;
+    let privileges = Privileges { pod, context: &work["securityContext"] };
+    if !privileges.may_have_setuid() {
         return;
     }
     let name = fields::name(work);
@@ -81,12 +83,12 @@ pub(super) fn allow_signals(
             "if the work changes its user{how}, it gets no stop signal{danger}: in container {name}, {remedy}"
         )
     };
-    if rights.is_root() != Some(false) && !rights.has_kill() {
-        if rights.may_list("drop", KILL) {
+    if privileges.is_root() != Some(false) && !privileges.has_kill() {
+        if privileges.may_list_capability("drop", KILL) {
             // `KILL` stays dropped, because a cluster policy may require the drop.
             report.warn(warning("", "move KILL from securityContext.capabilities.drop to add"));
         } else if settings.is_at_least_0_2()
-            && let Some(added) = added(container)
+            && let Some(added) = added_capabilities(container)
         {
             added.push(KILL.into());
             record.has_added_kill = true;
@@ -100,12 +102,12 @@ pub(super) fn allow_signals(
     // Added capabilities take effect only for root. Most non-root containers could run a setuid program but
     // few do, so the warning needs evidence.
     let runs_setuid_program = command.iter().chain(items(&work["args"])).any(names_setuid_program);
-    let is_likely = match rights.is_root() {
+    let is_likely = match privileges.is_root() {
         Some(true) => false,
-        Some(false) => runs_setuid_program || rights.adds_setuid() || shared.is_some(),
+        Some(false) => runs_setuid_program || privileges.adds_setuid() || shared.is_some(),
         None => runs_setuid_program,
     };
-    if is_likely && rights.context["allowPrivilegeEscalation"] != false {
+    if is_likely && privileges.context["allowPrivilegeEscalation"] != false {
         report.warn(warning(
             " by sudo or another setuid program, and the candidate is not root",
             "set securityContext.runAsUser to the work's final user, and allowPrivilegeEscalation to false",
@@ -115,14 +117,14 @@ pub(super) fn allow_signals(
 
 /// Undoes [`allow_signals`]. Capabilities that were added since then stay.
 pub(crate) fn remove_kill(container: &mut Object) {
-    if let Some(added) = added(container)
+    if let Some(added) = added_capabilities(container)
         && let Some(index) = added.iter().rposition(|name| name == KILL)
     {
         added.remove(index);
     }
 }
 
-fn added(container: &mut Object) -> Option<&mut Vec<Value>> {
+fn added_capabilities(container: &mut Object) -> Option<&mut Vec<Value>> {
     container.get_mut("securityContext")?.pointer_mut("/capabilities/add")?.as_array_mut()
 }
 

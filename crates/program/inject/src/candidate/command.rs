@@ -2,14 +2,14 @@
 
 use serde_json::Value;
 
-use super::parts::Parts;
+use super::parts::PodParts;
 use crate::fields::{self, items};
-use crate::image::ReadImage;
-use crate::record::Record;
+use crate::image::RecordedImage;
+use crate::record::InjectionRecord;
 use crate::{Mode, Report, Settings, own_wrapper};
 
 /// The paths of s6-overlay and systemd, which exit at once unless they are process 1.
-const INITS: [&str; 5] =
+const INIT_SYSTEM_PATHS: [&str; 5] =
     ["/init", "/sbin/init", "/usr/sbin/init", "/lib/systemd/systemd", "/usr/lib/systemd/systemd"];
 
 /// The container's image, if the command has to be read from the registry.
@@ -20,8 +20,12 @@ pub(super) fn needed_image<'a>(work: &'a Value, settings: &Settings) -> Option<&
 }
 
 /// The work's command, without the container's `args`.
-pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -> Result<Vec<Value>, String> {
-    let Parts { work, settings, .. } = parts;
+pub(super) fn work_command(
+    parts: &PodParts,
+    record: &mut InjectionRecord,
+    report: &mut Report,
+) -> Result<Vec<Value>, String> {
+    let PodParts { work, settings, .. } = parts;
     let name = fields::name(work);
     match items(&work["command"]) {
         [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
@@ -30,11 +34,11 @@ pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -
         [] => {
             record.former_container.insert("command".into(), Value::Null);
             let command = if settings.command.is_empty() {
-                of_image(work, settings, record, report)?
+                image_command(work, settings, record, report)?
             } else {
                 settings.command.iter().map(|word| word.as_str().into()).collect()
             };
-            let unwrapped = own_wrapper::removed(&command);
+            let unwrapped = own_wrapper::without_exec_wrapper(&command);
             if unwrapped.is_empty() && items(&work["args"]).is_empty() {
                 return Err(format!(
                     "neither the container {name} nor its image {} names a command: give --command 'PROGRAM ARGUMENT…'",
@@ -55,32 +59,34 @@ pub(super) fn of_work(parts: &Parts, record: &mut Record, report: &mut Report) -
     }
 }
 
-fn of_image(
+fn image_command(
     work: &Value,
     settings: &Settings,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<Vec<Value>, String> {
     let name = fields::name(work);
     let read = needed_image(work, settings).and_then(|image| settings.images.get_key_value(image));
-    let (image, config) = read.ok_or_else(|| not_read(work))?;
+    let (image, config) = read.ok_or_else(|| unreadable_image_message(work))?;
     let config = config.as_ref().map_err(|why| {
         format!("the container {name} names no command, and its image {image} cannot be read: {why}")
     })?;
     let has_args = !items(&work["args"]).is_empty();
     let command = config.command(has_args);
     report.change(format!("container {name} gets the command of its image {image}"));
-    if let Some(init) = command.first().and_then(Value::as_str).filter(|program| INITS.contains(program)) {
+    if let Some(init) =
+        command.first().and_then(Value::as_str).filter(|program| INIT_SYSTEM_PATHS.contains(program))
+    {
         report.warn(format!(
             "the image starts {init}, which may insist on being process 1, and that is now the candidate: if the work \
              ends at once, give the application's own command as --command"
         ));
     }
-    record.image = Some(ReadImage { name: image.clone(), config: config.clone() });
+    record.image = Some(RecordedImage { name: image.clone(), config: config.clone() });
     Ok(command)
 }
 
-fn not_read(work: &Value) -> String {
+fn unreadable_image_message(work: &Value) -> String {
     // If the container has `args`, ask only for the ENTRYPOINT, because Kubernetes then ignores the image's CMD.
     let (what, fields) = match items(&work["args"]) {
         [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),

@@ -3,11 +3,11 @@
 
 use serde_json::Value;
 
-use super::parts::{Parts, STATE_DIRECTORY};
+use super::parts::{PodParts, STATE_DIRECTORY};
 use super::{PROGRAM, capabilities, command, once, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
-use crate::record::{self, Record};
+use crate::record::{self, InjectionRecord};
 use crate::settings::Voters;
 use crate::{Report, health, other_containers, own_wrapper, termination};
 
@@ -17,20 +17,20 @@ const MIN_READY_SECONDS: u64 = 5;
 /// Wraps the command of the work's container, and returns the init container that copies the `quorate` binary
 /// into the pod.
 pub(super) fn wrap(
-    parts: &Parts,
+    parts: &PodParts,
     container: &mut Object,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<Value, String> {
-    let Parts { work, settings, .. } = parts;
-    let command = command::of_work(parts, record, report)?;
+    let PodParts { work, settings, .. } = parts;
+    let command = command::work_command(parts, record, report)?;
     own_wrapper::check(&command, items(&work["args"]), report)?;
     report.change(format!(
         "container {} runs its command only while it leads (quorate exec)",
         fields::name(work)
     ));
     let mut derived = if settings.is_at_least_0_2() {
-        supervision(parts, container, record, report)?
+        supervision_options(parts, container, record, report)?
     } else {
         let mut derived = health::options(work, settings, "localhost", report);
         derived.extend(
@@ -67,26 +67,26 @@ pub(super) fn wrap(
              resources.limits.cpu",
         );
     }
-    Ok(parts.installer())
+    Ok(parts.installer_container())
 }
 
 /// The options of `quorate exec` that version 0.1.0 lacks, in the same order as in the chart's
 /// `deployment.yaml`.
-fn supervision(
-    parts: &Parts,
+fn supervision_options(
+    parts: &PodParts,
     container: &mut Object,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<Options, String> {
-    let Parts { workload, work, settings, .. } = parts;
+    let PodParts { workload, work, settings, .. } = parts;
     let mut derived = probes(parts, report)?;
-    if !settings.promotes() {
+    if !settings.has_promote_option() {
         derived.extend(handlers::hooks(work, settings, container, record, report)?);
     }
     if parts.revision().is_some() && settings.converts_probes {
         derived.extend(other_containers::probes(parts.pod, work, settings, report));
     }
-    if handlers::is_any_given(&derived, settings) {
+    if handlers::has_probe_or_hook(&derived, settings) {
         derived.push(("--probe-host", parts.pod_ip()));
     }
     let signal = termination::stop_signal(work, settings, container, record, report);
@@ -123,12 +123,12 @@ fn supervision(
 
 /// The options that pass the work's probes to the candidate. With `--promote` or a `--health-*` flag, the
 /// probes become a single health check as in version 0.1.0.
-fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
-    let Parts { work, settings, .. } = parts;
+fn probes(parts: &PodParts, report: &mut Report) -> Result<Options, String> {
+    let PodParts { work, settings, .. } = parts;
     let cause = match settings.health_option() {
         Some(flag) => flag,
         None if !settings.converts_probes => "--no-health",
-        None if settings.promotes() => "--promote",
+        None if settings.has_promote_option() => "--promote",
         None => return handlers::probes(work, settings, report),
     };
     let derived = health::options(work, settings, "localhost", report);
@@ -145,14 +145,15 @@ fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
 
 /// Whether no cluster name is set, although another cluster could use the same voters. False for a chart
 /// release, whose values set the name.
-fn may_need_cluster_name(Parts { work, settings, .. }: &Parts) -> bool {
+fn may_need_cluster_name(PodParts { work, settings, .. }: &PodParts) -> bool {
     let is_named = settings.has_option("--cluster")
         || items(&work["env"]).iter().any(|own| fields::name(own) == "QUORATE_CLUSTER");
-    !is_named && matches!(&settings.voters, Voters::Own(urls) if !urls.iter().all(|url| is_service(url)))
+    !is_named
+        && matches!(&settings.voters, Voters::Own(urls) if !urls.iter().all(|url| is_cluster_local_url(url)))
 }
 
 /// Whether the first host of a voter's URL is a name that only its own cluster resolves.
-fn is_service(url: &str) -> bool {
+fn is_cluster_local_url(url: &str) -> bool {
     let authority = url.split('/').nth(2).and_then(|authority| authority.rsplit('@').next());
     let host = authority.and_then(|hosts| hosts.split([':', ',', '?']).next()).unwrap_or_default();
     let labels: Vec<_> = host.trim_end_matches('.').split('.').collect();

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::parts::Parts;
+use super::parts::PodParts;
 use crate::fields::{self, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::{Mode, Report, Traffic};
 
-pub(super) const SWITCH_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_ENABLED";
+pub(super) const ENABLE_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_ENABLED";
 const KEY_VARIABLE: &str = "QUORATE_GATES_POD_LABEL_KEY";
 /// The default of `gates.podLabel.key`.
 pub(crate) const DEFAULT_KEY: &str = "quorate.dev/role";
@@ -22,9 +22,9 @@ const TOKEN_SECONDS: u32 = 3607;
 /// The token volume and its mount path, unless the candidate's container is certain to get a token. The
 /// manifest does not show whether the `ServiceAccount` disables tokens. Kubernetes skips its own mount if the
 /// path is taken.
-pub(super) fn token(parts: &Parts) -> Option<(Value, String)> {
+pub(super) fn token_volume(parts: &PodParts) -> Option<(Value, String)> {
     let has_token = parts.settings.mode == Mode::Exec
-        && (parts.pod["automountServiceAccountToken"] == true || own_token_volume(parts).is_some());
+        && (parts.pod["automountServiceAccountToken"] == true || existing_token_volume(parts).is_some());
     if parts.settings.traffic == Traffic::All || has_token {
         return None;
     }
@@ -42,20 +42,20 @@ pub(super) fn token(parts: &Parts) -> Option<(Value, String)> {
 }
 
 /// The volume that the work's container already mounts at the token's path.
-fn own_token_volume<'a>(parts: &Parts<'a>) -> Option<&'a Value> {
-    let is_there = |mount: &&Value| {
+fn existing_token_volume<'a>(parts: &PodParts<'a>) -> Option<&'a Value> {
+    let is_at_path = |mount: &&Value| {
         mount["mountPath"].as_str().map(|path| path.trim_end_matches('/')) == Some(TOKEN_DIRECTORY)
     };
-    let mount = items(&parts.work["volumeMounts"]).iter().find(is_there)?;
+    let mount = items(&parts.work["volumeMounts"]).iter().find(is_at_path)?;
     items(&parts.pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"])
 }
 
 /// Saves the key of the leader's pod label in `record`, the description of this injection. Fails if the candidate
 /// would be unable to set the label, or if the label would not identify the leader.
-pub(super) fn note(
-    parts: &Parts,
+pub(super) fn record_key(
+    parts: &PodParts,
     labels: &Value,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
     let name = fields::name(parts.work);
@@ -73,14 +73,14 @@ pub(super) fn note(
     if !labels[key].is_null() {
         return Err(format!("its pods all have the label {key}, which is for the leader alone: remove it"));
     }
-    if is_shared && own_token_volume(parts).is_some_and(|volume| volume["emptyDir"].is_object()) {
+    if is_shared && existing_token_volume(parts).is_some_and(|volume| volume["emptyDir"].is_object()) {
         return Err(format!(
             "the container {name} hides its token by an emptyDir at {TOKEN_DIRECTORY}, and the leader needs it to \
              label its pod: remove that mount, or give --readiness leader instead of --traffic leader"
         ));
     }
     report.change(format!("the leader's pod has the label {key}={LEADER} while its work is ready"));
-    if is_shared && parts.pod["automountServiceAccountToken"] == false && token(parts).is_some() {
+    if is_shared && parts.pod["automountServiceAccountToken"] == false && token_volume(parts).is_some() {
         report.warn(format!(
             "despite automountServiceAccountToken: false, container {name} gets a token for the candidate, so the \
              work can use all rights of its ServiceAccount. --readiness leader needs no token"

@@ -8,17 +8,17 @@ use std::time::Duration;
 use quorate_config::duration;
 use quorate_config::once::{JOB_SEPARATOR, default_hold};
 
-use super::parts::Parts;
+use super::parts::PodParts;
 use super::schedule;
 use crate::Report;
 use crate::fields::{self, items};
 use crate::handlers::Options;
 
 /// The options that `quorate exec --once` needs in a Job. The listen address is not among them, because a variable sets it.
-pub(super) fn options(parts: &Parts, report: &mut Report) -> Result<Options, String> {
+pub(super) fn options(parts: &PodParts, report: &mut Report) -> Result<Options, String> {
     let identity = format!("$(POD_NAME){JOB_SEPARATOR}$({})", fields::name(&parts.job_variable()));
     validate(parts, &identity)?;
-    let hold = duration::format(hold(parts)?);
+    let hold = duration::format(min_hold_time(parts)?);
     report.change(format!(
         "of the Jobs that start within {hold}, one runs the command, and the others exit with 0"
     ));
@@ -36,7 +36,7 @@ pub(super) fn options(parts: &Parts, report: &mut Report) -> Result<Options, Str
     Ok(options)
 }
 
-fn validate(parts: &Parts, identity: &str) -> Result<(), String> {
+fn validate(parts: &PodParts, identity: &str) -> Result<(), String> {
     let job = parts.job_spec();
     let refusal = if !parts.workload.is_job() {
         "--once is for Jobs and CronJobs: leave it out, or choose those with --only"
@@ -55,7 +55,7 @@ fn validate(parts: &Parts, identity: &str) -> Result<(), String> {
 
 /// The value for `--hold-at-least`. A Job fails if its deadline passes while the lease is being held, so half of
 /// the deadline is reserved for the pod's start and for retries.
-fn hold(parts: &Parts) -> Result<Duration, String> {
+fn min_hold_time(parts: &PodParts) -> Result<Duration, String> {
     let given = |flag| parts.settings.option_values(flag).find_map(duration::parse);
     let deadlines = [parts.job_spec(), parts.pod].map(|spec| spec["activeDeadlineSeconds"].as_u64());
     let limit = deadlines.into_iter().flatten().min().map_or(Duration::MAX, Duration::from_secs) / 2;

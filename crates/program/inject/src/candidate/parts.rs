@@ -11,18 +11,17 @@ use crate::workload::Workload;
 use crate::{Mode, Readiness, Settings, Traffic, Voters, Wrapping};
 
 const POD_IP_FIELD: &str = "status.podIP";
-const SECRETS: &str = "/etc/quorate-secrets";
+const SECRETS_DIRECTORY: &str = "/etc/quorate-secrets";
 pub(super) const PROGRAM_VOLUME: &str = "quorate-program";
 const PROGRAM_DIRECTORY: &str = "/opt/quorate";
 /// The volume for candidate state that has to survive a restart of the container.
 pub(crate) const STATE_VOLUME: &str = "quorate-state";
 pub(crate) const STATE_DIRECTORY: &str = "/run/quorate-state";
 pub(crate) const CONFIGURATION_VOLUME: &str = "quorate-configuration";
-pub(crate) const SHARED_VARIABLE: &str = "QUORATE_SHARED_ELECTION";
-/// The numeric user ID under which Quorate's image runs.
-const USER: u32 = 65532;
+pub(crate) const SHARED_ELECTION_VARIABLE: &str = "QUORATE_SHARED_ELECTION";
+const IMAGE_USER_ID: u32 = 65532;
 
-pub(super) struct Parts<'a> {
+pub(super) struct PodParts<'a> {
     pub(super) workload: &'a Workload,
     pub(super) settings: &'a Settings,
     /// The `spec` of the workload.
@@ -37,15 +36,15 @@ fn variable(name: &str, value: &str) -> Value {
     json!({"name": name, "value": value})
 }
 
-fn field(name: &str, path: &str) -> Value {
+fn field_ref_variable(name: &str, path: &str) -> Value {
     json!({"name": name, "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": path}}})
 }
 
-fn in_memory(name: &str) -> Value {
+fn memory_volume(name: &str) -> Value {
     json!({"name": name, "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}})
 }
 
-impl<'a> Parts<'a> {
+impl<'a> PodParts<'a> {
     pub(super) fn new(
         workload: &'a Workload,
         settings: &'a Settings,
@@ -53,7 +52,7 @@ impl<'a> Parts<'a> {
         work: &'a Value,
         port: u16,
     ) -> Self {
-        let election = settings.election.clone().unwrap_or_else(|| workload.own_election());
+        let election = settings.election.clone().unwrap_or_else(|| workload.default_election());
         let pod = &workload.template(object)["spec"];
         Self { workload, settings, spec: &object["spec"], pod, work, port, election }
     }
@@ -82,7 +81,7 @@ impl<'a> Parts<'a> {
         }
         let label = self.workload.revision_label()?;
         let path = format!("metadata.labels['{label}']");
-        Some(field(&self.field_variable("POD_REVISION", &path), &path))
+        Some(field_ref_variable(&self.field_variable("POD_REVISION", &path), &path))
     }
 
     /// A `$(VARIABLE)` reference that the kubelet expands to the pod's revision, if the workload has trials.
@@ -94,7 +93,7 @@ impl<'a> Parts<'a> {
     /// The variable with the UID of the pod's Job.
     pub(super) fn job_variable(&self) -> Value {
         let path = "metadata.labels['batch.kubernetes.io/controller-uid']";
-        field(&self.field_variable("JOB_UID", path), path)
+        field_ref_variable(&self.field_variable("JOB_UID", path), path)
     }
 
     /// The `spec` of a Job, or of the Jobs of a `CronJob`.
@@ -103,7 +102,7 @@ impl<'a> Parts<'a> {
     }
 
     pub(super) fn workload_name(&self) -> String {
-        self.workload.own_election()
+        self.workload.default_election()
     }
 
     /// The variables that mirror configuration flags in `--options`, because `quorate status` in the
@@ -123,8 +122,8 @@ impl<'a> Parts<'a> {
         for (name, value) in self.option_variables() {
             // A `…_PASSWORD_ENV` variable also replaces the derived `…_PASSWORD_FILE`, because the two are mutually
             // exclusive.
-            let rival = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
-            env.retain(|derived| ![name.as_str(), &rival].contains(&fields::name(derived)));
+            let conflicting = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
+            env.retain(|derived| ![name.as_str(), &conflicting].contains(&fields::name(derived)));
             env.push(variable(name, value));
         }
         env
@@ -133,9 +132,9 @@ impl<'a> Parts<'a> {
     fn derived_env(&self) -> Vec<Value> {
         let is_for_leader = self.settings.readiness == Readiness::Leader;
         let mut env = vec![
-            field("POD_NAME", "metadata.name"),
-            field("POD_NAMESPACE", "metadata.namespace"),
-            field(&self.field_variable("POD_IP", POD_IP_FIELD), POD_IP_FIELD),
+            field_ref_variable("POD_NAME", "metadata.name"),
+            field_ref_variable("POD_NAMESPACE", "metadata.namespace"),
+            field_ref_variable(&self.field_variable("POD_IP", POD_IP_FIELD), POD_IP_FIELD),
         ];
         let is_agent = self.settings.mode == Mode::Agent;
         env.extend(if is_agent {
@@ -149,13 +148,13 @@ impl<'a> Parts<'a> {
         if is_agent || self.election.contains('{') {
             // Name the set of elections in the metrics. Otherwise all agents and all election ranges would share
             // one default name.
-            env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.own_election()));
+            env.push(variable("QUORATE_METRICS_SET_NAME", &self.workload.default_election()));
         }
         if self.settings.is_election_shared && self.settings.wrapping >= Wrapping::Version03 {
-            env.push(variable(SHARED_VARIABLE, "true"));
+            env.push(variable(SHARED_ELECTION_VARIABLE, "true"));
         }
         if self.settings.traffic == Traffic::Leader {
-            env.push(variable(leader_label::SWITCH_VARIABLE, "true"));
+            env.push(variable(leader_label::ENABLE_VARIABLE, "true"));
         }
         env.extend(self.settings.trust_servers.iter().map(|trust| variable("QUORATE_TRUST_SERVERS", trust)));
         if self.settings.mode != Mode::Sidecar {
@@ -172,7 +171,9 @@ impl<'a> Parts<'a> {
             let files =
                 files.into_iter().filter(|(purpose, ..)| self.settings.secrets.contains_key(*purpose));
             env.extend(
-                files.map(|(purpose, name, key)| variable(name, &format!("{SECRETS}/{purpose}/{key}"))),
+                files.map(|(purpose, name, key)| {
+                    variable(name, &format!("{SECRETS_DIRECTORY}/{purpose}/{key}"))
+                }),
             );
         }
         env
@@ -188,18 +189,18 @@ impl<'a> Parts<'a> {
     }
 
     /// The added volumes, each with its mount path in the candidate's container.
-    fn mounted(&self) -> Vec<(Value, String)> {
+    fn volumes_with_mount_paths(&self) -> Vec<(Value, String)> {
         let mut all = Vec::new();
         if self.settings.mode == Mode::Exec {
             all.push((json!({"name": PROGRAM_VOLUME, "emptyDir": {}}), PROGRAM_DIRECTORY.to_owned()));
         }
         if self.settings.mode == Mode::Agent {
-            all.push((in_memory(agent::VOLUME), agent::DIRECTORY.to_owned()));
+            all.push((memory_volume(agent::VOLUME), agent::DIRECTORY.to_owned()));
         }
         let mut secret = |purpose: &str, source: Value| {
             all.push((
                 json!({"name": format!("quorate-{purpose}"), "secret": source}),
-                format!("{SECRETS}/{purpose}"),
+                format!("{SECRETS_DIRECTORY}/{purpose}"),
             ));
         };
         for (purpose, name) in &self.settings.secrets {
@@ -215,14 +216,14 @@ impl<'a> Parts<'a> {
             all.push((volume, "/etc/quorate".to_owned()));
         }
         if self.settings.is_supervised() {
-            all.push((in_memory(STATE_VOLUME), STATE_DIRECTORY.to_owned()));
+            all.push((memory_volume(STATE_VOLUME), STATE_DIRECTORY.to_owned()));
         }
-        all.extend(leader_label::token(self));
+        all.extend(leader_label::token_volume(self));
         all
     }
 
     pub(super) fn volumes(&self) -> Vec<Value> {
-        self.mounted().into_iter().map(|(volume, _)| volume).collect()
+        self.volumes_with_mount_paths().into_iter().map(|(volume, _)| volume).collect()
     }
 
     pub(super) fn mounts(&self) -> Vec<Value> {
@@ -230,7 +231,7 @@ impl<'a> Parts<'a> {
             let name = fields::name(&volume);
             json!({"name": name, "mountPath": path, "readOnly": ![agent::VOLUME, STATE_VOLUME].contains(&name)})
         };
-        self.mounted().into_iter().map(mount).collect()
+        self.volumes_with_mount_paths().into_iter().map(mount).collect()
     }
 
     /// The kubelet's probes of the candidate. `/livez` does not fail when a voter is down, because a restart
@@ -252,7 +253,7 @@ impl<'a> Parts<'a> {
 
     /// The init container that copies the `quorate` binary. It exits before the work starts, so copying the
     /// work's resources costs nothing, and preserves the pod's quality-of-service class.
-    pub(super) fn installer(&self) -> Value {
+    pub(super) fn installer_container(&self) -> Value {
         let of_work = |key: &str| {
             let amounts = &self.work["resources"][key];
             let amounts = fields::without_nulls(&json!({"cpu": amounts["cpu"], "memory": amounts["memory"]}));
@@ -264,7 +265,7 @@ impl<'a> Parts<'a> {
             "imagePullPolicy": self.settings.pull_policy,
             "args": ["install", PROGRAM_DIRECTORY],
             "resources": {"requests": of_work("requests"), "limits": of_work("limits")},
-            "securityContext": self.security(),
+            "securityContext": self.security_context(),
             "volumeMounts": [{"name": PROGRAM_VOLUME, "mountPath": PROGRAM_DIRECTORY}],
         }))
     }
@@ -283,7 +284,7 @@ impl<'a> Parts<'a> {
             ("env", json!(self.env())),
             ("ports", json!([self.port()])),
             ("resources", self.sidecar_resources()),
-            ("securityContext", self.security()),
+            ("securityContext", self.security_context()),
             ("volumeMounts", json!(self.mounts())),
         ];
         let all: Object =
@@ -310,12 +311,12 @@ impl<'a> Parts<'a> {
 
     /// A security context that meets the restricted Pod Security Standard. Sets a user only if the pod runs
     /// as root, because some platforms assign the user.
-    fn security(&self) -> Value {
+    fn security_context(&self) -> Value {
         json!({
             "allowPrivilegeEscalation": false,
             "readOnlyRootFilesystem": true,
             "runAsNonRoot": true,
-            "runAsUser": (self.pod["securityContext"]["runAsUser"] == 0).then_some(USER),
+            "runAsUser": (self.pod["securityContext"]["runAsUser"] == 0).then_some(IMAGE_USER_ID),
             "capabilities": {"drop": ["ALL"]},
             "seccompProfile": {"type": "RuntimeDefault"},
         })

@@ -5,17 +5,17 @@ use serde_json::{Value, json};
 
 use super::parts::PROGRAM_VOLUME;
 use crate::fields::{self, Object, items};
-use crate::record::Record;
+use crate::record::InjectionRecord;
 use crate::workload::Workload;
 use crate::{Report, Settings};
 
 /// cluster-autoscaler keeps a node that has an `emptyDir` on disk, unless this annotation of the pod lists the volume.
-const EVICTABLE: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+const SAFE_TO_EVICT_ANNOTATION: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 
 pub(super) fn add_pull_secrets(
     spec: &mut Object,
     settings: &Settings,
-    record: &mut Record,
+    record: &mut InjectionRecord,
     report: &mut Report,
 ) -> Result<(), String> {
     let own = super::names(spec.get("imagePullSecrets").map_or(&[], items));
@@ -37,15 +37,15 @@ pub(super) fn add_pull_secrets(
 pub(super) fn allow_eviction(
     workload: &Workload,
     object: &mut Value,
-    record: &mut Record,
+    record: &mut InjectionRecord,
 ) -> Result<(), String> {
-    let annotations = workload.in_template(object, &["metadata", "annotations"])?;
-    let volumes = match annotations.get(EVICTABLE).and_then(Value::as_str) {
+    let annotations = workload.template_mapping_mut(object, &["metadata", "annotations"])?;
+    let volumes = match annotations.get(SAFE_TO_EVICT_ANNOTATION).and_then(Value::as_str) {
         Some(own) if own.split(',').any(|volume| volume == PROGRAM_VOLUME) => return Ok(()),
         Some(own) => format!("{own},{PROGRAM_VOLUME}"),
         None => PROGRAM_VOLUME.to_owned(),
     };
-    annotations.insert(EVICTABLE.into(), volumes.into());
+    annotations.insert(SAFE_TO_EVICT_ANNOTATION.into(), volumes.into());
     record.is_evictable = true;
     Ok(())
 }
@@ -53,8 +53,8 @@ pub(super) fn allow_eviction(
 /// Undoes [`allow_eviction`]. Volumes that were listed since then stay.
 pub(crate) fn undo_eviction(metadata: &mut Object) {
     let Some(Value::Object(annotations)) = metadata.get_mut("annotations") else { return };
-    let Some(listed) = annotations.get(EVICTABLE).and_then(Value::as_str) else { return };
+    let Some(listed) = annotations.get(SAFE_TO_EVICT_ANNOTATION).and_then(Value::as_str) else { return };
     let own: Vec<&str> = listed.split(',').filter(|volume| *volume != PROGRAM_VOLUME).collect();
     let own = if own.is_empty() { Value::Null } else { own.join(",").into() };
-    fields::replace(annotations, EVICTABLE, own);
+    fields::replace(annotations, SAFE_TO_EVICT_ANNOTATION, own);
 }

@@ -21,10 +21,10 @@ pub(super) fn min_interval(schedule: &str) -> Option<Duration> {
         [minutes, hours, days, _, weekdays] => [minutes, hours, days, weekdays],
         _ => return None,
     };
-    let minutes = values(minutes, 59)?;
-    let hours = values(hours, 23)?;
+    let minutes = expand_cron_field(minutes, 59)?;
+    let hours = expand_cron_field(hours, 23)?;
     let days: BTreeSet<_> = match days {
-        "*" | "?" => values(weekdays, 6)?.into_iter().flat_map(|day| [day, day + 7]).collect(),
+        "*" | "?" => expand_cron_field(weekdays, 6)?.into_iter().flat_map(|day| [day, day + 7]).collect(),
         _ => [0].into(),
     };
     let hours = days.iter().flat_map(|day| hours.iter().map(move |hour| day * DAY_MINUTES + hour * 60));
@@ -33,7 +33,7 @@ pub(super) fn min_interval(schedule: &str) -> Option<Duration> {
 }
 
 /// The numbers from 0 to `max` that one field of a cron schedule selects.
-fn values(field: &str, max: u64) -> Option<BTreeSet<u64>> {
+fn expand_cron_field(field: &str, max: u64) -> Option<BTreeSet<u64>> {
     let number = |text: &str| {
         let weekday = WEEKDAYS.into_iter().zip(0..).find_map(|(name, day)| (name == text).then_some(day));
         weekday.or(text.parse().ok()).filter(|number| *number <= max)

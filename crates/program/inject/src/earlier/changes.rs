@@ -7,30 +7,32 @@ use crate::settings::option_groups;
 use crate::{Advice, Mode, Readiness, Report, Settings, Traffic, Voters, Wrapping};
 
 /// A setting that is not the default.
-struct Given {
+struct ExplicitSetting {
     value: String,
     /// The flag and value for the report. A value that may be secret is omitted.
-    shown: String,
+    display_text: String,
 }
 
 pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report: &mut Report) {
-    let before = listed(earlier);
-    let mut after = listed(now);
+    let before = explicit_settings(earlier);
+    let mut after = explicit_settings(now);
     let mut dropped = Vec::new();
     for (flag, old) in before {
         // Dropping one of these flags needs no warning: an upgrade or a move to other voters does that on purpose.
-        let is_meant =
+        let is_intentional =
             is_reused || ["--wrapping", "--release", "--voter", "--former-voter"].contains(&flag.as_str());
         let loses_own_image = flag == "--image"
             && is_default_of_any_version(&now.image)
             && !is_default_of_any_version(&earlier.image);
         match after.remove(&flag) {
             Some(new) if new.value == old.value => {}
-            Some(_) if loses_own_image && !is_meant => dropped.push(old.shown),
-            Some(new) if new.shown == old.shown => report.change(format!("{} has another value", new.shown)),
-            Some(new) => report.change(format!("{} replaces {}", new.shown, old.shown)),
-            None if is_meant => report.change(format!("{} is no longer given", old.shown)),
-            None => dropped.push(old.shown),
+            Some(_) if loses_own_image && !is_intentional => dropped.push(old.display_text),
+            Some(new) if new.display_text == old.display_text => {
+                report.change(format!("{} has another value", new.display_text));
+            }
+            Some(new) => report.change(format!("{} replaces {}", new.display_text, old.display_text)),
+            None if is_intentional => report.change(format!("{} is no longer given", old.display_text)),
+            None => dropped.push(old.display_text),
         }
     }
     if is_reused
@@ -45,7 +47,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
         ));
     }
     for new in after.into_values() {
-        report.change(format!("{} is new", new.shown));
+        report.change(format!("{} is new", new.display_text));
     }
     if !dropped.is_empty() {
         report.advice.insert(Advice::ReuseValues);
@@ -57,7 +59,7 @@ pub(crate) fn report(earlier: &Settings, now: &Settings, is_reused: bool, report
 }
 
 /// The settings that differ from their defaults, and the image, keyed by flag.
-fn listed(settings: &Settings) -> BTreeMap<String, Given> {
+fn explicit_settings(settings: &Settings) -> BTreeMap<String, ExplicitSetting> {
     let list =
         |flag: &str, values: &[String]| (!values.is_empty()).then(|| values.join(&format!(" {flag} ")));
     let word = |is_given: bool, word: &str| is_given.then(|| word.to_owned());
@@ -91,21 +93,24 @@ fn listed(settings: &Settings) -> BTreeMap<String, Given> {
         ("--no-health", word(!settings.converts_probes, "")),
         ("--no-trials", word(!settings.allows_trials, "")),
     ];
-    let mut listed = BTreeMap::new();
+    let mut explicit_settings = BTreeMap::new();
     for (flag, value) in values {
         let Some(value) = value else { continue };
-        let shown =
+        let display_text =
             if flag == "--command" || value.is_empty() { flag.to_owned() } else { format!("{flag} {value}") };
-        listed.insert(flag.to_owned(), Given { value, shown });
+        explicit_settings.insert(flag.to_owned(), ExplicitSetting { value, display_text });
     }
     for (flag, words) in option_groups(&settings.options) {
         let is_plain = |one: char| one.is_ascii_alphanumeric() || "-_./".contains(one);
         let value = words.join(" ")[flag.len()..].trim_start_matches([' ', '=']).to_owned();
-        let shown =
+        let display_text =
             if value.chars().all(is_plain) { format!("{flag} {value}") } else { format!("{flag} …") };
-        let given = Given { value: String::new(), shown: format!("--options '{}'", shown.trim_end()) };
+        let given = ExplicitSetting {
+            value: String::new(),
+            display_text: format!("--options '{}'", display_text.trim_end()),
+        };
         // Join the values of an option that is given several times.
-        listed.entry(flag.to_owned()).or_insert(given).value.push_str(&value);
+        explicit_settings.entry(flag.to_owned()).or_insert(given).value.push_str(&value);
     }
-    listed
+    explicit_settings
 }

@@ -22,32 +22,32 @@ const PROBE_FIELDS: &[&str] = &[
 ];
 const HOOK_FIELDS: &[&str] = &["exec", "httpGet", "tcpSocket", "sleep"];
 /// The enum fields of handlers, as action, field and allowed values. The first value is the default.
-const CHOICES: [(&str, &str, [&str; 2]); 3] = [
+const ENUM_FIELDS: [(&str, &str, [&str; 2]); 3] = [
     ("httpGet", "scheme", ["HTTP", "HTTPS"]),
     ("httpGet", "protocol", ["HTTP1", "HTTP2"]),
     ("grpc", "mode", ["Plaintext", "TLS"]),
 ];
-/// The fields of [`CHOICES`] that version 0.2.0 refuses.
-const NEWER_CHOICES: [&str; 2] = ["protocol", "mode"];
+/// The fields of [`ENUM_FIELDS`] that version 0.2.0 refuses.
+const ENUM_FIELDS_SINCE_0_3: [&str; 2] = ["protocol", "mode"];
 
-pub(crate) struct Known {
+pub(crate) struct SupportedHandler {
     pub(crate) handler: Value,
     /// A warning for each change that may matter, worded to follow "the livenessProbe …".
     pub(crate) warnings: Vec<String>,
 }
 
-impl Known {
+impl SupportedHandler {
     /// Removes unknown fields from a handler. An unknown enum value is an error, because a probe in the wrong
     /// protocol would stop healthy work. The error is worded to follow "because it …".
     pub(crate) fn of(handler: &Value, is_probe: bool) -> Result<Self, String> {
         let mut handler = fields::without_nulls(handler);
         let mut unknown = remove_unknown(&mut handler, if is_probe { PROBE_FIELDS } else { HOOK_FIELDS });
-        for (action, field, values) in CHOICES {
+        for (action, field, values) in ENUM_FIELDS {
             let Some(Value::Object(request)) = handler.get_mut(action) else { continue };
             let Some(value) = request.get(field) else { continue };
             // Drop an empty field. Also drop a field that Quorate 0.2.0 refuses if it has no effect: at its
             // default, or in a hook.
-            if value == "" || NEWER_CHOICES.contains(&field) && (value == values[0] || !is_probe) {
+            if value == "" || ENUM_FIELDS_SINCE_0_3.contains(&field) && (value == values[0] || !is_probe) {
                 request.remove(field);
             } else if !values.iter().any(|known| value == known) {
                 return Err(format!("has the unknown {action}.{field} {value}"));
@@ -60,8 +60,8 @@ impl Known {
     }
 
     /// Replaces a probe request that Quorate 0.2.0 cannot send with a TCP check of the same port.
-    pub(crate) fn fit_version_0_2(&mut self) {
-        let Some((action, field)) = newer_choice(&self.handler) else { return };
+    pub(crate) fn downgrade_for_0_2(&mut self) {
+        let Some((action, field)) = enum_field_unknown_to_0_2(&self.handler) else { return };
         let Value::Object(handler) = &mut self.handler else { return };
         let request = handler.remove(action).unwrap_or_default();
         let socket = json!({"host": request["host"], "port": request["port"]});
@@ -77,12 +77,12 @@ impl Known {
 pub fn field_unknown_to_0_2(json: &str, is_probe: bool) -> Option<String> {
     let mut handler = json.parse().ok()?;
     let unknown = remove_unknown(&mut handler, if is_probe { PROBE_FIELDS } else { HOOK_FIELDS }).pop();
-    unknown.or_else(|| newer_choice(&handler).map(|(action, field)| format!("{action}.{field}")))
+    unknown.or_else(|| enum_field_unknown_to_0_2(&handler).map(|(action, field)| format!("{action}.{field}")))
 }
 
-fn newer_choice(handler: &Value) -> Option<(&'static str, &'static str)> {
-    let mut all = CHOICES.into_iter().map(|(action, field, _)| (action, field));
-    all.find(|(action, field)| NEWER_CHOICES.contains(field) && handler[action].get(field).is_some())
+fn enum_field_unknown_to_0_2(handler: &Value) -> Option<(&'static str, &'static str)> {
+    let mut all = ENUM_FIELDS.into_iter().map(|(action, field, _)| (action, field));
+    all.find(|(action, field)| ENUM_FIELDS_SINCE_0_3.contains(field) && handler[action].get(field).is_some())
 }
 
 fn fields_within(field: &str) -> &'static [&'static str] {

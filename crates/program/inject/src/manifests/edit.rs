@@ -16,7 +16,7 @@ struct Editor<'a> {
 
 pub(super) fn in_place(text: &str, node: &Node, old: &Value, new: &Value) -> Option<String> {
     let mut editor = Editor { text, edits: Vec::new() };
-    editor.within(node, old, new)?;
+    editor.edit_node(node, old, new)?;
     // The sort is stable, so insertions at one position keep their order: inner nodes first.
     editor.edits.sort_by_key(|(range, _)| (range.start, range.end));
     let mut edited = String::new();
@@ -31,7 +31,7 @@ pub(super) fn in_place(text: &str, node: &Node, old: &Value, new: &Value) -> Opt
 impl Editor<'_> {
     /// Records the edits that turn `old` into `new` inside the node. Returns `None` and records nothing if
     /// the whole node has to be replaced.
-    fn within(&mut self, node: &Node, old: &Value, new: &Value) -> Option<()> {
+    fn edit_node(&mut self, node: &Node, old: &Value, new: &Value) -> Option<()> {
         let before = self.edits.len();
         let done = match (old, new) {
             _ if old == new => Some(()),
@@ -39,8 +39,8 @@ impl Editor<'_> {
                 self.edits.push((node.range.clone(), write::flow(new, Some(node))));
                 Some(())
             }
-            (Value::Object(old), Value::Object(new)) if !new.is_empty() => self.mapping(node, old, new),
-            (Value::Array(old), Value::Array(new)) if !new.is_empty() => self.list(node, old, new),
+            (Value::Object(old), Value::Object(new)) if !new.is_empty() => self.edit_mapping(node, old, new),
+            (Value::Array(old), Value::Array(new)) if !new.is_empty() => self.edit_list(node, old, new),
             _ => None,
         };
         if done.is_none() {
@@ -49,7 +49,12 @@ impl Editor<'_> {
         done
     }
 
-    fn mapping(&mut self, node: &Node, old: &Map<String, Value>, new: &Map<String, Value>) -> Option<()> {
+    fn edit_mapping(
+        &mut self,
+        node: &Node,
+        old: &Map<String, Value>,
+        new: &Map<String, Value>,
+    ) -> Option<()> {
         let entries = node.entries();
         let column = self.column(entries.first()?.range.start)?;
         for (index, entry) in entries.iter().enumerate() {
@@ -66,7 +71,7 @@ impl Editor<'_> {
                 (Some(old), Some(new)) => {
                     let is_repeated =
                         old != new && entries[index + 1..].iter().any(|later| later.key == *key);
-                    if !is_repeated && self.within(&entry.node, old, new).is_none() {
+                    if !is_repeated && self.edit_node(&entry.node, old, new).is_none() {
                         self.edits.push((range, write::entry(key, new, Some(&entry.node), column)));
                     }
                 }
@@ -80,9 +85,9 @@ impl Editor<'_> {
         Some(())
     }
 
-    fn list(&mut self, node: &Node, old: &[Value], new: &[Value]) -> Option<()> {
+    fn edit_list(&mut self, node: &Node, old: &[Value], new: &[Value]) -> Option<()> {
         let items = node.items();
-        let first = self.dash(items.first()?)?;
+        let first = self.dash_offset(items.first()?)?;
         let column = self.column(first)?;
         let same_start = old.iter().zip(new).take_while(|(old, new)| old == new).count();
         let items_left = &items[same_start..];
@@ -93,10 +98,10 @@ impl Editor<'_> {
         let new = &new[..new.len() - same_end];
         let written = |value, old| format!("- {}", write::block(value, old, column + 2));
         for (index, (item, old)) in items_left.iter().zip(old).enumerate() {
-            let range = self.dash(item)?..item.range.end;
+            let range = self.dash_offset(item)?..item.range.end;
             match new.get(index) {
                 None => self.remove(range)?,
-                Some(new) if self.within(item, old, new).is_some() => {}
+                Some(new) if self.edit_node(item, old, new).is_some() => {}
                 Some(new) => self.edits.push((range, written(new, Some(item)))),
             }
         }
@@ -126,7 +131,7 @@ impl Editor<'_> {
     }
 
     /// The byte offset of the `-` that introduces a list item.
-    fn dash(&self, item: &Node) -> Option<usize> {
+    fn dash_offset(&self, item: &Node) -> Option<usize> {
         Some(self.text.get(..item.range.start)?.trim_end().strip_suffix('-')?.len())
     }
 

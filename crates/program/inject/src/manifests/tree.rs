@@ -14,10 +14,10 @@ use crate::Error;
 
 /// The maximum nesting depth, as in the JSON parser. The schemas in large `CustomResourceDefinitions` are
 /// about 40 levels deep.
-const DEPTH_LIMIT: usize = 128;
+const MAX_DEPTH: usize = 128;
 /// The maximum size to which a document's anchors and aliases may expand. A Kubernetes object has at most 3
 /// MiB.
-const COPIES_LIMIT_BYTES: usize = 32 << 20;
+const MAX_ALIAS_EXPANSION_BYTES: usize = 32 << 20;
 
 /// The position and the children of a YAML node in the source text.
 pub(super) struct Node {
@@ -25,10 +25,10 @@ pub(super) struct Node {
     pub(super) range: Range<usize>,
     /// Whether the node is in flow style: `[…]` or `{…}`.
     pub(super) is_flow: bool,
-    pub(super) parts: Parts,
+    pub(super) children: Children,
 }
 
-pub(super) enum Parts {
+pub(super) enum Children {
     /// A scalar or an alias.
     None,
     Items(Vec<Node>),
@@ -102,12 +102,13 @@ impl<'a> Reader<'a> {
     fn error(&self, span: &Span, problem: &str) -> Error {
         // Name characters that are invisible in an editor. They may be in an earlier line than the parser's
         // error.
-        let has = |unseen: char| self.text.lines().take(span.start.line()).any(|line| line.contains(unseen));
+        let has =
+            |invisible: char| self.text.lines().take(span.start.line()).any(|line| line.contains(invisible));
         let causes = [
             ('\u{a0}', "; the text has no-break spaces: replace them by ordinary ones"),
             ('\r', "; its lines end with CR alone: save it with LF"),
         ];
-        let cause = causes.into_iter().find_map(|(unseen, cause)| has(unseen).then_some(cause));
+        let cause = causes.into_iter().find_map(|(invisible, cause)| has(invisible).then_some(cause));
         let line = self.first_line + span.start.line().saturating_sub(1);
         Error::Syntax { line, problem: [problem, cause.unwrap_or_default()].concat() }
     }
@@ -124,12 +125,13 @@ impl<'a> Reader<'a> {
     }
 
     fn node(&mut self, event: Event<'a>, span: &Span, depth: usize) -> Result<(Node, Value), Error> {
-        if depth > DEPTH_LIMIT {
-            return Err(self.error(span, &format!("it is nested more than {DEPTH_LIMIT} levels deep")));
+        if depth > MAX_DEPTH {
+            return Err(self.error(span, &format!("it is nested more than {MAX_DEPTH} levels deep")));
         }
         let range = span.byte_range().unwrap_or_default();
         let length = self.text.get(range.clone()).map_or(0, |text| text.trim_end().len());
-        let mut node = Node { range: range.start..range.start + length, is_flow: false, parts: Parts::None };
+        let mut node =
+            Node { range: range.start..range.start + length, is_flow: false, children: Children::None };
         let (anchor, value) = match event {
             Event::Scalar(text, ScalarStyle::Plain, anchor, _)
                 if text == "x" && self.text.get(node.range.clone()) == Some("-") =>
@@ -167,7 +169,7 @@ impl<'a> Reader<'a> {
 
     fn count_copy(&mut self, value: &Value, span: &Span, depth: usize) -> Result<(), Error> {
         self.copied_bytes += size_of::<Value>() + value.as_str().map_or(0, str::len);
-        if self.copied_bytes > COPIES_LIMIT_BYTES || depth > DEPTH_LIMIT {
+        if self.copied_bytes > MAX_ALIAS_EXPANSION_BYTES || depth > MAX_DEPTH {
             return Err(self.error(span, "its aliases expand to more than Kubernetes accepts"));
         }
         for (key, part) in value.as_object().into_iter().flatten() {
@@ -198,7 +200,7 @@ impl<'a> Reader<'a> {
             nodes.push(node);
             values.push(value);
         }
-        list.parts = Parts::Items(nodes);
+        list.children = Children::Items(nodes);
         Ok(values.into())
     }
 
@@ -222,17 +224,17 @@ impl<'a> Reader<'a> {
             }
             entries.push(Entry { key, range: key_node.range.start..mapping.range.end, node });
         }
-        mapping.parts = Parts::Entries(entries);
+        mapping.children = Children::Entries(entries);
         Ok(values.into())
     }
 }
 
 impl Node {
     pub(super) fn entries(&self) -> &[Entry] {
-        if let Parts::Entries(entries) = &self.parts { entries } else { &[] }
+        if let Children::Entries(entries) = &self.children { entries } else { &[] }
     }
 
     pub(super) fn items(&self) -> &[Node] {
-        if let Parts::Items(items) = &self.parts { items } else { &[] }
+        if let Children::Items(items) = &self.children { items } else { &[] }
     }
 }

@@ -10,7 +10,7 @@ use crate::workload::{Kind, Workload};
 
 /// The owner kinds that are fetched from the API server, as group, version and kind. For a Deployment or
 /// `CronJob`, the name in the reference is enough.
-const READ_KINDS: [(&str, &str, &str); 5] = [
+const FETCHED_OWNER_KINDS: [(&str, &str, &str); 5] = [
     ("apps", "v1", "ReplicaSet"),
     ("apps", "v1", "StatefulSet"),
     ("apps", "v1", "DaemonSet"),
@@ -42,7 +42,7 @@ impl<'a> Owner<'a> {
             [controller] => Self::of(controller).filter(|above| above.kind == "Rollout"),
             _ => None,
         };
-        owner.filter(|owner| READ_KINDS.contains(&(owner.group, owner.version, owner.kind)))
+        owner.filter(|owner| FETCHED_OWNER_KINDS.contains(&(owner.group, owner.version, owner.kind)))
     }
 
     fn of(object: &'a Value) -> Option<Self> {
@@ -65,10 +65,10 @@ pub(super) fn workload(pod: &Value, owners: &[Value]) -> Result<Workload, String
         ("StatefulSet", ..) => (Kind::StatefulSet, own.name),
         ("DaemonSet", ..) => (Kind::DaemonSet, own.name),
         ("ReplicaSet", Some(("apps", "Deployment", name)), _) => (Kind::Deployment, name),
-        ("ReplicaSet", Some((.., name)), [_, rollout]) => of_rollout(name, rollout)?,
+        ("ReplicaSet", Some((.., name)), [_, rollout]) => rollout_workload(name, rollout)?,
         ("Job", Some(("batch", "CronJob", name)), _) => (Kind::CronJob, name),
         ("Job", None, _) if is_of_cron_job(controller) => return Err("its Job has lost its CronJob".into()),
-        ("Job", None, _) => (Kind::Job, written_name(controller)),
+        ("Job", None, _) => (Kind::Job, manifest_name(controller)),
         (kind, None, _) => return Err(format!("its {kind} has no owner")),
         (kind, Some((_, above, _)), _) => {
             return Err(format!("the owner of its {kind} is of the unknown kind {above}"));
@@ -93,7 +93,7 @@ fn is_of_cron_job(job: &Value) -> bool {
 
 /// The kind and name that determine a Rollout's election. A Rollout that takes its template from a Deployment
 /// shares the Deployment's election, because the Deployment's pods run until it is scaled down.
-fn of_rollout<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), String> {
+fn rollout_workload<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), String> {
     let source = &rollout["spec"]["workloadRef"];
     match (source["kind"].as_str(), source["name"].as_str()) {
         (_, None) => Ok((Kind::Rollout, name)),
@@ -104,15 +104,15 @@ fn of_rollout<'a>(name: &'a str, rollout: &'a Value) -> Result<(Kind, &'a str), 
 
 /// A stand-in workload for a pod with an unknown owner and an explicit election. The stand-in has no
 /// revisions, and so no trials.
-pub(super) fn by_itself(pod: &Value) -> Workload {
+pub(super) fn standalone_workload(pod: &Value) -> Workload {
     let ends = matches!(pod["spec"]["restartPolicy"].as_str(), Some("Never" | "OnFailure"));
     let kind = if ends { Kind::Job } else { Kind::Pod };
-    Workload { kind, name: written_name(pod).into(), namespace: namespace(pod) }
+    Workload { kind, name: manifest_name(pod).into(), namespace: namespace(pod) }
 }
 
 /// The name as written in the object's manifest: the `generateName` prefix if there is one, and otherwise
 /// `name`.
-fn written_name(object: &Value) -> &str {
+fn manifest_name(object: &Value) -> &str {
     let text = |key: &str| object["metadata"][key].as_str().filter(|text| !text.is_empty());
     text("generateName").map(|prefix| prefix.trim_end_matches('-')).or(text("name")).unwrap_or_default()
 }

@@ -43,9 +43,10 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
     let port = standbys.declared_port(&NAME.into()).and_then(|(_, port)| port["containerPort"].as_u64());
     let scrapes = vec![Connection { peer: Peer::Prometheus, ports: port.into_iter().collect() }];
     for (direction, peers, mut blocked) in
-        [("egress", "to", outgoing(standbys, settings)), ("ingress", "from", scrapes)]
+        [("egress", "to", egress_connections(standbys, settings)), ("ingress", "from", scrapes)]
     {
-        let limiting: Vec<_> = policies.iter().filter(|policy| limits(&policy["spec"], direction)).collect();
+        let limiting: Vec<_> =
+            policies.iter().filter(|policy| restricts(&policy["spec"], direction)).collect();
         for rule in limiting.iter().flat_map(|policy| items(&policy["spec"][direction])) {
             blocked.retain(|connection| !connection.is_allowed(items(&rule["ports"]), items(&rule[peers])));
         }
@@ -58,7 +59,7 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
         names.dedup();
         report.warn(format!(
             "{} may cut the pods off from {}, and then {}. Add to its {direction}: {}",
-            neighbours::title(policy),
+            neighbours::kind_and_name(policy),
             names.join(" and "),
             first.peer.consequence(),
             manifests::one_line(&blocked.iter().map(Connection::rule).collect()),
@@ -68,7 +69,7 @@ pub(super) fn warn(standbys: &Standbys, settings: &Settings, report: &mut Report
 
 /// Whether a policy restricts this direction. Without `policyTypes`, it always restricts ingress, and
 /// restricts egress only if it has egress rules.
-fn limits(spec: &Value, direction: &str) -> bool {
+fn restricts(spec: &Value, direction: &str) -> bool {
     match items(&spec["policyTypes"]) {
         [] => direction == "ingress" || !items(&spec[direction]).is_empty(),
         types => types.iter().filter_map(Value::as_str).any(|one| one.eq_ignore_ascii_case(direction)),
@@ -76,14 +77,14 @@ fn limits(spec: &Value, direction: &str) -> bool {
 }
 
 /// The connections that a candidate opens, the most important first.
-fn outgoing<'a>(standbys: &'a Standbys, settings: &'a Settings) -> Vec<Connection<'a>> {
+fn egress_connections<'a>(standbys: &'a Standbys, settings: &'a Settings) -> Vec<Connection<'a>> {
     let mut all = Vec::new();
     let mut needs_dns = true;
     match &settings.voters {
         Voters::Release { name, .. } => {
             let own = standbys.workload.namespace.as_deref();
             let namespace = standbys.neighbours.release_namespace.as_deref().or(own);
-            let is_in_same_namespace = neighbours::may_be_same(own, namespace);
+            let is_in_same_namespace = neighbours::namespaces_may_match(own, namespace);
             let peer = Peer::BundledVoter { release: name, namespace, is_in_same_namespace };
             all.push(Connection { peer, ports: vec![REDIS_PORT] });
         }
@@ -131,7 +132,7 @@ impl Connection<'_> {
             None => entry["port"] == self.peer.port_name(),
         });
         (names_port || ports.is_empty() || entries.any(|entry| entry["port"].is_null()))
-            && (peers.is_empty() || peers.iter().any(|entry| self.peer.may_be(entry, names_port)))
+            && (peers.is_empty() || peers.iter().any(|entry| self.peer.may_match(entry, names_port)))
     }
 
     fn rule(&self) -> Value {
@@ -178,7 +179,7 @@ impl Peer<'_> {
     }
 
     /// Whether an entry of a rule's `from` or `to` may match this peer.
-    fn may_be(self, entry: &Value, names_port: bool) -> bool {
+    fn may_match(self, entry: &Value, names_port: bool) -> bool {
         let is_block = entry["ipBlock"].is_object();
         let namespaces = &entry["namespaceSelector"];
         let pods = &entry["podSelector"];

@@ -32,7 +32,7 @@ pub(crate) fn endpoints_key(monitor: &Value) -> &'static str {
 /// Whether an endpoint of a monitor scrapes the work in all pods.
 pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Value) -> bool {
     let selector = &monitor["spec"]["selector"];
-    if !looks_at(monitor, standbys.workload.namespace.as_deref()) {
+    if !selects_namespace(monitor, standbys.workload.namespace.as_deref()) {
         return false;
     }
     if monitor["kind"] == "PodMonitor" {
@@ -43,32 +43,32 @@ pub(crate) fn scrapes_work(standbys: &Standbys, monitor: &Value, endpoint: &Valu
             .find(|port| !port.is_null());
         return matches(selector, &standbys.template()["metadata"]["labels"])
             && port.is_none_or(|port| {
-                is_of_work(standbys, port) && (port.is_number() || standbys.declared_port(port).is_some())
+                is_work_port(standbys, port) && (port.is_number() || standbys.declared_port(port).is_some())
             });
     }
     let selected =
         standbys.services.iter().filter(|service| matches(selector, &service["metadata"]["labels"]));
     let ports = selected.flat_map(|service| items(&service["spec"]["ports"]));
     ports.filter(|port| endpoint["port"].is_null() || port["name"] == endpoint["port"]).any(|port| {
-        is_of_work(
+        is_work_port(
             standbys,
             if endpoint["targetPort"].is_null() { target_port(port) } else { &endpoint["targetPort"] },
         )
     })
 }
 
-fn looks_at(monitor: &Value, namespace: Option<&str>) -> bool {
+fn selects_namespace(monitor: &Value, namespace: Option<&str>) -> bool {
     let selector = &monitor["spec"]["namespaceSelector"];
     match items(&selector["matchNames"]) {
         _ if selector["any"] == true => true,
-        [] => neighbours::may_be_same(namespace, neighbours::namespace(monitor)),
-        names => names.iter().any(|name| neighbours::may_be_same(namespace, name.as_str())),
+        [] => neighbours::namespaces_may_match(namespace, neighbours::namespace(monitor)),
+        names => names.iter().any(|name| neighbours::namespaces_may_match(namespace, name.as_str())),
     }
 }
 
 /// Whether a port belongs to the work. Ports of the candidate and of other containers respond on standbys,
 /// too.
-fn is_of_work(standbys: &Standbys, port: &Value) -> bool {
+fn is_work_port(standbys: &Standbys, port: &Value) -> bool {
     !standbys.is_candidates_port(port)
         && standbys
             .declared_port(port)
@@ -88,7 +88,7 @@ pub(super) fn warn_of_monitors(standbys: &Standbys, report: &mut Report) {
                 if has_label { format!("add {RULE_IN_MANUAL}") } else { "give --traffic leader".to_owned() };
             report.warn(format!(
                 "the scrapes of {} fail on standbys, where the work does not run: {remedy}",
-                neighbours::title(monitor)
+                neighbours::kind_and_name(monitor)
             ));
         }
     }
@@ -97,7 +97,7 @@ pub(super) fn warn_of_monitors(standbys: &Standbys, report: &mut Report) {
 pub(super) fn warn_of_annotation(standbys: &Standbys, report: &mut Report) {
     let annotations = &standbys.template()["metadata"]["annotations"];
     let port = annotations["prometheus.io/port"].as_str().and_then(|port| port.trim().parse::<u16>().ok());
-    if annotations["prometheus.io/scrape"] == "true" && is_of_work(standbys, &json!(port)) {
+    if annotations["prometheus.io/scrape"] == "true" && is_work_port(standbys, &json!(port)) {
         standbys.advise_leader_label(report);
         let first = if standbys.record.leader_label.is_some() { "" } else { "give --traffic leader, and " };
         report.warn(format!(

@@ -33,8 +33,10 @@ pub(super) fn warn(standbys: &Standbys, report: &mut Report) {
     let volumes = items(&standbys.template()["spec"]["volumes"]).iter();
     for volume in volumes.filter(|volume| !of_each_pod.contains(&fields::name(volume))) {
         if let Some(name) = volume["persistentVolumeClaim"]["claimName"].as_str()
-            && let Some(problem) =
-                problem(name, standbys.neighbours.named("PersistentVolumeClaim", name, standbys.workload))
+            && let Some(problem) = access_mode_problem(
+                name,
+                standbys.neighbours.named("PersistentVolumeClaim", name, standbys.workload),
+            )
         {
             report.warn(format!("{problem}: {REMEDY}"));
         }
@@ -78,7 +80,7 @@ fn ends_in_hash(name: &str) -> bool {
         || end.len() == 10 && end.chars().all(|one| "2456789bcdfghkmt".contains(one))
 }
 
-fn problem(name: &str, claim: Option<&Value>) -> Option<String> {
+fn access_mode_problem(name: &str, claim: Option<&Value>) -> Option<String> {
     let Some(claim) = claim else {
         return Some(format!("if the claim {name} is ReadWriteOnce, a standby on another node never starts"));
     };

@@ -25,8 +25,8 @@ fn operator() -> Value {
     object
 }
 
-fn variable<'a>(container: &'a Value, wanted: &str) -> Option<&'a str> {
-    items(&container["env"]).iter().find(|variable| name(variable) == wanted)?["value"].as_str()
+fn variable<'a>(container: &'a Value, expected: &str) -> Option<&'a str> {
+    items(&container["env"]).iter().find(|variable| name(variable) == expected)?["value"].as_str()
 }
 
 /// In the order of their start, with a mark for those that have the socket.

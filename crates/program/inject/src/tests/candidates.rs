@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, former, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use super::{
+    deployment, injected, pod, refusal, removed, settings, settings_for_0_1, sidecar, work, workload,
+};
 use crate::fields::items;
 use crate::{Mode, Settings, Voters, Wrapping};
 
@@ -20,7 +22,7 @@ const WRAPPER: &str = "/opt/quorate/quorate exec --on-failure=exit --state-dir=/
 
 /// The options of `exec` that these fields of a container give with the wrapping of 0.1.0, and the report.
 fn health(fields: &Value) -> (String, String) {
-    let (object, report) = injected(&deployment(fields), &former());
+    let (object, report) = injected(&deployment(fields), &settings_for_0_1());
     let line = words(&work(&object)["command"]);
     let options = line.strip_prefix("/opt/quorate/quorate exec").unwrap().strip_suffix(" -- work").unwrap();
     (options.trim().to_owned(), report)
@@ -55,7 +57,7 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
     for (probe, obstacle) in handlers {
         let before =
             deployment(&json!({"livenessProbe": probe, "readinessProbe": probe, "startupProbe": probe}));
-        let (object, report) = injected(&before, &former());
+        let (object, report) = injected(&before, &settings_for_0_1());
         for (key, path) in
             [("livenessProbe", "/livez"), ("readinessProbe", "/readyz"), ("startupProbe", "/livez")]
         {
@@ -88,9 +90,9 @@ fn a_probe_becomes_a_health_check_with_its_timing() {
         "readinessProbe": {"httpGet": {"port": 1}},
         "startupProbe": {"tcpSocket": {"port": 1}, "periodSeconds": 5, "failureThreshold": 20},
     }));
-    let wanted = "--health-http=http://localhost:8080/up?q=a%20b&$$(X) --health-interval=10s --health-timeout=4s \
+    let expected = "--health-http=http://localhost:8080/up?q=a%20b&$$(X) --health-interval=10s --health-timeout=4s \
                   --health-failures=3 --health-start-period=107s";
-    assert_eq!(options, wanted);
+    assert_eq!(options, expected);
 
     let command = json!({"exec": {"command": ["test", "-e", "it's $(FILE)", ""]}});
     let (options, report) =
@@ -206,14 +208,14 @@ fn it_says_which_flag_to_give() {
 
     let misspelt = Settings { containers: vec!["wrok".into()], ..settings() };
     assert!(refusal(&deployment(&json!({})), &misspelt).starts_with("--container wrok: no workload"));
-    for (fields, said) in [
+    for (fields, message) in [
         (json!({"env": [{"name": "QUORATE_ELECTION", "value": "x"}]}), "give --election"),
         (json!({"name": "quorate"}), "a container named quorate"),
         (json!({"ports": [{"name": "quorate"}]}), "a port named quorate"),
         (json!({"command": "work --hard"}), "must be a list"),
         (json!({"env": {"A": "b"}}), "env must be a list"),
     ] {
-        assert!(refusal(&deployment(&fields), &settings()).contains(said), "{fields}");
+        assert!(refusal(&deployment(&fields), &settings()).contains(message), "{fields}");
     }
 }
 

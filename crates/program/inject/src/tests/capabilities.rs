@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, former, injected, removed, settings, sidecar, work};
+use super::{deployment, injected, removed, settings, settings_for_0_1, sidecar, work};
 
 fn hardened(added: &[&str]) -> Value {
     deployment(&json!({"securityContext": {"capabilities": {"drop": ["ALL"], "add": added}}}))
@@ -25,7 +25,7 @@ fn kill_is_added_once_and_removed_only_if_it_was_added() {
 #[test]
 fn a_sidecar_needs_no_kill_and_the_former_wrapping_asks_for_it() {
     let before = hardened(&["SETUID"]);
-    for (settings, asks) in [(sidecar(), false), (former(), true)] {
+    for (settings, asks) in [(sidecar(), false), (settings_for_0_1(), true)] {
         let (object, report) = injected(&before, &settings);
         assert_eq!(work(&object)["securityContext"], work(&before)["securityContext"]);
         assert_eq!(report.contains("add KILL to securityContext.capabilities.add"), asks, "{report}");

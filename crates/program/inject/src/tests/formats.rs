@@ -4,23 +4,23 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
-use super::{BILLING, deployment, documents, for_leader, injected, settings, sidecar, work};
+use super::{BILLING_MANIFEST, deployment, documents, injected, leader_readiness, settings, sidecar, work};
 use crate::{Error, inject, manifests, remove};
 
-fn once(text: &str) -> String {
-    inject(text, &[], &for_leader()).unwrap().manifests
+fn inject_text(text: &str) -> String {
+    inject(text, &[], &leader_readiness()).unwrap().manifests
 }
 
 #[test]
 fn lines_that_need_no_change_keep_their_bytes() {
     let odd = "---\n\n--- # none\nkind:   Secret\ndata: {a: &a 0644, a: *a}\n...\n";
     for text in [
-        BILLING.to_owned(),
-        BILLING.replace('\n', "\r\n"),
-        BILLING.trim_end().into(),
-        format!("{BILLING}{odd}"),
+        BILLING_MANIFEST.to_owned(),
+        BILLING_MANIFEST.replace('\n', "\r\n"),
+        BILLING_MANIFEST.trim_end().into(),
+        format!("{BILLING_MANIFEST}{odd}"),
     ] {
-        let changed = once(&text);
+        let changed = inject_text(&text);
         let mut lines = changed.split_inclusive('\n');
         let lost = text.split_inclusive('\n').filter(|line| {
             let mut rest = lines.clone();
@@ -33,20 +33,20 @@ fn lines_that_need_no_change_keep_their_bytes() {
         let lost: Vec<&str> = lost.map(str::trim).collect();
         assert_eq!(lost, ["labels: {app: billing}", "path: /healthz", "port: web", "periodSeconds: 2"]);
         assert_eq!(changed.contains("\r\n"), !changed.replace("\r\n", "").contains('\n'));
-        assert_eq!(once(&changed), changed);
+        assert_eq!(inject_text(&changed), changed);
         assert_eq!(remove(&changed, &[], None).unwrap().manifests, text);
     }
 }
 
 #[test]
 fn an_anchor_does_not_carry_a_change_into_the_selector_and_scalars_keep_their_meaning() {
-    let shared = BILLING.replace("matchLabels: {app: billing}", "matchLabels: *labels");
+    let shared = BILLING_MANIFEST.replace("matchLabels: {app: billing}", "matchLabels: *labels");
     let selector = "  selector:\n    matchLabels: *labels\n";
     let rest = "labels: &labels {app: billing}";
     let text = shared.replace(selector, "").replace("labels: {app: billing}", rest) + selector;
-    let changed = once(&text);
-    assert!(changed.starts_with(BILLING.split("apiVersion: apps").next().unwrap()), "{changed}");
-    assert_eq!(documents(&changed), documents(&once(BILLING)));
+    let changed = inject_text(&text);
+    assert!(changed.starts_with(BILLING_MANIFEST.split("apiVersion: apps").next().unwrap()), "{changed}");
+    assert_eq!(documents(&changed), documents(&inject_text(BILLING_MANIFEST)));
     for line in
         ["enableServiceLinks: false", "defaultMode: 288", "value: \"123\"", r#"value: "echo a\necho b\n""#]
     {
@@ -59,7 +59,7 @@ fn scalars_are_read_as_kubernetes_reads_them() {
     let read = documents(
         "[on, N, 'on', 0644, 0o17, 0x1F, 1_000, -5, 0, 089, 1e3, 1.4.2, 2001-01-01, 1:30, ~, !!str 5, +, 0x, -inf]",
     );
-    let wanted = json!([
+    let expected = json!([
         true,
         false,
         "on",
@@ -80,7 +80,7 @@ fn scalars_are_read_as_kubernetes_reads_them() {
         "0x",
         "-inf"
     ]);
-    assert_eq!(read, [wanted]);
+    assert_eq!(read, [expected]);
 }
 
 #[test]
@@ -89,8 +89,8 @@ fn a_dash_in_brackets_is_a_text_and_other_dashes_stay() {
     let list = json!(["-", "x", "[-]", "a -", "--", {"k": "-"}, "-", "-", ["-"]]);
     assert_eq!(documents(text), [json!({"é": list, "block": "[a, -]\n", "plain": "-,x"})]);
 
-    let text = BILLING.replace("[--queue, $(QUEUE)]", "[--access-logfile, -]");
-    assert_eq!(remove(&once(&text), &[], None).unwrap().manifests, text);
+    let text = BILLING_MANIFEST.replace("[--queue, $(QUEUE)]", "[--access-logfile, -]");
+    assert_eq!(remove(&inject_text(&text), &[], None).unwrap().manifests, text);
     let broken = inject("a: [-]\nb: c: d\n", &[], &settings());
     assert!(matches!(broken, Err(Error::Syntax { line: 2, .. })), "{broken:?}");
 }
@@ -125,8 +125,10 @@ fn what_is_not_a_manifest_is_refused_with_its_place_and_without_its_text() {
     assert_eq!(refusal("NAME      READY\nbilling   3/3\n"), Error::NoManifest);
     let broken = refusal("a: b\n---\nkind: Secret\npassword: hunter2: x\n").to_string();
     assert!(broken.contains("in line 4") && !broken.contains("hunter2"), "{broken}");
-    assert!(refusal(&BILLING.replace("kind: ", "kind:\u{a0}")).to_string().contains("no-break spaces"));
-    assert!(refusal(&BILLING.replace('\n', "\r")).to_string().contains("CR alone"));
+    assert!(
+        refusal(&BILLING_MANIFEST.replace("kind: ", "kind:\u{a0}")).to_string().contains("no-break spaces")
+    );
+    assert!(refusal(&BILLING_MANIFEST.replace('\n', "\r")).to_string().contains("CR alone"));
     let doubling = (1..40).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]", level - 1));
     let bomb = format!("a0: &a0 x\n{}", doubling.collect::<Vec<_>>().join("\n"));
     for hostile in [bomb, "[".repeat(100_000), "- ".repeat(100_000), "a: &a [*a]".into()] {
@@ -157,18 +159,18 @@ proptest! {
     fn any_value_is_changed_into_any_other(values in prop::collection::vec(any_value(), 3)) {
         let mut text = "root: 0\n".to_owned();
         for value in values {
-            let wanted = json!({"root": value});
-            text = manifests::map(&text, |document| { document.clone_from(&wanted); Ok(Vec::new()) }).unwrap();
-            prop_assert_eq!(&serde_yaml::from_str::<Value>(&text).unwrap(), &wanted, "{}", text);
-            prop_assert_eq!(documents(&text), [wanted]);
+            let expected = json!({"root": value});
+            text = manifests::map(&text, |document| { document.clone_from(&expected); Ok(Vec::new()) }).unwrap();
+            prop_assert_eq!(&serde_yaml::from_str::<Value>(&text).unwrap(), &expected, "{}", text);
+            prop_assert_eq!(documents(&text), [expected]);
         }
     }
 
     #[test]
-    fn a_damaged_manifest_is_refused_or_can_be_injected_again(at in 0..BILLING.len(), cut in 0..30_usize, put in "[-:\\[\\]{}&*|é\n a]{0,3}") {
-        let text = [&BILLING[..at], &put, BILLING.get(at + cut..).unwrap_or_default()].concat();
-        if let Ok(output) = inject(&text, &[], &for_leader()) {
-            prop_assert_eq!(once(&output.manifests), output.manifests);
+    fn a_damaged_manifest_is_refused_or_can_be_injected_again(at in 0..BILLING_MANIFEST.len(), cut in 0..30_usize, put in "[-:\\[\\]{}&*|é\n a]{0,3}") {
+        let text = [&BILLING_MANIFEST[..at], &put, BILLING_MANIFEST.get(at + cut..).unwrap_or_default()].concat();
+        if let Ok(output) = inject(&text, &[], &leader_readiness()) {
+            prop_assert_eq!(inject_text(&output.manifests), output.manifests);
         }
     }
 }

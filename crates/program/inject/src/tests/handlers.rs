@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::candidates::words;
-use super::{deployment, former, injected, pod, removed, settings, sidecar, work};
+use super::{deployment, injected, pod, removed, settings, settings_for_0_1, sidecar, work};
 use crate::Settings;
 use crate::fields::items;
 
@@ -44,7 +44,7 @@ fn probes_hooks_and_the_stop_signal_move_to_the_candidate_and_back() {
         assert_eq!(work(&object)[key]["httpGet"]["port"], 9797);
     }
     assert_eq!(removed(&object), before);
-    assert_eq!(injected(&injected(&before, &former()).0, &settings()).0, object);
+    assert_eq!(injected(&injected(&before, &settings_for_0_1()).0, &settings()).0, object);
 }
 
 #[test]
@@ -145,10 +145,10 @@ fn defaults_of_newer_fields_and_unknown_fields_are_not_passed_on() {
         assert_eq!(option(&object, "--liveness-probe"), passed);
         assert_eq!(option(&object, "--pre-stop"), plain);
         assert_eq!(removed(&object), deployment(&fields));
-        let said = warnings(&fields);
+        let message = warnings(&fields);
         assert!(
-            said.contains(named) && said.is_empty() == named.is_empty() && !said.contains("sesame"),
-            "{said}"
+            message.contains(named) && message.is_empty() == named.is_empty() && !message.contains("sesame"),
+            "{message}"
         );
     }
 }

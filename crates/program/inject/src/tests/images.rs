@@ -11,16 +11,16 @@ fn image(entrypoint: &[&str], cmd: &[&str], stop_signal: Option<&str>) -> ImageC
     ImageConfig { entrypoint: owned(entrypoint), cmd: owned(cmd), stop_signal: stop_signal.map(Into::into) }
 }
 
-fn having(name: &str, config: Result<ImageConfig, String>) -> Settings {
+fn settings_with_image(name: &str, config: Result<ImageConfig, String>) -> Settings {
     Settings { images: [(name.to_owned(), config)].into(), ..settings() }
 }
 
 /// What the candidate starts, before the container's `args`.
-fn wrapped(object: &Value) -> Value {
+fn wrapped_command(object: &Value) -> Value {
     items(&work(object)["command"]).iter().skip_while(|word| *word != "--").skip(1).cloned().collect()
 }
 
-fn needed(object: &Value, settings: &Settings) -> Vec<String> {
+fn images_to_read(object: &Value, settings: &Settings) -> Vec<String> {
     needed_images(&object.to_string(), &[], settings).unwrap().into_iter().collect()
 }
 
@@ -39,8 +39,8 @@ fn the_image_and_the_args_are_combined_as_by_kubernetes() {
         ),
     ] {
         let original = deployment(&json!({"command": null, "args": args}));
-        let (object, _) = injected(&original, &having("work:1", Ok(config)));
-        assert_eq!((wrapped(&object), &work(&object)["args"]), (command, &args));
+        let (object, _) = injected(&original, &settings_with_image("work:1", Ok(config)));
+        assert_eq!((wrapped_command(&object), &work(&object)["args"]), (command, &args));
         assert_eq!(removed(&object), original);
     }
 }
@@ -48,35 +48,38 @@ fn the_image_and_the_args_are_combined_as_by_kubernetes() {
 #[test]
 fn an_image_is_needed_only_if_nothing_else_names_the_command() {
     let without = deployment(&json!({"command": null}));
-    assert_eq!(needed(&without, &settings()), ["work:1"]);
-    assert!(needed(&deployment(&json!({})), &settings()).is_empty());
-    assert!(needed(&without, &sidecar()).is_empty());
-    assert!(needed(&without, &Settings { command: vec!["work".into()], ..settings() }).is_empty());
+    assert_eq!(images_to_read(&without, &settings()), ["work:1"]);
+    assert!(images_to_read(&deployment(&json!({})), &settings()).is_empty());
+    assert!(images_to_read(&without, &sidecar()).is_empty());
+    assert!(images_to_read(&without, &Settings { command: vec!["work".into()], ..settings() }).is_empty());
 
     let pinned = deployment(&json!({"command": null, "image": "work@sha256:0"}));
-    let (object, _) = injected(&pinned, &having("work@sha256:0", Ok(image(&["/entry"], &[], None))));
-    assert!(needed(&object, &settings()).is_empty());
+    let (object, _) =
+        injected(&pinned, &settings_with_image("work@sha256:0", Ok(image(&["/entry"], &[], None))));
+    assert!(images_to_read(&object, &settings()).is_empty());
     assert_eq!(injected(&object, &settings()).0, object);
 }
 
 #[test]
 fn a_second_run_keeps_the_command_for_the_same_image_and_never_for_another() {
-    let first = having("work:1", Ok(image(&["/one"], &[], Some("SIGQUIT"))));
+    let first = settings_with_image("work:1", Ok(image(&["/one"], &[], Some("SIGQUIT"))));
     let (mut object, report) = injected(&deployment(&json!({"command": null})), &first);
     assert!(report.contains("kubectl set image"), "{report}");
-    let (again, report) = injected(&object, &having("work:1", Err("it is down".into())));
+    let (again, report) = injected(&object, &settings_with_image("work:1", Err("it is down".into())));
     assert!(again == object && report.contains("it is down"), "{report}");
-    let moved = injected(&object, &having("work:1", Ok(image(&["/moved"], &[], None)))).0;
-    assert_eq!(wrapped(&moved), json!(["/moved"]));
+    let moved = injected(&object, &settings_with_image("work:1", Ok(image(&["/moved"], &[], None)))).0;
+    assert_eq!(wrapped_command(&moved), json!(["/moved"]));
 
     object["spec"]["template"]["spec"]["containers"][0]["image"] = "work:2".into();
-    assert_eq!(needed(&object, &settings()), ["work:2"]);
+    assert_eq!(images_to_read(&object, &settings()), ["work:2"]);
     assert!(refusal(&object, &settings()).contains("--command"));
     assert!(
-        refusal(&object, &having("work:2", Err("it is down".into())))
+        refusal(&object, &settings_with_image("work:2", Err("it is down".into())))
             .ends_with("work:2 cannot be read: it is down")
     );
-    assert!(refusal(&object, &having("work:2", Ok(ImageConfig::default()))).contains("--command"));
+    assert!(
+        refusal(&object, &settings_with_image("work:2", Ok(ImageConfig::default()))).contains("--command")
+    );
 }
 
 #[test]
@@ -85,10 +88,10 @@ fn workloads_with_different_images_each_get_their_own_command() {
         deployment(&json!({"command": null})),
         deployment(&json!({"command": null, "image": "work:2"}))
     ]);
-    let mut settings = having("work:1", Ok(image(&["/one"], &[], None)));
+    let mut settings = settings_with_image("work:1", Ok(image(&["/one"], &[], None)));
     settings.images.insert("work:2".into(), Ok(image(&["/init"], &[], None)));
     let (both, report) = injected(&both, &settings);
-    assert_eq!([wrapped(&both[0]), wrapped(&both[1])], [json!(["/one"]), json!(["/init"])]);
+    assert_eq!([wrapped_command(&both[0]), wrapped_command(&both[1])], [json!(["/one"]), json!(["/init"])]);
     assert_eq!(report.matches("being process 1").count(), 1, "{report}");
 }
 
@@ -104,7 +107,7 @@ fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
     ] {
         let original = deployment(&json!({"command": null, "lifecycle": {"stopSignal": of_container}}));
         let (object, report) =
-            injected(&original, &having("work:1", Ok(image(&["/entry"], &[], Some(of_image)))));
+            injected(&original, &settings_with_image("work:1", Ok(image(&["/entry"], &[], Some(of_image)))));
         let mut words = items(&work(&object)["command"]).iter().filter_map(Value::as_str);
         assert_eq!(words.find(|word| word.starts_with("--stop-signal")), flag);
         assert_eq!(report.contains("cannot stop work by"), flag.is_none(), "{report}");
@@ -113,7 +116,7 @@ fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
 
 #[test]
 fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_image() {
-    let settings = having("work:1", Ok(image(&["/entry"], &["serve"], None)));
+    let settings = settings_with_image("work:1", Ok(image(&["/entry"], &["serve"], None)));
     let (object, _) = injected(&deployment(&json!({"command": null})), &settings);
     let edited = [items(&work(&object)["command"]), &[json!("--own")]].concat();
     for (key, value, command) in [
@@ -123,7 +126,7 @@ fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_i
     ] {
         let mut object = object.clone();
         object["spec"]["template"]["spec"]["containers"][0][key] = value;
-        assert_eq!(wrapped(&injected(&object, &settings).0), command);
+        assert_eq!(wrapped_command(&injected(&object, &settings).0), command);
     }
 }
 
@@ -140,22 +143,25 @@ fn an_image_that_starts_quorate_exec_is_wrapped_once() {
         ),
     ] {
         let original = deployment(&json!({"command": null, "args": args}));
-        let settings = having("work:1", Ok(image(entrypoint, &["serve"], None)));
+        let settings = settings_with_image("work:1", Ok(image(entrypoint, &["serve"], None)));
         let (object, _) = injected(&original, &settings);
-        assert_eq!(wrapped(&object), command);
+        assert_eq!(wrapped_command(&object), command);
         assert_eq!(injected(&object, &settings).0, object);
         assert_eq!(removed(&object), original);
     }
     let original = deployment(&json!({"command": null, "args": null}));
     let given = Settings { command: ["quorate", "exec", "--", "serve"].map(Into::into).into(), ..settings() };
-    assert_eq!(wrapped(&injected(&original, &given).0), json!(["serve"]));
-    assert!(refusal(&original, &having("work:1", Ok(image(EXEC, &[], None)))).contains("names a command"));
+    assert_eq!(wrapped_command(&injected(&original, &given).0), json!(["serve"]));
+    assert!(
+        refusal(&original, &settings_with_image("work:1", Ok(image(EXEC, &[], None))))
+            .contains("names a command")
+    );
 }
 
 #[test]
 fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
     let original = deployment(&json!({"command": null, "args": null}));
-    let settings = having("work:1", Ok(image(&["quorate", "exec", "--"], &["serve"], None)));
+    let settings = settings_with_image("work:1", Ok(image(&["quorate", "exec", "--"], &["serve"], None)));
     let (once, _) = injected(&original, &settings);
     let twice = once.to_string().replace(r#""--","serve""#, r#""--","quorate","exec","--","serve""#);
     let twice: Value = twice.parse().unwrap();
@@ -166,7 +172,7 @@ fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
 #[test]
 fn another_quorate_exec_is_refused_or_warned_of_unless_it_is_a_second_lock() {
     let original = deployment(&json!({"command": null, "args": null}));
-    let starting = |words: &[&str]| having("work:1", Ok(image(words, &[], None)));
+    let starting = |words: &[&str]| settings_with_image("work:1", Ok(image(words, &[], None)));
     assert!(
         refusal(&original, &starting(&["quorate", "exec", "--ttl=5s", "--", "serve"])).contains("--options")
     );
@@ -177,6 +183,6 @@ fn another_quorate_exec_is_refused_or_warned_of_unless_it_is_a_second_lock() {
         (&["sh", "-c", "quorate exec --once --election migrate -- migrate; serve"], false),
     ] {
         let (object, report) = injected(&original, &starting(words));
-        assert_eq!((wrapped(&object), report.contains("never leads")), (json!(words), warns));
+        assert_eq!((wrapped_command(&object), report.contains("never leads")), (json!(words), warns));
     }
 }

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::{deployment, injected, removed, settings, work, workload};
 use crate::inject;
 
-fn labelled(mut object: Value, wish: &str) -> Value {
-    object["spec"]["template"]["metadata"] = json!({"labels": {"quorate.dev/inject": wish}});
+fn labelled(mut object: Value, setting: &str) -> Value {
+    object["spec"]["template"]["metadata"] = json!({"labels": {"quorate.dev/inject": setting}});
     object
 }
 

@@ -112,7 +112,7 @@ fn any_workload() -> impl Strategy<Value = Value> {
         if !kind.ends_with("Job") {
             object["spec"]["minReadySeconds"] = min_ready.into();
         }
-        let pod = Workload::of(&object).unwrap().in_template(&mut object, &["spec"]).unwrap();
+        let pod = Workload::of(&object).unwrap().template_mapping_mut(&mut object, &["spec"]).unwrap();
         pod.extend(merged(of_pod).as_object().unwrap().clone());
         if has_two_containers {
             pod["containers"]

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::standbys::{assert_both_warn, neighbour, server, to_leader, warnings};
+use super::standbys::{assert_both_warn, leader_traffic, neighbour, server, warnings};
 use super::{documents, settings, sidecar, workload};
 use crate::{Mode, Settings, Voters};
 
@@ -10,11 +10,11 @@ fn policy(spec: &str) -> Value {
     neighbour("NetworkPolicy", documents(spec).remove(0))
 }
 
-fn closed() -> Value {
+fn deny_all_policy() -> Value {
     policy("policyTypes: [Ingress, Egress]")
 }
 
-fn own(urls: &[&str]) -> Settings {
+fn with_own_voters(urls: &[&str]) -> Settings {
     Settings { voters: Voters::Own(urls.iter().map(|url| format!("a={url}")).collect()), ..settings() }
 }
 
@@ -25,7 +25,7 @@ fn the_printed_rules_end_the_warning_also_in_another_policy() {
     for (object, settings, text) in [
         (
             server("Deployment"),
-            to_leader(),
+            leader_traffic(),
             "from bundled voters and DNS and the API server, and then nobody leads",
         ),
         (
@@ -34,19 +34,20 @@ fn the_printed_rules_end_the_warning_also_in_another_policy() {
             "ingress: [{ports: [{port: 9000}]}]",
         ),
         (server("Deployment"), agent, "app.kubernetes.io/instance: leader"),
-        (workload("CronJob", &json!({})), own(&["redis+sentinel://a,b:7000/shop"]), ports),
+        (workload("CronJob", &json!({})), with_own_voters(&["redis+sentinel://a,b:7000/shop"]), ports),
         (
             server("Deployment"),
-            own(&["redis://[fd00::a]", "redis://192.0.2.1:1/2"]),
+            with_own_voters(&["redis://[fd00::a]", "redis://192.0.2.1:1/2"]),
             "from the voters, and then",
         ),
     ] {
-        for said in warnings(&object, &[closed()], &settings) {
-            let rules: Vec<&str> = said.lines().filter_map(|line| line.split("Add to its ").nth(1)).collect();
-            assert!(said.contains(text) && rules.len() == 2, "{text}: {said}");
+        for message in warnings(&object, &[deny_all_policy()], &settings) {
+            let rules: Vec<&str> =
+                message.lines().filter_map(|line| line.split("Add to its ").nth(1)).collect();
+            assert!(message.contains(text) && rules.len() == 2, "{text}: {message}");
             assert_both_warn(
                 &object,
-                &[closed(), policy(&rules.join("\n"))],
+                &[deny_all_policy(), policy(&rules.join("\n"))],
                 &settings,
                 "networkpolicy/",
                 false,
@@ -78,8 +79,8 @@ fn a_policy_is_read_as_kubernetes_reads_it() {
         ("egress: [{to: [{namespaceSelector: {matchLabels: {team: other}}}]}]", voters, true),
         ("egress: [{to: [{ipBlock: {cidr: 0.0.0.0/0, except: [10.0.0.0/8]}}]}]", voters, true),
     ] {
-        for said in warnings(&server("Deployment"), &[policy(spec)], &settings()) {
-            assert_eq!(said.contains(text), is_named, "{spec}: {said}");
+        for message in warnings(&server("Deployment"), &[policy(spec)], &settings()) {
+            assert_eq!(message.contains(text), is_named, "{spec}: {message}");
         }
     }
 }
@@ -90,9 +91,9 @@ fn a_policy_and_its_pod_selectors_are_for_one_namespace() {
     object["metadata"]["namespace"] = "shop".into();
     object["spec"]["template"]["metadata"]["namespace"] = "shop".into();
     // Only the injector's release is in another namespace.
-    let said = warnings(&object, &[policy("egress: [{to: [{podSelector: {}}]}]")], &settings());
-    assert_eq!(said.map(|said| said.contains("bundled voters")), [false, true]);
-    let mut elsewhere = closed();
+    let message = warnings(&object, &[policy("egress: [{to: [{podSelector: {}}]}]")], &settings());
+    assert_eq!(message.map(|message| message.contains("bundled voters")), [false, true]);
+    let mut elsewhere = deny_all_policy();
     elsewhere["metadata"]["namespace"] = "other".into();
     assert_both_warn(&object, &[elsewhere], &settings(), "networkpolicy/", false);
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::pods::warnings_of_injector;
-use super::{for_leader, injected, pod, refusal, removed, settings, sidecar, workload};
+use super::{injected, leader_readiness, pod, refusal, removed, settings, sidecar, workload};
 use crate::fields::items;
 use crate::{Mode, Readiness, Settings, Traffic};
 
@@ -58,7 +58,7 @@ fn service_monitor() -> Value {
     neighbour("ServiceMonitor", json!({"selector": {"matchLabels": {"app": "a"}}, "endpoints": [endpoint]}))
 }
 
-pub(super) fn to_leader() -> Settings {
+pub(super) fn leader_traffic() -> Settings {
     Settings { traffic: Traffic::Leader, ..settings() }
 }
 
@@ -77,8 +77,8 @@ pub(super) fn assert_both_warn(
     text: &str,
     is_expected: bool,
 ) {
-    for said in warnings(object, neighbours, settings) {
-        assert_eq!(said.contains(text), is_expected, "{text}: {said}");
+    for message in warnings(object, neighbours, settings) {
+        assert_eq!(message.contains(text), is_expected, "{text}: {message}");
     }
 }
 
@@ -230,14 +230,14 @@ fn a_service_is_named_also_if_the_container_declares_no_port() {
     );
     assert_both_warn(&object, &[for_candidates], &settings(), text, false);
 
-    let [of_filter, of_injector] = warnings(&object, &[service()], &to_leader());
+    let [of_filter, of_injector] = warnings(&object, &[service()], &leader_traffic());
     assert!(
         !of_filter.contains(text) && of_injector.contains("add quorate.dev/role: leader to its selector"),
         "{of_injector}"
     );
     let mut narrowed = service();
     narrowed["spec"]["selector"]["quorate.dev/role"] = "leader".into();
-    assert_both_warn(&object, &[narrowed], &to_leader(), text, false);
+    assert_both_warn(&object, &[narrowed], &leader_traffic(), text, false);
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn filter_and_injector_say_the_same_of_a_service_that_must_not_be_narrowed() {
         (named, vec![headless], "for their DNS names"),
         (rollout, vec![service()], "Argo Rollouts refuses"),
     ] {
-        for settings in [settings(), to_leader()] {
+        for settings in [settings(), leader_traffic()] {
             let [of_filter, of_injector] = warnings(&object, &neighbours, &settings);
             let line = of_injector.lines().find(|line| line.contains("service/n")).unwrap();
             assert!(line.contains(why) && of_filter.contains(line), "{of_filter}\n{of_injector}");
@@ -275,9 +275,9 @@ fn the_injector_names_the_strategy_that_the_filter_sets() {
     for replicas in [100, 101] {
         let mut object = server("Deployment");
         object["spec"]["replicas"] = replicas.into();
-        let (filtered, _) = injected(&object, &for_leader());
+        let (filtered, _) = injected(&object, &leader_readiness());
         let set = filtered["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"].as_str().unwrap();
-        assert!(warnings_of_injector(&object, &[], &for_leader()).contains(set), "{set}");
+        assert!(warnings_of_injector(&object, &[], &leader_readiness()).contains(set), "{set}");
     }
 }
 
@@ -311,7 +311,7 @@ fn scrapes_of_the_work_are_named_and_those_of_other_ports_are_not() {
         let annotations = &mut object["spec"]["template"]["metadata"]["annotations"];
         annotations["prometheus.io/scrape"] = "true".into();
         annotations["prometheus.io/port"] = port.into();
-        assert_both_warn(&object, &[], &to_leader(), text, is_named);
+        assert_both_warn(&object, &[], &leader_traffic(), text, is_named);
     }
 }
 
@@ -323,7 +323,7 @@ fn with_traffic_to_the_leader_monitors_leave_the_standbys_out_until_that_is_undo
         service(),
         with_exporter(server("Deployment"))
     ]);
-    let (once, report) = injected(&input, &to_leader());
+    let (once, report) = injected(&input, &leader_traffic());
     let endpoints = &once[0]["spec"]["podMetricsEndpoints"];
     let rule = &endpoints[0]["relabelings"][0];
     assert!(rule["action"] == "drop" && endpoints[1]["relabelings"].is_null(), "{endpoints}");
@@ -334,11 +334,11 @@ fn with_traffic_to_the_leader_monitors_leave_the_standbys_out_until_that_is_undo
         "{report}"
     );
 
-    assert_eq!(injected(&once, &to_leader()).0, once);
+    assert_eq!(injected(&once, &leader_traffic()).0, once);
     assert_eq!(removed(&once), input);
     assert_eq!(removed(&once[0]), input[0]);
     assert_eq!(injected(&once, &settings()).0, injected(&input, &settings()).0);
-    let of_injector = warnings_of_injector(&input[3], &items(&once)[..3], &to_leader());
+    let of_injector = warnings_of_injector(&input[3], &items(&once)[..3], &leader_traffic());
     assert!(
         !of_injector.contains("fail on standbys") && !of_injector.contains("sends them traffic"),
         "{of_injector}"
@@ -391,7 +391,7 @@ fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
 
 #[test]
 fn a_monitor_keeps_the_rule_that_a_workload_outside_of_the_input_needs() {
-    let (once, _) = injected(&json!([pod_monitor(&["web"]), server("StatefulSet")]), &to_leader());
+    let (once, _) = injected(&json!([pod_monitor(&["web"]), server("StatefulSet")]), &leader_traffic());
     assert_eq!(injected(&json!([once[0], server("Deployment")]), &settings()).0[0], once[0]);
 }
 

@@ -2,13 +2,15 @@
 
 use serde_json::{Value, json};
 
-use super::{BILLING, documents, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use super::{
+    BILLING_MANIFEST, documents, injected, pod, refusal, removed, settings, sidecar, work, workload,
+};
 use crate::fields::items;
 use crate::{Settings, Traffic, inject, remove};
 
 const ROLE: &str = "quorate.dev/role";
 
-fn to_leader() -> Settings {
+fn leader_traffic() -> Settings {
     Settings { traffic: Traffic::Leader, ..settings() }
 }
 
@@ -36,7 +38,7 @@ fn the_service_selects_the_leader_which_has_the_least_rights_and_all_pods_stay_r
     let mut deployment = server("Deployment", "a");
     deployment["metadata"]["namespace"] = "shop".into();
     deployment["spec"]["template"]["spec"]["serviceAccountName"] = "own".into();
-    let (all, report) = injected(&json!([service(&json!({"app": "a"})), deployment]), &to_leader());
+    let (all, report) = injected(&json!([service(&json!({"app": "a"})), deployment]), &leader_traffic());
     assert_eq!(kinds(items(&all)), ["Service", "Deployment", "Role", "RoleBinding"]);
     assert_eq!(all[0]["spec"]["selector"], json!({"app": "a", ROLE: "leader"}));
     for (name, value) in [("QUORATE_GATES_POD_LABEL_ENABLED", "true"), ("QUORATE_READINESS", "candidate")] {
@@ -57,15 +59,15 @@ fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
     let deployment = server("Deployment", "a");
     let yaml = format!(
         "apiVersion: v1\nkind: Service\nmetadata:\n  name: web\nspec:\n  selector:\n    app: billing # ours\n---\n\
-         {BILLING}\n---\n# the end\nkind: ConfigMap\n"
+         {BILLING_MANIFEST}\n---\n# the end\nkind: ConfigMap\n"
     );
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [deployment, service]});
     for text in
         [yaml.replace('\n', "\r\n"), yaml, format!("{deployment:#}\n{service:#}\n"), format!("{list:#}")]
     {
-        let once = inject(&text, &[], &to_leader()).unwrap().manifests;
+        let once = inject(&text, &[], &leader_traffic()).unwrap().manifests;
         assert_eq!(once.matches("RoleBinding").count(), 1, "{once}");
-        assert_eq!(inject(&once, &[], &to_leader()).unwrap().manifests, once);
+        assert_eq!(inject(&once, &[], &leader_traffic()).unwrap().manifests, once);
         assert_eq!(remove(&once, &[], None).unwrap().manifests, text);
         let for_all = |text: &str| documents(&inject(text, &[], &settings()).unwrap().manifests);
         assert_eq!(for_all(&once), for_all(&text));
@@ -84,7 +86,7 @@ fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
     let mut elsewhere = [web.clone(), server("Deployment", "a")];
     elsewhere[0]["metadata"]["namespace"] = "one".into();
     elsewhere[1]["metadata"]["namespace"] = "other".into();
-    for (input, said) in [
+    for (input, message) in [
         (
             json!([web, server("Deployment", "a"), server("Deployment", "b")]),
             "also selects the pods of deployment/b",
@@ -99,16 +101,16 @@ fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
         (json!([service(&Value::Null), server("Deployment", "a")]), "kubectl patch service NAME"),
         (json!(elsewhere), "kubectl patch service NAME -n other"),
     ] {
-        let output = inject(&input.to_string(), &["a".into()], &to_leader()).unwrap();
-        assert_eq!(output.manifests.parse::<Value>().unwrap()[0], input[0], "{said}");
-        assert!(output.reports[0].to_string().contains(said), "{}", output.reports[0]);
+        let output = inject(&input.to_string(), &["a".into()], &leader_traffic()).unwrap();
+        assert_eq!(output.manifests.parse::<Value>().unwrap()[0], input[0], "{message}");
+        assert!(output.reports[0].to_string().contains(message), "{}", output.reports[0]);
     }
 }
 
 #[test]
 fn a_run_for_another_workload_leaves_service_and_rights_alone() {
     let input = json!([service(&json!({"part": "a"})), server("Deployment", "a"), server("Deployment", "b")]);
-    let first = inject(&input.to_string(), &["a".into()], &to_leader()).unwrap().manifests;
+    let first = inject(&input.to_string(), &["a".into()], &leader_traffic()).unwrap().manifests;
     let second = inject(&first, &["b".into()], &settings()).unwrap().manifests;
     assert_eq!(items(&documents(&second)[0])[..4], items(&documents(&first)[0])[..4]);
     assert_eq!(remove(&second, &["b".into()], None).unwrap().manifests, first);
@@ -118,7 +120,7 @@ fn a_run_for_another_workload_leaves_service_and_rights_alone() {
 fn objects_from_the_cluster_can_be_restored_one_by_one() {
     let mut live = service(&json!({"app": "a"}));
     live["metadata"]["resourceVersion"] = "7".into();
-    let (all, _) = injected(&json!([live, server("Deployment", "a")]), &to_leader());
+    let (all, _) = injected(&json!([live, server("Deployment", "a")]), &leader_traffic());
     assert_eq!(removed(&json!([all[0], all[2], all[3]])), json!([service(&json!({"app": "a"}))]));
     let mut of_helm = all[0].clone();
     of_helm["metadata"]["uid"] = "7".into();
@@ -138,10 +140,10 @@ fn only_the_container_of_the_candidate_gets_a_token() {
         (all[0].clone(), report.contains("despite automountServiceAccountToken"))
     };
     assert!(!has_token(work(&with(&object, &settings()).0)));
-    assert!(has_token(work(&with(&object, &to_leader()).0)), "its ServiceAccount may turn tokens off");
+    assert!(has_token(work(&with(&object, &leader_traffic()).0)), "its ServiceAccount may turn tokens off");
 
     object["spec"]["template"]["spec"]["automountServiceAccountToken"] = false.into();
-    let (wrapped, is_warned) = with(&object, &to_leader());
+    let (wrapped, is_warned) = with(&object, &leader_traffic());
     assert!(has_token(work(&wrapped)) && is_warned && pod(&wrapped)["automountServiceAccountToken"] == false);
     let (next_to, is_warned) = with(&object, &Settings { traffic: Traffic::Leader, ..sidecar() });
     assert!(has_token(&pod(&next_to)["initContainers"][0]) && !has_token(work(&next_to)) && !is_warned);
@@ -151,18 +153,18 @@ fn only_the_container_of_the_candidate_gets_a_token() {
     spec["volumes"] = json!([{"name": "access", "projected": {}}]);
     spec["containers"][0]["volumeMounts"] =
         json!([{"name": "access", "mountPath": "/var/run/secrets/kubernetes.io/serviceaccount"}]);
-    assert!(!has_token(work(&with(&object, &to_leader()).0)));
+    assert!(!has_token(work(&with(&object, &leader_traffic()).0)));
     object["spec"]["template"]["spec"]["volumes"] = json!([{"name": "access", "emptyDir": {}}]);
-    assert!(refusal(&object, &to_leader()).contains("hides its token"));
+    assert!(refusal(&object, &leader_traffic()).contains("hides its token"));
 }
 
 #[test]
 fn the_label_is_one_that_no_standby_has() {
     let mut object = server("Deployment", "a");
     object["spec"]["template"]["metadata"]["labels"][ROLE] = "leader".into();
-    assert!(refusal(&object, &to_leader()).contains("for the leader alone"));
+    assert!(refusal(&object, &leader_traffic()).contains("for the leader alone"));
     object["spec"]["template"]["spec"]["containers"][0]["env"] =
         json!([{"name": "QUORATE_GATES_POD_LABEL_KEY", "value": "own"}]);
-    let (all, _) = injected(&json!([service(&json!({"app": "a"})), object]), &to_leader());
+    let (all, _) = injected(&json!([service(&json!({"app": "a"})), object]), &leader_traffic());
     assert_eq!(all[0]["spec"]["selector"], json!({"app": "a", "own": "leader"}));
 }

@@ -2,12 +2,15 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, for_leader, former, injected, refusal, removed, settings, sidecar, work, workload};
+use super::{
+    deployment, injected, leader_readiness, refusal, removed, settings, settings_for_0_1, sidecar, work,
+    workload,
+};
 use crate::{Settings, inject};
 
 const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"];
 
-fn probed(kind: &str) -> Value {
+fn workload_with_probe(kind: &str) -> Value {
     workload(kind, &json!({"livenessProbe": {"exec": {"command": ["true"]}, "initialDelaySeconds": 9}}))
 }
 
@@ -20,8 +23,8 @@ fn live(mut object: Value) -> Value {
 
 #[test]
 fn a_second_run_replaces_the_first_and_removal_undoes_both() {
-    let all = [settings(), sidecar(), for_leader(), former()];
-    for before in KINDS.map(probed) {
+    let all = [settings(), sidecar(), leader_readiness(), settings_for_0_1()];
+    for before in KINDS.map(workload_with_probe) {
         for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (first, second))) {
             let (twice, _) = injected(&injected(&before, first).0, second);
             assert_eq!(twice, injected(&before, second).0);
@@ -46,13 +49,15 @@ fn what_was_changed_after_the_injection_survives_its_removal() {
 
 #[test]
 fn with_one_ready_pod_no_rollout_waits_for_a_second() {
-    let spec = |kind| injected(&probed(kind), &for_leader()).0["spec"].clone();
+    let spec = |kind| injected(&workload_with_probe(kind), &leader_readiness()).0["spec"].clone();
     assert_eq!(
         spec("Deployment")["strategy"]["rollingUpdate"],
         json!({"maxUnavailable": "99%", "maxSurge": 1})
     );
-    let (untried, report) =
-        injected(&probed("Deployment"), &Settings { allows_trials: false, ..for_leader() });
+    let (untried, report) = injected(
+        &workload_with_probe("Deployment"),
+        &Settings { allows_trials: false, ..leader_readiness() },
+    );
     assert_eq!(untried["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
     assert!(report.contains("deletes the last good pod"), "{report}");
     assert_eq!(spec("Deployment")["progressDeadlineSeconds"], i32::MAX);
@@ -62,7 +67,7 @@ fn with_one_ready_pod_no_rollout_waits_for_a_second() {
     );
     assert_eq!(spec("StatefulSet")["podManagementPolicy"], "Parallel");
     assert_eq!(spec("StatefulSet")["updateStrategy"], json!({"type": "OnDelete"}));
-    let (_, report) = injected(&live(probed("StatefulSet")), &for_leader());
+    let (_, report) = injected(&live(workload_with_probe("StatefulSet")), &leader_readiness());
     assert!(
         report.contains("`kubectl delete pods -l app=a`") && report.contains("--cascade=orphan"),
         "{report}"
@@ -74,12 +79,12 @@ fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
     let warns = |object: &Value, settings: &Settings| {
         injected(object, settings).1.contains("the old pods keep working")
     };
-    let mut before = probed("Deployment");
+    let mut before = workload_with_probe("Deployment");
     before["metadata"]["namespace"] = "shop".into();
     let (once, report) = injected(&before, &settings());
     assert!(report.contains("first run `kubectl scale deployment/a -n shop --replicas 0`"), "{report}");
     assert!(report.contains("election shop/deployment/a,"), "{report}");
-    assert!(!warns(&once, &for_leader()));
+    assert!(!warns(&once, &leader_readiness()));
     assert!(warns(&once, &Settings { election: Some("other".into()), ..settings() }));
     assert!(warns(&once, &Settings { options: vec!["--key-prefix=other".into()], ..settings() }));
     let own = Settings { voters: crate::Voters::Own(vec!["x=redis://x".into()]), ..settings() };
@@ -91,18 +96,21 @@ fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
 
 #[test]
 fn a_live_object_loses_what_the_server_wrote_and_names_what_apply_must_remove() {
-    let (object, _) = injected(&live(probed("Deployment")), &settings());
+    let (object, _) = injected(&live(workload_with_probe("Deployment")), &settings());
     assert_eq!((&object["metadata"], object.get("status")), (&json!({"name": "a"}), None));
     for key in ["exec", "initialDelaySeconds"] {
         assert_eq!(work(&object)["livenessProbe"].get(key), Some(&Value::Null));
     }
     assert_eq!(injected(&object, &settings()).0, object);
-    assert_eq!(work(&injected(&object, &for_leader()).0)["livenessProbe"].get("exec"), Some(&Value::Null));
+    assert_eq!(
+        work(&injected(&object, &leader_readiness()).0)["livenessProbe"].get("exec"),
+        Some(&Value::Null)
+    );
 }
 
 #[test]
 fn it_warns_of_a_live_object_that_helm_manages() {
-    let mut object = live(probed("Deployment"));
+    let mut object = live(workload_with_probe("Deployment"));
     assert!(!injected(&object, &settings()).1.contains("Helm"));
     object["metadata"]["annotations"] = json!({"meta.helm.sh/release-name": "shop"});
     assert!(injected(&object, &settings()).1.contains("warning: Helm manages it"));
@@ -112,7 +120,7 @@ fn it_warns_of_a_live_object_that_helm_manages() {
 fn a_given_command_is_for_one_image() {
     let bare = |kind, image| workload(kind, &json!({"command": null, "image": image}));
     let settings = Settings { command: vec!["/shop".into()], ..settings() };
-    let same = json!([bare("Deployment", "shop"), bare("CronJob", "shop"), probed("Job")]);
+    let same = json!([bare("Deployment", "shop"), bare("CronJob", "shop"), workload_with_probe("Job")]);
     assert_eq!(injected(&same, &settings).0.to_string().matches(r#""/shop""#).count(), 2);
     let refused = refusal(&json!([bare("Deployment", "shop"), bare("StatefulSet", "cache")]), &settings);
     assert!(
@@ -124,12 +132,12 @@ fn a_given_command_is_for_one_image() {
 #[test]
 fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
     let named = |name: &str, metadata: Value| {
-        let mut object = probed("Job");
+        let mut object = workload_with_probe("Job");
         object["metadata"] = metadata;
         object["metadata"]["name"] = name.into();
         object
     };
-    let mut foreign = probed("StatefulSet");
+    let mut foreign = workload_with_probe("StatefulSet");
     foreign["apiVersion"] = "apps.kruise.io/v1beta1".into();
     let left = [
         foreign,
@@ -138,7 +146,7 @@ fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
         named("owned", json!({"ownerReferences": [{"controller": true}]})),
         workload("DaemonSet", &json!({"command": ["/bin/quorate", "exec", "--", "work"]})),
     ];
-    let items = [&[probed("Deployment"), probed("CronJob")], &left[..]].concat();
+    let items = [&[workload_with_probe("Deployment"), workload_with_probe("CronJob")], &left[..]].concat();
     let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
     let (object, report) = injected(&list, &settings());
     assert_eq!(object["items"].as_array().unwrap()[2..], left);
@@ -157,9 +165,9 @@ fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
 fn only_the_rollout_that_turns_trials_on_is_said_to_have_none() {
     let plain = deployment(&json!({}));
     let warns = |object, settings| injected(object, &settings).1.contains("this one rollout has no trial");
-    let released = injected(&plain, &former()).0;
+    let released = injected(&plain, &settings_for_0_1()).0;
     let current = injected(&plain, &settings()).0;
     assert!(warns(&released, settings()));
-    assert!(!warns(&released, former()) && !warns(&released, for_leader()));
+    assert!(!warns(&released, settings_for_0_1()) && !warns(&released, leader_readiness()));
     assert!(!warns(&plain, settings()) && !warns(&current, settings()));
 }

@@ -35,11 +35,11 @@ pub(super) fn update(
     if !is_monitor(object) {
         return;
     }
-    let name = neighbours::title(object);
+    let name = neighbours::kind_and_name(object);
     let key = endpoints_key(object);
     let mut monitor = object.clone();
     restore(&mut monitor);
-    let mut concerned = None;
+    let mut report_index = None;
     for (backend, services) in backends.iter().zip(services) {
         let Some(record) = backend.record.as_ref().or(backend.former_record.as_ref()) else { continue };
         let standbys =
@@ -49,7 +49,7 @@ pub(super) fn update(
                 continue;
             }
             if backend.label().or(backend.former_label()).is_some() {
-                concerned = concerned.or(backend.report);
+                report_index = report_index.or(backend.report);
             }
             if let Some(label) = backend.label()
                 && standbys.are_idle()
@@ -58,17 +58,18 @@ pub(super) fn update(
             }
         }
     }
-    if fields::without_nulls(&monitor) == fields::without_nulls(object) || concerned.is_none() && !removes_all
+    if fields::without_nulls(&monitor) == fields::without_nulls(object)
+        || report_index.is_none() && !removes_all
     {
         return;
     }
-    let index = concerned.unwrap_or_else(|| {
-        reports.push(Report::about(&name));
+    let index = report_index.unwrap_or_else(|| {
+        reports.push(Report::new(&name));
         reports.len() - 1
     });
-    let whom = if is_marked(&monitor) { "the leader alone" } else { "all pods again" };
-    reports[index].change(format!("{name} scrapes the work of {whom}"));
-    live::strip(&mut monitor);
+    let targets = if is_marked(&monitor) { "the leader alone" } else { "all pods again" };
+    reports[index].change(format!("{name} scrapes the work of {targets}"));
+    live::strip_server_fields(&mut monitor);
     *object = monitor;
 }
 

@@ -26,7 +26,7 @@ fn name(backend: &Backend) -> String {
     format!("quorate-{}-{}", backend.workload.kind, backend.workload.name)
 }
 
-fn account(backend: &Backend) -> &str {
+fn service_account(backend: &Backend) -> &str {
     let pod = &backend.template()["spec"];
     let mut names = ["serviceAccountName", "serviceAccount"].into_iter().filter_map(|key| pod[key].as_str());
     names.find(|name| !name.is_empty()).unwrap_or("default")
@@ -34,7 +34,7 @@ fn account(backend: &Backend) -> &str {
 
 /// The Role and `RoleBinding` that the workload needs, with the rules of deploy/rbac/label.yaml. The
 /// subject's namespace defaults to the binding's namespace.
-fn wanted(backend: &Backend) -> Vec<Value> {
+fn desired(backend: &Backend) -> Vec<Value> {
     if backend.label().is_none() {
         return Vec::new();
     }
@@ -52,7 +52,7 @@ fn wanted(backend: &Backend) -> Vec<Value> {
     let binding = json!({
         "apiVersion": version, "kind": "RoleBinding", "metadata": metadata,
         "roleRef": {"apiGroup": GROUP, "kind": "Role", "name": name},
-        "subjects": [{"kind": "ServiceAccount", "name": account(backend)}],
+        "subjects": [{"kind": "ServiceAccount", "name": service_account(backend)}],
     });
     [role, binding].iter().map(fields::without_nulls).collect()
 }
@@ -60,7 +60,7 @@ fn wanted(backend: &Backend) -> Vec<Value> {
 /// The RBAC objects to insert after the workload, because the input lacks them.
 pub(super) fn missing(backend: &Backend, present: &[Identity]) -> Vec<Value> {
     let is_missing = |object: &Value| identity(object).is_some_and(|identity| !present.contains(&identity));
-    wanted(backend).into_iter().filter(|object| backend.report.is_some() && is_missing(object)).collect()
+    desired(backend).into_iter().filter(|object| backend.report.is_some() && is_missing(object)).collect()
 }
 
 /// Updates an RBAC object that an earlier injection has added, or sets the object to null if it is no longer
@@ -69,30 +69,30 @@ pub(super) fn update(object: &mut Value, backends: &[Backend], removes_all: bool
     let Some((kind, namespace, own_name)) = identity(object) else { return };
     let owner =
         backends.iter().find(|backend| name(backend) == own_name && backend.workload.namespace == namespace);
-    let wanted = match owner {
-        Some(backend) if backend.report.is_some() => wanted(backend),
+    let desired = match owner {
+        Some(backend) if backend.report.is_some() => desired(backend),
         None if removes_all => {
-            let mut report = Report::about(&format!("{}/{own_name}", kind.to_lowercase()));
+            let mut report = Report::new(&format!("{}/{own_name}", kind.to_lowercase()));
             report.change("left out; `kubectl apply` does not delete it from the cluster");
             reports.push(report);
             Vec::new()
         }
         Some(_) | None => return,
     };
-    let Some(wanted) = wanted.iter().find(|wanted| wanted["kind"] == kind) else {
+    let Some(desired) = desired.iter().find(|desired| desired["kind"] == kind) else {
         *object = Value::Null;
         return;
     };
-    live::strip(object);
-    for key in ["rules", "subjects"].into_iter().filter(|key| !items(&wanted[key]).is_empty()) {
-        object[key] = wanted[key].clone();
+    live::strip_server_fields(object);
+    for key in ["rules", "subjects"].into_iter().filter(|key| !items(&desired[key]).is_empty()) {
+        object[key] = desired[key].clone();
     }
 }
 
 pub(super) fn report(backend: &Backend, report: &mut Report) {
     let name = name(backend);
     if backend.label().is_some() {
-        let account = account(backend);
+        let account = service_account(backend);
         report.change(format!(
             "role/{name} and its binding let the ServiceAccount {account} list and label pods"
         ));

@@ -46,7 +46,7 @@ pub(super) fn update(
     if !is_service(object) {
         return;
     }
-    let name = neighbours::title(object);
+    let name = neighbours::kind_and_name(object);
     let mut selected = Vec::new();
     for backend in backends.iter_mut().filter(|backend| selects(object, backend)) {
         backend.has_service = true;
@@ -57,7 +57,7 @@ pub(super) fn update(
     let index = match edited.and_then(|backend| backend.report) {
         Some(index) => index,
         None if selected.is_empty() && removes_all && is_marked(object) => {
-            reports.push(Report::about(&name));
+            reports.push(Report::new(&name));
             reports.len() - 1
         }
         None => return,
@@ -72,7 +72,7 @@ pub(super) fn update(
             if let Some(warning) = pod_group::warning_against_narrowing(&service, key, groups) {
                 report.warn(warning);
             } else {
-                narrow(&mut service, key);
+                narrow_to_leader(&mut service, key);
                 report.change(format!("{name} routes only to the leader"));
             }
         }
@@ -94,12 +94,12 @@ pub(super) fn update(
                  `kubectl replace -f -`, or the tool that deployed it"
             ));
         }
-        live::strip(&mut service);
+        live::strip_server_fields(&mut service);
         *object = service;
     }
 }
 
-fn narrow(service: &mut Value, key: &str) {
+fn narrow_to_leader(service: &mut Value, key: &str) {
     if let Ok(annotations) = fields::mapping(service, &["metadata", "annotations"]) {
         annotations.insert(ANNOTATION.into(), key.into());
         service["spec"]["selector"][key] = LEADER.into();

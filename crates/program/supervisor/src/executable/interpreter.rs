@@ -14,7 +14,7 @@ use std::path::Path;
 use super::NotRunnable;
 
 /// How much of a script the kernel reads (`BINPRM_BUF_SIZE`); longer than the header of a program.
-const BEGINNING: u64 = 256;
+const HEADER_BYTES: u64 = 256;
 /// Shells that refuse an option that ends with a carriage return. Perl and `env -S` do not.
 const SHELLS: [&[u8]; 5] = [b"sh", b"bash", b"dash", b"ksh", b"zsh"];
 
@@ -26,13 +26,13 @@ const SHELLS: [&[u8]; 5] = [b"sh", b"bash", b"dash", b"ksh", b"zsh"];
 pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
     // Let an unreadable file pass: a user may have permission to execute a program but not to read it.
     let Ok(file) = File::open(command) else { return Ok(()) };
-    let mut beginning = Vec::new();
-    if (&file).take(BEGINNING).read_to_end(&mut beginning).is_err() {
+    let mut header = Vec::new();
+    if (&file).take(HEADER_BYTES).read_to_end(&mut header).is_err() {
         return Ok(());
     }
-    let problem = match beginning.strip_prefix(b"#!") {
-        Some(line) => script(line, command),
-        None => loader(&file, &beginning).filter(|loader| is_missing(loader)).map(|loader| {
+    let problem = match header.strip_prefix(b"#!") {
+        Some(line) => shebang_problem(line, command),
+        None => loader(&file, &header).filter(|loader| is_missing(loader)).map(|loader| {
             format!("was built for a system with {}, which is not here: install it, or build the program for this system",
                 OsStr::from_bytes(&loader).display())
         }),
@@ -45,7 +45,7 @@ pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
 /// # Errors
 ///
 /// The interpreter or loader is missing.
-pub fn check_line(line: &str) -> Result<(), NotRunnable> {
+pub fn check_shell_line(line: &str) -> Result<(), NotRunnable> {
     let is_literal = |character: char| character.is_alphanumeric() || "/._-+,:@%".contains(character);
     match line.split_ascii_whitespace().next() {
         Some(word) if word.contains('/') && word.chars().all(is_literal) => check(Path::new(word)),
@@ -67,7 +67,7 @@ fn is_missing(path: &[u8]) -> bool {
 }
 
 /// Whether `word` is the name of a program, and not a path, an option or a variable for `env`.
-fn is_plain(word: &[u8]) -> bool {
+fn is_program_name(word: &[u8]) -> bool {
     !word.is_empty() && !word.starts_with(b"-") && !word.contains(&b'=') && !word.contains(&b'/')
 }
 
@@ -81,23 +81,23 @@ fn is_in_path(program: &[u8]) -> bool {
 }
 
 /// What is wrong with the first line of this script, given without its `#!`.
-fn script(line: &[u8], path: &Path) -> Option<String> {
+fn shebang_problem(line: &[u8], path: &Path) -> Option<String> {
     let line = line.split(|&byte| byte == b'\n').next()?.trim_ascii_start();
     let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
     let end = line.iter().position(is_blank).unwrap_or(line.len());
     let interpreter = &line[..end];
     let argument = line[end..].trim_ascii_start();
     let name = interpreter.rsplit(|&byte| byte == b'/').next()?;
-    let is_argument_spoilt = argument.ends_with(b"\r")
+    let has_carriage_return = argument.ends_with(b"\r")
         && (SHELLS.contains(&name) || (name == b"env" && !argument.starts_with(b"-")));
-    if is_argument_spoilt || (interpreter.ends_with(b"\r") && is_missing(interpreter)) {
+    if has_carriage_return || (interpreter.ends_with(b"\r") && is_missing(interpreter)) {
         return Some(format!(
             "has Windows line ends, which Linux reads as part of the interpreter's name: convert it, as by `sed -i 's/\\r$//' {}`",
             path.display()
         ));
     }
     if name == b"env"
-        && let Some(program) = argument.split(is_blank).next().filter(|word| is_plain(word))
+        && let Some(program) = argument.split(is_blank).next().filter(|word| is_program_name(word))
         && !is_in_path(program)
     {
         let program = OsStr::from_bytes(program).display();
@@ -106,7 +106,7 @@ fn script(line: &[u8], path: &Path) -> Option<String> {
         ));
     }
     // The kernel truncates a longer first line, so the interpreter of such a script is unknown.
-    let is_whole = line.len() + 2 < usize::try_from(BEGINNING).ok()?;
+    let is_whole = line.len() + 2 < usize::try_from(HEADER_BYTES).ok()?;
     (is_whole && !interpreter.is_empty() && is_missing(interpreter)).then(|| {
         format!(
             "its first line names the interpreter {}, which is not here: install it, or correct the line",
@@ -149,24 +149,30 @@ mod tests {
     fn a_script_whose_interpreter_the_kernel_would_not_find_is_refused_with_the_cause() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("job");
-        let said = |text: &[u8]| {
+        let error_for = |text: &[u8]| {
             std::fs::write(&path, text).unwrap();
             check(&path).err().map(|error| error.message).unwrap_or_default()
         };
         for line in ["#!/bin/sh", "#! /bin/sh -e", "#!/usr/bin/env python3", "#!/usr/bin/env\tbash"] {
-            let refused = said(format!("{line}\r\ntrue\r\n").as_bytes());
+            let refused = error_for(format!("{line}\r\ntrue\r\n").as_bytes());
             let remedy = format!("`sed -i 's/\\r$//' {}`", path.display());
             assert!(refused.contains("Windows line ends") && refused.ends_with(&remedy), "{line}: {refused}");
             let used = format!(" {} --now", path.display());
-            assert_eq!(check_line(&used), Err(NotRunnable { code: 127, message: refused }));
-            assert_eq!(check_line(&format!("'{}'", path.display())), Ok(()), "only a shell can read that");
-            assert_eq!(said(format!("{line}\ntrue\n").as_bytes()), "", "{line}");
+            assert_eq!(check_shell_line(&used), Err(NotRunnable { code: 127, message: refused }));
+            assert_eq!(
+                check_shell_line(&format!("'{}'", path.display())),
+                Ok(()),
+                "only a shell can read that"
+            );
+            assert_eq!(error_for(format!("{line}\ntrue\n").as_bytes()), "", "{line}");
         }
         assert!(
-            said(b"#!/usr/bin/env no-such-program -x\n")
+            error_for(b"#!/usr/bin/env no-such-program -x\n")
                 .contains("names no-such-program, which is not in the PATH")
         );
-        assert!(said(b"#!/no/such/shell -x\n").contains("the interpreter /no/such/shell, which is not here"));
+        assert!(
+            error_for(b"#!/no/such/shell -x\n").contains("the interpreter /no/such/shell, which is not here")
+        );
         for fine in [
             &b"#!/usr/bin/env -S sh -e\r\n"[..],
             b"#!/usr/bin/perl -w\r\n",
@@ -176,7 +182,7 @@ mod tests {
             b"\x7FELF\x02\x01",
         ] {
             let missing_perl = fine.starts_with(b"#!/usr/bin/perl") && !Path::new("/usr/bin/perl").exists();
-            assert!(missing_perl || said(fine).is_empty(), "{fine:?}");
+            assert!(missing_perl || error_for(fine).is_empty(), "{fine:?}");
         }
     }
 

@@ -28,16 +28,16 @@ impl Backoff {
     }
 
     /// Resets the backoff if the work has run for longer than the maximum delay.
-    pub(crate) fn reset_after(&mut self, lasted: Duration) {
-        if lasted > self.longest {
+    pub(crate) fn reset_after(&mut self, run_time: Duration) {
+        if run_time > self.longest {
             self.reset();
         }
     }
 
-    /// Returns the next delay, after work that ran for `lasted`. A run longer than the maximum delay resets
+    /// Returns the next delay, after work that ran for `run_time`. A run longer than the maximum delay resets
     /// the backoff first.
-    pub fn after(&mut self, lasted: Duration) -> Duration {
-        self.reset_after(lasted);
+    pub fn after(&mut self, run_time: Duration) -> Duration {
+        self.reset_after(run_time);
         let pause = self.next;
         self.next = (pause * 2).min(self.longest);
         pause
@@ -52,7 +52,7 @@ mod tests {
     fn a_pause_doubles_up_to_its_limit_and_begins_anew_after_work_that_lasted() {
         let seconds = Duration::from_secs;
         let mut pause = Backoff::new(seconds(1), seconds(5));
-        let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|lasted| pause.after(seconds(lasted))).to_vec();
+        let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|run_time| pause.after(seconds(run_time))).to_vec();
         assert_eq!(pauses, [1, 2, 4, 5, 1, 2].map(seconds));
     }
 }

@@ -21,12 +21,12 @@ pub(super) struct Child {
     pub(super) ended: oneshot::Receiver<ProcessExit>,
 }
 
-type Awaited = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
+type ExitWaiters = Rc<RefCell<Vec<(Pid, oneshot::Sender<ProcessExit>)>>>;
 
 /// The only place in this process that reaps children.
 pub(super) struct Children {
-    ends: Signal,
-    awaited: Awaited,
+    sigchld: Signal,
+    awaited: ExitWaiters,
     /// The child that has created the command's PID namespace, and a pipe that may deliver the command's exit
     /// code before that child exits.
     namespace: Option<(Pid, pipe::Receiver)>,
@@ -34,9 +34,9 @@ pub(super) struct Children {
 
 /// Starts child processes. Usable only on the thread that owns the [`Children`] which reaps them.
 #[derive(Clone)]
-pub(super) struct Starter(Awaited);
+pub(super) struct ChildStarter(ExitWaiters);
 
-impl Starter {
+impl ChildStarter {
     /// Starts a child of the calling thread: the kernel can kill the child when this thread ends.
     ///
     /// # Errors
@@ -59,11 +59,11 @@ impl Children {
     ///
     /// The system refuses a handler for SIGCHLD.
     pub(super) fn new() -> io::Result<Self> {
-        Ok(Self { ends: signal(SignalKind::child())?, awaited: Rc::default(), namespace: None })
+        Ok(Self { sigchld: signal(SignalKind::child())?, awaited: Rc::default(), namespace: None })
     }
 
-    pub(super) fn starter(&self) -> Starter {
-        Starter(Rc::clone(&self.awaited))
+    pub(super) fn starter(&self) -> ChildStarter {
+        ChildStarter(Rc::clone(&self.awaited))
     }
 
     /// Starts the child that creates the command's PID namespace. The child counts as ended as soon as an exit
@@ -72,7 +72,11 @@ impl Children {
     /// # Errors
     ///
     /// The system cannot start the process.
-    pub(super) fn start_keeper(&mut self, command: Command, exit_code: PipeReader) -> io::Result<Child> {
+    pub(super) fn start_namespace_keeper(
+        &mut self,
+        command: Command,
+        exit_code: PipeReader,
+    ) -> io::Result<Child> {
         let exit_code = pipe::Receiver::from_owned_fd(exit_code.into())?;
         let child = self.starter().start(command)?;
         self.namespace = Some((child.pid, exit_code));
@@ -83,16 +87,16 @@ impl Children {
     pub(super) fn reap(&self) -> bool {
         loop {
             match processes::reap() {
-                Reaped::One(pid, ended) => self.notify(ended, |awaited| awaited == pid),
-                Reaped::Unnamed(ended) => self.notify(ended, |awaited| kill(awaited, None).is_err()),
+                Reaped::Exited(pid, ended) => self.notify(ended, |awaited| awaited == pid),
+                Reaped::UnknownPid(ended) => self.notify(ended, |awaited| kill(awaited, None).is_err()),
                 Reaped::StillRunning => return true,
-                Reaped::NoneLeft => return false,
+                Reaped::NoChildren => return false,
             }
         }
     }
 
-    fn notify(&self, ended: ProcessExit, is_it: impl Fn(Pid) -> bool) {
-        for (_, waiting) in self.awaited.borrow_mut().extract_if(.., |(pid, _)| is_it(*pid)) {
+    fn notify(&self, ended: ProcessExit, matches_pid: impl Fn(Pid) -> bool) {
+        for (_, waiting) in self.awaited.borrow_mut().extract_if(.., |(pid, _)| matches_pid(*pid)) {
             // The caller may have stopped waiting for this child.
             let _ = waiting.send(ended);
         }
@@ -102,7 +106,7 @@ impl Children {
     pub(super) async fn changed(&mut self) {
         let exit_code = OptionFuture::from(self.namespace.as_mut().map(|(_, pipe)| pipe.read_u8()));
         tokio::select! {
-            _ = self.ends.recv() => {}
+            _ = self.sigchld.recv() => {}
             Some(read) = exit_code => if let (Some((keeper, _)), Ok(code)) = (self.namespace.take(), read) {
                 self.notify(ProcessExit { code, signal: None }, |awaited| awaited == keeper);
             },

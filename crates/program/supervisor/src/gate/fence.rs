@@ -14,7 +14,7 @@ use nix::sys::signal::{SigEvent, SigevNotify, Signal};
 use nix::sys::time::TimeSpec;
 use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
 use nix::time::ClockId;
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::clock;
 use quorate_proto::{Moment, nanos};
 use quorate_work_contract::{Claim, Watchdog};
@@ -23,28 +23,28 @@ use super::Leadership;
 use crate::guardian::DeadlineSender;
 
 /// The timer that kills this process before its lease ends. The timer does not survive an `execve`.
-pub(super) struct Fence {
+pub(super) struct KillTimer {
     timer: Option<Timer>,
     deadline_sender: DeadlineSender,
-    armed: Option<Moment>,
+    armed_for: Option<Moment>,
 }
 
-impl Fence {
+impl KillTimer {
     /// Creates the kill timer, without arming it.
     ///
     /// # Errors
     ///
     /// The kernel has no timer left.
     pub(super) fn new(kind: Watchdog, deadline_sender: DeadlineSender) -> io::Result<Self> {
-        let kills = SigevNotify::SigevSignal { signal: Signal::SIGKILL, si_value: 0 };
+        let sigkill = SigevNotify::SigevSignal { signal: Signal::SIGKILL, si_value: 0 };
         let timer = match kind {
             Watchdog::Kill if is_without_timer() => None,
-            Watchdog::Kill => Some(Timer::new(ClockId::CLOCK_BOOTTIME, SigEvent::new(kills))?),
+            Watchdog::Kill => Some(Timer::new(ClockId::CLOCK_BOOTTIME, SigEvent::new(sigkill))?),
             Watchdog::None | Watchdog::Exit => None,
         };
         let deadline_sender =
             if kind == Watchdog::Kill { deadline_sender } else { DeadlineSender::default() };
-        Ok(Self { timer, deadline_sender, armed: None })
+        Ok(Self { timer, deadline_sender, armed_for: None })
     }
 
     /// Sets the kill timer to halfway between the hard deadline and the end of the lease, and sends that time to
@@ -54,12 +54,12 @@ impl Fence {
     ///
     /// The kernel refuses the timer, or the pipe to the supervising parent process is full.
     pub(super) fn arm(&mut self, claim: &Claim, now: Moment) -> io::Result<()> {
-        let instant = instant(claim);
-        if self.armed == Some(instant) {
+        let kill_time = kill_time(claim);
+        if self.armed_for == Some(kill_time) {
             return Ok(());
         }
-        self.set(now.boot_ns() + nanos(instant.observer_elapsed(now)).max(1))?;
-        self.armed = Some(instant);
+        self.set(now.boot_ns() + nanos(kill_time.observer_elapsed(now)).max(1))?;
+        self.armed_for = Some(kill_time);
         Ok(())
     }
 
@@ -67,9 +67,9 @@ impl Fence {
     ///
     /// # Errors
     ///
-    /// Fails for the same reasons as [`Fence::arm`].
+    /// Fails for the same reasons as [`KillTimer::arm`].
     pub(super) fn disarm(&mut self) -> io::Result<()> {
-        self.armed = None;
+        self.armed_for = None;
         self.set(0)
     }
 
@@ -98,7 +98,7 @@ fn is_without_timer() -> bool {
 /// When the kill timer fires: halfway between the hard deadline and the end of the lease. The first half is for
 /// this process to kill the work itself. The second half is for the guardian (the parent process) to kill what
 /// is left.
-fn instant(claim: &Claim) -> Moment {
+fn kill_time(claim: &Claim) -> Moment {
     claim.hard.plus(claim.until.leader_elapsed(claim.hard) / 2)
 }
 
@@ -117,25 +117,25 @@ pub async fn run_watchdog(
     if kind == Watchdog::None {
         std::future::pending::<()>().await;
     }
-    let mut fence = Fence::new(kind, deadline_sender)?;
-    let mut alarm = Alarm::new()?;
-    let mut moves = leadership.deadline_changes();
+    let mut kill_timer = KillTimer::new(kind, deadline_sender)?;
+    let mut alarm = DeadlineTimer::new()?;
+    let mut deadline_changes = leadership.deadline_changes();
     loop {
         let now = clock::now().at;
         match leadership.claim() {
-            Some(claim) if !claim.is_past_hard(now) => {
-                fence.arm(&claim, now)?;
+            Some(claim) if !claim.is_past_hard_deadline(now) => {
+                kill_timer.arm(&claim, now)?;
                 tokio::select! {
-                    rung = alarm.wait(claim.hard, now) => rung?,
-                    _ = moves.changed() => {}
+                    fired = alarm.wait(claim.hard, now) => fired?,
+                    _ = deadline_changes.changed() => {}
                 }
             }
             Some(_) if kind == Watchdog::Exit => return Ok(()),
             // No kill is needed: this process is running, and stopped reporting itself as leader at the soft
             // deadline.
             Some(_) | None => {
-                fence.disarm()?;
-                drop(moves.changed().await);
+                kill_timer.disarm()?;
+                drop(deadline_changes.changed().await);
             }
         }
     }
@@ -151,6 +151,6 @@ mod tests {
         let at = |ms| Moment::default().plus(Duration::from_millis(ms));
         let margins =
             Margins { stop_grace: Duration::from_millis(300), fence_margin: Duration::from_millis(50) };
-        assert_eq!(instant(&Claim::new(1, at(0), 0, at(1000), margins)), at(975));
+        assert_eq!(kill_time(&Claim::new(1, at(0), 0, at(1000), margins)), at(975));
     }
 }

@@ -11,18 +11,18 @@ use nix::sys::signal::{Signal, killpg};
 use rustix::fs::{MemfdFlags, memfd_create};
 use tokio::sync::oneshot::error::TryRecvError;
 
-use super::children::{Child, Starter};
+use super::children::{Child, ChildStarter};
 use super::runner::{Environment, set_environment};
-use crate::guardian::{CANNOT_RUN, Task, code, work_command};
+use crate::guardian::{CANNOT_RUN_PREFIX, CommandSpec, code, work_command};
 
 /// How much of a command's last line is logged, in bytes.
 const MAX_LINE_BYTES: u64 = 300;
 
 /// Runs the commands of health checks, probes and hooks. Usable only on the thread that created `starter`.
-pub(super) struct Helpers {
-    pub(super) starter: Starter,
+pub(super) struct HelperRunner {
+    pub(super) starter: ChildStarter,
     /// The settings of the main command. Checks, probes and hooks run with its nice value.
-    pub(super) task: Task,
+    pub(super) task: CommandSpec,
     pub(super) environment: Environment,
 }
 
@@ -37,22 +37,22 @@ pub(super) enum HelperError {
     NotRun(String),
 }
 
-impl Helpers {
+impl HelperRunner {
     /// Runs a program with its arguments. Dropping the future kills it.
-    pub(super) async fn run(&self, words: &[impl AsRef<str>]) -> Result<(), HelperError> {
-        let words = words.iter().map(|word| OsString::from(word.as_ref())).collect();
+    pub(super) async fn run(&self, argv: &[impl AsRef<str>]) -> Result<(), HelperError> {
+        let argv = argv.iter().map(|word| OsString::from(word.as_ref())).collect();
         // `work_command` restores the normal priority for the program, and makes it die with this process.
-        let mut command = work_command(&Task { command: words, ..self.task.clone() });
+        let mut command = work_command(&CommandSpec { command: argv, ..self.task.clone() });
         set_environment(&mut command, &self.environment);
         command.process_group(0).stdin(Stdio::null());
         let not_run = |error: io::Error| HelperError::NotRun(format!("it cannot be started: {error}"));
         let output = capture_output(&mut command).map_err(not_run)?;
-        let mut running = Running(self.starter.start(command).map_err(not_run)?);
+        let mut running = KillOnDrop(self.starter.start(command).map_err(not_run)?);
         let ended =
             (&mut running.0.ended).await.map_err(|_| HelperError::NotRun("it was lost".to_owned()))?;
         match (ended.code, last_line(&output)) {
             (0, _) => Ok(()),
-            (code::NOT_EXECUTABLE | code::NOT_FOUND, Some(line)) if line.contains(CANNOT_RUN) => {
+            (code::NOT_EXECUTABLE | code::NOT_FOUND, Some(line)) if line.contains(CANNOT_RUN_PREFIX) => {
                 Err(HelperError::NotRun(line))
             }
             (code, None) => Err(HelperError::Failed(format!("it exits with {code}"))),
@@ -62,9 +62,9 @@ impl Helpers {
 }
 
 /// A guard that kills the command of a check, probe or hook on drop if it still runs, as after a timeout.
-struct Running(Child);
+struct KillOnDrop(Child);
 
-impl Drop for Running {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         if self.0.ended.try_recv() == Err(TryRecvError::Empty) {
             // The child has not been reaped, so its PID cannot have been reused.

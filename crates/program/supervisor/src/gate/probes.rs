@@ -19,5 +19,5 @@ mod schedule;
 mod unknown;
 pub mod worker_health;
 
-pub(super) use self::handler::Handlers;
-pub(super) use self::schedule::Failure;
+pub(super) use self::handler::ProbeRunner;
+pub(super) use self::schedule::ProbeFailure;

@@ -34,16 +34,16 @@ use std::rc::Rc;
 
 use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
-use quorate_host::alarm::Alarm;
+use quorate_host::alarm::DeadlineTimer;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, whole_ms};
 use quorate_work_contract::{FailureCause, WorkState};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::fence::Fence;
-use super::signal_forwarding::{Forwards, stops_standby};
-use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, thread, threaded};
+use super::fence::KillTimer;
+use super::signal_forwarding::{ForwardedSignals, stops_standby};
+use super::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, thread, threaded_gate};
 use crate::guardian::DeadlineSender;
 use crate::processes::ProcessExit;
 use command_exit::CommandExit;
@@ -51,19 +51,19 @@ use health_wait::HealthEvidence;
 use policy::Policy;
 use promotable::PromotableProcess;
 use report::ElectionLink;
-use restart::Runs;
+use restart::ShortRunCounter;
 use spawner::Spawner;
-use term::Leading;
+use term::LeaderRun;
 use work::ProcessTree;
 
-pub use super::signal_forwarding::FORWARDED;
+pub use super::signal_forwarding::FORWARDED_SIGNALS;
 pub use outer_leases::OuterLeases;
 pub(super) use plan::set_environment;
-pub use plan::{Acquire, CommandPlan, ELECTION, Environment, OnExit, OnLost};
+pub use plan::{Acquire, CommandPlan, ELECTION_PLACEHOLDER, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
 pub(crate) use priority::{QuotaScan, QuotaSource};
 pub use report::Report;
-pub use roles::Roles;
+pub use roles::RoleHooks;
 
 /// Why `exec` exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,7 +97,7 @@ pub enum Obstacle {
 /// Starts the thread that runs the command. Returns the handle with which the election starts and stops the
 /// command, and a receiver for the outcome. The outcome is sent when no command runs any more.
 ///
-/// The election must have received [`CommandPlan::first_reports`]. `shutdown` is cancelled when `exec` must
+/// The election must have received [`CommandPlan::initial_reports`]. `shutdown` is cancelled when `exec` must
 /// exit; the runner cancels it, too.
 ///
 /// # Errors
@@ -121,10 +121,18 @@ pub(crate) fn start_with(
     quota: QuotaSource,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-    let (decided, outcome) = oneshot::channel();
-    let begin = move || Runner::new(plan, election, shutdown, deadline_sender, quota, receiver, decided);
+    let (outcome_sender, outcome) = oneshot::channel();
+    let begin =
+        move || Runner::new(plan, election, shutdown, deadline_sender, quota, receiver, outcome_sender);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
-    Ok((threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None), outcome))
+    Ok((
+        threaded_gate(
+            GateKind::Command,
+            move |gate_command| drop(gate_commands.try_send(gate_command)),
+            None,
+        ),
+        outcome,
+    ))
 }
 
 /// The event loops of the command's thread. Only this struct's methods await events. Its components handle each
@@ -133,10 +141,10 @@ struct Runner {
     plan: Rc<CommandPlan>,
     link: Rc<ElectionLink>,
     gate_commands: mpsc::Receiver<GateCommand>,
-    forwards: Forwards,
+    forwarded_signals: ForwardedSignals,
     spawner: Spawner,
-    fence: Fence,
-    alarm: Alarm,
+    kill_timer: KillTimer,
+    alarm: DeadlineTimer,
     policy: Policy,
     /// Whether the command has been started for any term.
     has_started: bool,
@@ -159,16 +167,16 @@ impl Runner {
         deadline_sender: DeadlineSender,
         quota: QuotaSource,
         gate_commands: mpsc::Receiver<GateCommand>,
-        decided: oneshot::Sender<ExecOutcome>,
+        outcome_sender: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
         let plan = Rc::new(plan);
         let link = Rc::new(ElectionLink::new(election));
         Ok(Self {
             spawner: Spawner::new(Rc::clone(&plan), Rc::clone(&link), quota)?,
-            fence: Fence::new(plan.watchdog, deadline_sender)?,
-            alarm: Alarm::new()?,
-            forwards: Forwards::new()?,
-            policy: Policy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, decided),
+            kill_timer: KillTimer::new(plan.watchdog, deadline_sender)?,
+            alarm: DeadlineTimer::new()?,
+            forwarded_signals: ForwardedSignals::new()?,
+            policy: Policy::new(Rc::clone(&plan), Rc::clone(&link), shutdown, outcome_sender),
             has_started: false,
             plan,
             link,
@@ -181,27 +189,28 @@ impl Runner {
         if let Some(roles) = self.plan.roles.clone() {
             self.run_promotable(roles).await;
         } else {
-            let begun = clock::now().at;
+            let started_at = clock::now().at;
             while let Some(term) = self.stand_by().await {
                 if !self.has_started {
-                    let waited = clock::now().at.observer_elapsed(begun);
+                    let waited = clock::now().at.observer_elapsed(started_at);
                     self.policy.shorten_min_hold(waited);
                 }
                 self.lead(term).await;
             }
         }
-        self.policy.end(ExecOutcome::ShutDown);
+        self.policy.exit_with(ExecOutcome::ShutDown);
         self.policy.send_outcome();
     }
 
     /// Waits until this candidate leads; no command runs meanwhile. Returns `None` if the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
-        let mut given_up = self.link.election.acquire_failure(self.plan.acquire, self.policy.min_hold());
+        let mut acquire_failure =
+            self.link.election.acquire_failure(self.plan.acquire, self.policy.min_hold());
         loop {
             let is_campaigning = self.policy.is_campaigning();
             tokio::select! {
                 biased;
-                order = self.gate_commands.recv() => match order? {
+                gate_command = self.gate_commands.recv() => match gate_command? {
                     GateCommand::Open(term) if is_campaigning => {
                         self.link.refresh_leadership();
                         return Some(term);
@@ -212,14 +221,14 @@ impl Runner {
                     GateCommand::Close(_, done) => drop(done.send(())),
                 },
                 () = self.spawner.children.changed() => drop(self.spawner.children.reap()),
-                signal = self.forwards.next() => if stops_standby(signal) {
-                    self.policy.end_without_command(signal);
+                signal = self.forwarded_signals.next() => if stops_standby(signal) {
+                    self.policy.shut_down_on_signal(signal);
                 },
-                obstacle = &mut given_up, if is_campaigning => {
+                obstacle = &mut acquire_failure, if is_campaigning => {
                     // If the command has already started here once, another leader does not prove that
                     // another host is running the job.
                     let is_first = !self.has_started || obstacle != Obstacle::Holder;
-                    self.policy.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
+                    self.policy.exit_with(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
                 }
             }
         }
@@ -227,13 +236,14 @@ impl Runner {
 
     /// Runs the command for a term, until all its processes have ended.
     async fn lead(&mut self, term: Term) {
-        let mut runs = Runs::new();
-        while let Some(leading) = self.run_once(term).await {
-            let goes_on = leading.reason.is_none() && leading.lease.closing.is_empty();
-            if !(goes_on && runs.should_restart(&leading.work, &self.plan, &mut self.policy.backoffs)) {
-                return self.finish(leading).await;
+        let mut runs = ShortRunCounter::new();
+        while let Some(leader_run) = self.run_once(term).await {
+            let still_leads = leader_run.reason.is_none() && leader_run.lease.close_confirmations.is_empty();
+            if !(still_leads && runs.should_restart(&leader_run.work, &self.plan, &mut self.policy.backoffs))
+            {
+                return self.finish(leader_run).await;
             }
-            if !self.prepare_restart(term, &leading.work).await {
+            if !self.prepare_restart(term, &leader_run.work).await {
                 return;
             }
         }
@@ -241,71 +251,71 @@ impl Runner {
 
     /// Starts the command, and returns when all its processes have ended. Returns `None` if the command was
     /// not started.
-    async fn run_once(&mut self, term: Term) -> Option<Leading> {
-        let mut moves = self.link.leadership().deadline_changes();
-        let mut leading = Leading::begin(
+    async fn run_once(&mut self, term: Term) -> Option<LeaderRun> {
+        let mut deadline_changes = self.link.leadership().deadline_changes();
+        let mut leader_run = LeaderRun::start(
             &self.plan,
             &self.link,
             term,
-            &mut self.fence,
+            &mut self.kill_timer,
             &mut self.spawner,
             &mut self.policy,
         )?;
         self.has_started = true;
-        let mut unhealthy = self.spawner.unhealthy(self.plan.health.clone(), Some(term));
-        let mut failing = self.spawner.failing(term);
+        let mut health_failure = self.spawner.health_failure(self.plan.health.clone(), Some(term));
+        let mut probe_failure = self.spawner.probe_failure(term);
         loop {
-            let any_left = self.spawner.children.reap();
+            let has_children = self.spawner.children.reap();
             let now = clock::now().at;
-            leading.work.record_exit(now);
-            if leading.work.end.is_some_and(|ended| ended.code == 0) {
+            leader_run.work.record_exit(now);
+            if leader_run.work.exit_status.is_some_and(|ended| ended.code == 0) {
                 self.link.record_healthy(HealthEvidence::SuccessfulExit);
             }
-            if !any_left {
-                return Some(leading);
+            if !has_children {
+                return Some(leader_run);
             }
-            leading.check_deadlines(
+            leader_run.check_deadlines(
                 &mut self.gate_commands,
-                &mut self.fence,
+                &mut self.kill_timer,
                 &self.spawner,
                 &mut self.policy,
             );
-            if leading.is_ending() {
+            if leader_run.is_ending() {
                 // Stop checking work that is ending. A hanging check would count as a remaining process.
-                (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
+                (health_failure, probe_failure) = (Box::pin(pending()), Box::pin(pending()));
             } else {
-                leading.work.rights.check(now);
+                leader_run.work.rights.check(now);
             }
-            if !leading.work.was_killed() {
-                self.spawner.follow_quota();
+            if !leader_run.work.was_killed() {
+                self.spawner.apply_cpu_quota();
             }
-            let wake = leading.plan_wake(now);
+            let next_wakeup = leader_run.schedule_wakeup(now);
             tokio::select! {
                 biased;
-                order = self.gate_commands.recv() => leading.handle_command(order, &self.spawner),
+                gate_command = self.gate_commands.recv() => leader_run.handle_command(gate_command, &self.spawner),
                 () = self.spawner.children.changed() => {}
-                _ = moves.changed() => {}
+                _ = deadline_changes.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
-                rung = self.alarm.wait(wake, now) => drop(rung),
-                signal = self.forwards.next() => leading.forward(signal, &self.policy.shutdown),
-                why = &mut unhealthy => {
+                fired = self.alarm.wait(next_wakeup, now) => drop(fired),
+                signal = self.forwarded_signals.next() => leader_run.forward(signal, &self.policy.shutdown),
+                why = &mut health_failure => {
                     self.link.report(Report::Unhealthy(term, FailureCause::HealthCheck));
-                    self.policy.resign_unhealthy(&leading.work, &why);
-                    unhealthy = Box::pin(pending());
+                    self.policy.resign_unhealthy(&leader_run.work, &why);
+                    health_failure = Box::pin(pending());
                 }
-                failure = &mut failing => {
-                    leading.give_up(&failure, &self.spawner, &mut self.policy);
-                    failing = Box::pin(pending());
+                failure = &mut probe_failure => {
+                    leader_run.handle_probe_failure(&failure, &self.spawner, &mut self.policy);
+                    probe_failure = Box::pin(pending());
                 }
-                Some(()) = OptionFuture::from(leading.pre_stop.as_mut()) => leading.send_stop_signal(),
+                Some(()) = OptionFuture::from(leader_run.pre_stop.as_mut()) => leader_run.send_stop_signal(),
             }
         }
     }
 
     /// Waits until the command may be restarted. Returns `false` if the leadership ends or `exec` shuts down first.
     async fn prepare_restart(&mut self, term: Term, work: &ProcessTree) -> bool {
-        self.fence.disarm_or_log();
-        let next_start = work.begun.plus(restart::MIN_INTERVAL);
+        self.kill_timer.disarm_or_log();
+        let next_start = work.started_at.plus(restart::MIN_INTERVAL);
         let pause = next_start.observer_elapsed(clock::now().at);
         tracing::info!(election = %self.link.name(), term, pause_ms = whole_ms(pause),
             "restarting the command: it has exited with 0");
@@ -326,12 +336,12 @@ impl Runner {
         match interruption {
             Interruption::Close(reason, done) => {
                 if reason != EndReason::Resigned && self.plan.on_lost == OnLost::Exit {
-                    self.policy.end(ExecOutcome::Lost);
+                    self.policy.exit_with(ExecOutcome::Lost);
                 }
                 // Sending fails only if the election no longer waits for the work to stop.
                 let _ = done.send(());
             }
-            Interruption::Signal(signal) => self.policy.end_without_command(signal),
+            Interruption::Signal(signal) => self.policy.shut_down_on_signal(signal),
             Interruption::ElectionEnded => {}
         }
         false
@@ -339,22 +349,22 @@ impl Runner {
 
     /// Handles the exit of the command's last process. Decides between exit and backoff before it confirms to
     /// the election that the work has stopped, because the election may end right after that.
-    async fn finish(&mut self, leading: Leading) {
-        let Leading { lease, work, reason, .. } = leading;
-        self.fence.disarm_or_log();
-        let mut ending = CommandExit::record(&self.plan, &self.link, &work, reason, Some(&lease));
-        let mut closing = lease.closing;
-        if ending.reason.is_none() && closing.is_empty() && !ending.was_signalled {
-            closing.extend(self.keep_lease(work.begun, &mut ending).await);
+    async fn finish(&mut self, leader_run: LeaderRun) {
+        let LeaderRun { lease, work, reason, .. } = leader_run;
+        self.kill_timer.disarm_or_log();
+        let mut command_exit = CommandExit::record(&self.plan, &self.link, &work, reason, Some(&lease));
+        let mut close_confirmations = lease.close_confirmations;
+        if command_exit.reason.is_none() && close_confirmations.is_empty() && !command_exit.was_signalled {
+            close_confirmations.extend(self.keep_lease(work.started_at, &mut command_exit).await);
         }
-        if let Some(outcome) = self.policy.outcome_of(&ending) {
-            self.policy.end(outcome);
-        } else if ending.reason.is_none() && !self.plan.runs_once() {
-            let pause = self.policy.back_off(&ending);
+        if let Some(outcome) = self.policy.outcome_of(&command_exit) {
+            self.policy.exit_with(outcome);
+        } else if command_exit.reason.is_none() && !self.plan.runs_once() {
+            let pause = self.policy.back_off(&command_exit);
             tracing::info!(election = %self.link.name(), pause_ms = whole_ms(pause),
                 "handing over: the command has ended");
         }
-        for done in closing {
+        for done in close_confirmations {
             // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }
@@ -364,10 +374,14 @@ impl Runner {
     /// that start the same job a moment later then see a leader. Returns early after a stop signal, or when the
     /// leadership ends. In the latter case, the caller must confirm through the returned sender that the work
     /// has stopped.
-    async fn keep_lease(&mut self, begun: Moment, ending: &mut CommandExit) -> Option<oneshot::Sender<()>> {
-        let end = begun.plus(self.policy.min_hold());
+    async fn keep_lease(
+        &mut self,
+        started_at: Moment,
+        command_exit: &mut CommandExit,
+    ) -> Option<oneshot::Sender<()>> {
+        let end = started_at.plus(self.policy.min_hold());
         let left = end.observer_elapsed(clock::now().at);
-        let is_retried = ending.has_failed && !self.plan.holds_after_failure;
+        let is_retried = command_exit.has_failed && !self.plan.holds_after_failure;
         if left.is_zero() || is_retried || self.plan.on_exit == OnExit::Hold {
             return None;
         }
@@ -377,11 +391,11 @@ impl Runner {
             Interruption::Close(reason, done) => {
                 // The job is done, so a lost leadership matters only for `--on-lost`.
                 let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;
-                ending.reason = (is_lost && self.plan.on_lost == OnLost::Exit).then_some(reason);
+                command_exit.reason = (is_lost && self.plan.on_lost == OnLost::Exit).then_some(reason);
                 Some(done)
             }
             Interruption::Signal(_) => {
-                ending.was_signalled = true;
+                command_exit.was_signalled = true;
                 None
             }
             Interruption::ElectionEnded => None,
@@ -395,13 +409,13 @@ impl Runner {
             let left = end.map(|end| end.observer_elapsed(clock::now().at));
             tokio::select! {
                 biased;
-                order = self.gate_commands.recv() => match order {
+                gate_command = self.gate_commands.recv() => match gate_command {
                     Some(GateCommand::Close(reason, done)) => return Some(Interruption::Close(reason, done)),
                     // Cannot happen: the election always sends `Close` before the next `Open`.
                     Some(GateCommand::Open(_)) => {}
                     None => return Some(Interruption::ElectionEnded),
                 },
-                signal = self.forwards.next() => if stops_standby(signal) {
+                signal = self.forwarded_signals.next() => if stops_standby(signal) {
                     return Some(Interruption::Signal(signal));
                 },
                 Some(()) = OptionFuture::from(left.map(tokio::time::sleep)) => return None,
@@ -410,31 +424,32 @@ impl Runner {
     }
 
     /// Supervises a command that runs on every candidate, until the election has ended and all processes have exited.
-    async fn run_promotable(&mut self, roles: Roles) {
-        let Self { plan, link, gate_commands, forwards, alarm, fence, spawner, policy, .. } = self;
-        let mut moves = link.leadership().deadline_changes();
+    async fn run_promotable(&mut self, roles: RoleHooks) {
+        let Self { plan, link, gate_commands, forwarded_signals, alarm, kill_timer, spawner, policy, .. } =
+            self;
+        let mut deadline_changes = link.leadership().deadline_changes();
         let mut process = PromotableProcess::new(Rc::clone(plan), Rc::clone(link), roles, spawner);
         loop {
-            let any_left = spawner.children.reap();
+            let has_children = spawner.children.reap();
             let now = clock::now();
-            process.handle_exits(any_left, now.at, fence, spawner, policy);
+            process.handle_exits(has_children, now.at, kill_timer, spawner, policy);
             if process.is_done() {
                 return;
             }
-            process.update(now, gate_commands, fence, spawner, policy);
-            let wake = process.wake(now.at);
+            process.update(now, gate_commands, kill_timer, spawner, policy);
+            let next_wakeup = process.next_wakeup(now.at);
             tokio::select! {
                 biased;
-                order = gate_commands.recv(), if process.has_election() => {
-                    process.handle_command(order, fence, spawner, policy);
+                gate_command = gate_commands.recv(), if process.has_election() => {
+                    process.handle_command(gate_command, kill_timer, spawner, policy);
                 }
                 () = spawner.children.changed() => {}
-                _ = moves.changed() => {}
+                _ = deadline_changes.changed() => {}
                 () = policy.shutdown.cancelled(), if !process.is_draining() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
-                rung = alarm.wait(wake, now.at) => drop(rung),
-                signal = forwards.next() => process.forward(signal, policy),
-                why = &mut process.unhealthy => process.handle_unhealthy(&why, spawner, policy),
+                fired = alarm.wait(next_wakeup, now.at) => drop(fired),
+                signal = forwarded_signals.next() => process.forward(signal, policy),
+                why = &mut process.health_failure => process.handle_unhealthy(&why, spawner, policy),
             }
         }
     }

@@ -7,20 +7,20 @@ use std::io;
 use std::task::Poll;
 
 use nix::sys::signal::{SigSet, Signal};
-use tokio::signal::unix::{Signal as Heard, SignalKind, signal};
+use tokio::signal::unix::{Signal as SignalStream, SignalKind, signal};
 
 use crate::{guardian, processes};
 
 /// The signals that are forwarded to the command. SIGHUP is included, because most programs reload on it.
 /// SIGTERM and SIGINT shut down this process instead. The listed signals must stay blocked until
-/// [`Forwards::new`].
-pub const FORWARDED: [Signal; 6] =
+/// [`ForwardedSignals::new`].
+pub const FORWARDED_SIGNALS: [Signal; 6] =
     [Signal::SIGHUP, Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGUSR2, Signal::SIGALRM, Signal::SIGWINCH];
 
 /// Receives the signals that are forwarded to commands.
-pub struct Forwards(Vec<(Signal, Heard)>);
+pub struct ForwardedSignals(Vec<(Signal, SignalStream)>);
 
-impl Forwards {
+impl ForwardedSignals {
     /// Installs the signal handlers. Must be called within a tokio runtime. Ignored signals (`nohup`) stay
     /// ignored, for the command too.
     ///
@@ -28,20 +28,20 @@ impl Forwards {
     ///
     /// The system refuses a signal handler.
     pub fn new() -> io::Result<Self> {
-        let handled = FORWARDED.into_iter().filter(|&kind| !processes::is_ignored(kind));
-        let heard = handled.map(|kind| Ok((kind, signal(SignalKind::from_raw(kind as i32))?)));
-        let heard = heard.collect::<io::Result<_>>()?;
-        FORWARDED.into_iter().collect::<SigSet>().thread_unblock()?;
-        Ok(Self(heard))
+        let handled = FORWARDED_SIGNALS.into_iter().filter(|&kind| !processes::is_ignored(kind));
+        let streams = handled.map(|kind| Ok((kind, signal(SignalKind::from_raw(kind as i32))?)));
+        let streams = streams.collect::<io::Result<_>>()?;
+        FORWARDED_SIGNALS.into_iter().collect::<SigSet>().thread_unblock()?;
+        Ok(Self(streams))
     }
 
     /// Waits for the next signal. Cancel-safe.
     pub async fn next(&mut self) -> Signal {
         poll_fn(|context| {
-            let come = |(kind, heard): &mut (Signal, Heard)| {
-                matches!(heard.poll_recv(context), Poll::Ready(Some(()))).then_some(*kind)
+            let poll_stream = |(kind, stream): &mut (Signal, SignalStream)| {
+                matches!(stream.poll_recv(context), Poll::Ready(Some(()))).then_some(*kind)
             };
-            self.0.iter_mut().find_map(come).map_or(Poll::Pending, Poll::Ready)
+            self.0.iter_mut().find_map(poll_stream).map_or(Poll::Pending, Poll::Ready)
         })
         .await
     }

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use tokio::runtime::{self, Runtime};
 
 /// Starts a thread with a tokio runtime, and returns once `prepare` has run on that thread. The thread then
-/// calls `keep` with the result.
+/// calls `run` with the result.
 ///
 /// # Errors
 ///
@@ -15,21 +15,21 @@ use tokio::runtime::{self, Runtime};
 pub fn start<T: 'static>(
     name: &str,
     prepare: impl FnOnce() -> io::Result<T> + Send + 'static,
-    keep: impl FnOnce(Runtime, T) + Send + 'static,
+    run: impl FnOnce(Runtime, T) + Send + 'static,
 ) -> io::Result<()> {
     let (ready, is_ready) = mpsc::sync_channel(1);
     let work = move || {
-        let made = runtime::Builder::new_current_thread().enable_all().build().and_then(|runtime| {
-            let inside = runtime.enter();
+        let setup = runtime::Builder::new_current_thread().enable_all().build().and_then(|runtime| {
+            let runtime_guard = runtime.enter();
             let prepared = prepare()?;
-            drop(inside);
+            drop(runtime_guard);
             Ok((runtime, prepared))
         });
         // Sending cannot fail, because the caller is waiting for the result.
-        match made {
+        match setup {
             Ok((runtime, prepared)) => {
                 let _ = ready.send(Ok(()));
-                keep(runtime, prepared);
+                run(runtime, prepared);
             }
             Err(error) => drop(ready.send(Err(error))),
         }

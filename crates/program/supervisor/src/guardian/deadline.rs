@@ -19,19 +19,18 @@ use nix::sys::timer::{Expiration, TimerSetTimeFlags};
 use nix::sys::timerfd::{ClockId, TimerFd, TimerFlags};
 use rustix::io::ioctl_fionbio;
 
-const BYTES: usize = size_of::<u64>();
-/// How many deadlines one read takes from the pipe.
-const INSTANTS: usize = 64;
+const DEADLINE_BYTES: usize = size_of::<u64>();
+const DEADLINES_PER_READ: usize = 64;
 
 /// The supervising parent's end of the pipe that carries kill deadlines, with a timer for the latest deadline.
-pub(super) struct Deadline {
+pub(super) struct DeadlineReceiver {
     /// The reading end of the pipe; `None` once the child process has closed its end.
     pipe: Option<PipeReader>,
     timer: TimerFd,
     has_expired: bool,
 }
 
-impl Deadline {
+impl DeadlineReceiver {
     /// Creates an unset deadline. Also returns the writing end of the pipe, which the child process inherits.
     ///
     /// # Errors
@@ -67,7 +66,7 @@ impl Deadline {
     /// The newest kill deadline that the child process has sent since the previous call.
     fn last_received(&mut self) -> Option<u64> {
         let mut last = None;
-        let mut bytes = [0; INSTANTS * BYTES];
+        let mut bytes = [0; DEADLINES_PER_READ * DEADLINE_BYTES];
         while let Some(pipe) = &mut self.pipe {
             match pipe.read(&mut bytes) {
                 Ok(0) => self.pipe = None,
@@ -99,7 +98,7 @@ pub struct DeadlineSender {
 }
 
 impl DeadlineSender {
-    /// Takes over the descriptor that [`Deadline::new`] left to be inherited, so that no other child inherits it.
+    /// Takes over the descriptor that [`DeadlineReceiver::new`] left to be inherited, so that no other child inherits it.
     /// Without `/proc`, nothing is sent. Must be called before there is a second thread.
     pub(super) fn inherit(descriptor: RawFd) -> Self {
         let own = super::inherit_writer(descriptor);
@@ -109,7 +108,7 @@ impl DeadlineSender {
 
     /// Whether a supervising parent process receives the kill deadlines.
     #[must_use]
-    pub fn is_heard(&self) -> bool {
+    pub fn is_connected(&self) -> bool {
         self.pipe.is_some()
     }
 
@@ -143,8 +142,8 @@ mod tests {
     use nix::time::{ClockId as Clock, clock_gettime};
     use std::os::fd::IntoRawFd;
 
-    fn pair() -> (Deadline, DeadlineSender) {
-        let (deadline, inherited) = Deadline::new().unwrap();
+    fn pair() -> (DeadlineReceiver, DeadlineSender) {
+        let (deadline, inherited) = DeadlineReceiver::new().unwrap();
         (deadline, DeadlineSender::inherit(inherited.into_raw_fd()))
     }
 
@@ -156,7 +155,7 @@ mod tests {
     const SOON_NS: u64 = 300_000_000;
 
     /// The kernel may take a moment to see that an instant has passed.
-    fn comes(deadline: &mut Deadline) {
+    fn wait_for_expiry(deadline: &mut DeadlineReceiver) {
         while !deadline.has_expired() {
             std::thread::yield_now();
         }
@@ -167,7 +166,7 @@ mod tests {
         let (mut deadline, mut sender) = pair();
         let past = now_ns() - 1;
         let future = now_ns() + 3_600_000_000_000;
-        assert!(sender.is_heard() && !deadline.has_expired(), "none was told");
+        assert!(sender.is_connected() && !deadline.has_expired(), "none was told");
         sender.send(future).unwrap();
         assert!(!deadline.has_expired());
         for moved in [future, 0] {
@@ -176,7 +175,7 @@ mod tests {
             assert!(!deadline.has_expired(), "what is told last counts");
         }
         sender.send(past).unwrap();
-        comes(&mut deadline);
+        wait_for_expiry(&mut deadline);
         sender.send(future).unwrap();
         assert!(deadline.has_expired(), "nothing takes it back");
     }
@@ -201,7 +200,7 @@ mod tests {
         drop(sender);
         assert!(!deadline.has_expired());
         assert_eq!(deadline.descriptors().count(), 1, "a closed pipe would wake for ever");
-        comes(&mut deadline);
+        wait_for_expiry(&mut deadline);
     }
 
     #[test]
@@ -210,7 +209,7 @@ mod tests {
         let sent = (1..1_000_000).find(|&instant| sender.send(instant).is_err()).unwrap();
         assert!(sender.send(now_ns() + 3_600_000_000_000).is_err());
         assert!(sent > 1);
-        comes(&mut deadline);
+        wait_for_expiry(&mut deadline);
         sender.send(0).unwrap();
     }
 
@@ -219,7 +218,7 @@ mod tests {
         let (deadline, mut sender) = pair();
         drop(deadline);
         sender.send(1).unwrap();
-        assert!(!sender.is_heard());
+        assert!(!sender.is_connected());
         assert!(DeadlineSender::default().send(1).is_ok());
     }
 }

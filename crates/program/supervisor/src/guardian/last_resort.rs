@@ -13,11 +13,10 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getppid};
 
-/// The exit code of `exec` after it has lost its lease.
-pub(crate) const LEASE_LOST: u8 = 75;
+pub(crate) const LEASE_LOST_EXIT_CODE: u8 = 75;
 
 /// The advice that is logged when `exec` has no permission to signal its work.
-pub(crate) const REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
+pub(crate) const KILL_PERMISSION_REMEDY: &str = "run exec as root with the capability KILL (in a pod: securityContext.capabilities.add), and \
     change the user inside the command; write `sudo quorate exec`, not `quorate exec -- sudo`";
 
 /// How a guardian (a supervising parent process) terminates `exec` when it has no permission to kill the work.
@@ -40,7 +39,7 @@ impl LastResort {
                     tracing::error!(
                         processes = processes.len(),
                         first_pid = processes.first().map(|pid| pid.as_raw()),
-                        remedy = REMEDY,
+                        remedy = KILL_PERMISSION_REMEDY,
                         "no permission to kill processes of the command that run as another user: exiting, which \
                         ends them in a container or a system service with KillMode=mixed. Anywhere else, kill them now"
                     );

@@ -16,14 +16,14 @@ use nix::unistd::{Pid, getppid};
 use quorate_host::output::print_error;
 
 use super::pid_offset;
-use super::role::{Task, init_command, work_command};
+use super::role::{CommandSpec, init_command, work_command};
 use super::supervise::Supervisor;
 use super::{code, inherit_writer, pid_of, set_process_name};
-use crate::masking::first_word;
+use crate::masking::mask_after_first_word;
 use crate::processes;
 
 /// How the launcher's message begins if the command cannot be run.
-pub(crate) const CANNOT_RUN: &str = "quorate: cannot run";
+pub(crate) const CANNOT_RUN_PREFIX: &str = "quorate: cannot run";
 
 /// An internal role in which this program re-executes itself to start a command.
 #[derive(Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub enum LauncherRole {
         /// The process whose death kills the command.
         parent: Pid,
         /// The command line to execute, with its nice value.
-        task: Task,
+        task: CommandSpec,
     },
     /// Creates a PID namespace for the command, and stays outside as the parent of its PID 1.
     Keeper {
@@ -42,7 +42,7 @@ pub enum LauncherRole {
         /// The inherited pipe for the command's exit code, which this process passes on to PID 1 of the namespace.
         pipe: RawFd,
         /// The command line to execute, with its nice value.
-        task: Task,
+        task: CommandSpec,
     },
     /// PID 1 of a namespace for the command.
     Init {
@@ -52,20 +52,20 @@ pub enum LauncherRole {
         /// The inherited pipe for the exit code of a command that leaves processes behind.
         pipe: RawFd,
         /// The command line to execute, with its nice value.
-        task: Task,
+        task: CommandSpec,
     },
 }
 
 impl LauncherRole {
     /// Runs the role, and returns the exit code. Does not return if this process is replaced by the command.
     #[must_use]
-    pub fn play(&self) -> u8 {
-        let played = match self {
+    pub fn run(&self) -> u8 {
+        let result = match self {
             Self::Work { parent, task } => exec_command(*parent, task),
-            Self::Keeper { parent, pipe, task } => keep(*parent, *pipe, task),
-            Self::Init { keeper, pipe, task } => begin_namespace(*keeper, *pipe, task),
+            Self::Keeper { parent, pipe, task } => run_namespace_keeper(*parent, *pipe, task),
+            Self::Init { keeper, pipe, task } => run_namespace_init(*keeper, *pipe, task),
         };
-        played.unwrap_or_else(|error| {
+        result.unwrap_or_else(|error| {
             print_error(&error.to_string());
             code::WRAPPER
         })
@@ -74,24 +74,27 @@ impl LauncherRole {
 
 /// Lets the kernel kill this process when the thread that started it ends. Fails if the parent has already
 /// exited.
-fn set_parent_death_signal(parent: Pid, present: impl FnOnce() -> io::Result<Pid>) -> io::Result<()> {
+fn set_parent_death_signal(parent: Pid, current_parent: impl FnOnce() -> io::Result<Pid>) -> io::Result<()> {
     prctl::set_pdeathsig(Signal::SIGKILL)?;
-    if present()? == parent { Ok(()) } else { Err(io::Error::other("the parent process has ended")) }
+    if current_parent()? == parent { Ok(()) } else { Err(io::Error::other("the parent process has ended")) }
 }
 
-fn exec_command(parent: Pid, task: &Task) -> io::Result<u8> {
+fn exec_command(parent: Pid, task: &CommandSpec) -> io::Result<u8> {
     set_parent_death_signal(parent, || Ok(getppid()))?;
     SigSet::empty().thread_set_mask()?;
     processes::restore_priority(task.nice);
     let Some((program, arguments)) = task.command.split_first() else { return Ok(code::NOT_FOUND) };
     let error = Command::new(program).args(arguments).exec();
-    write_error(&format!("{CANNOT_RUN} {}: {error}\n", first_word(&program.to_string_lossy())));
+    write_error(&format!(
+        "{CANNOT_RUN_PREFIX} {}: {error}\n",
+        mask_after_first_word(&program.to_string_lossy())
+    ));
     Ok(if error.kind() == io::ErrorKind::NotFound { code::NOT_FOUND } else { code::NOT_EXECUTABLE })
 }
 
 /// Unshares the PID and mount namespaces. Later mounts below `/proc` are visible only to this thread and its
 /// children.
-fn leave_namespaces() -> io::Result<()> {
+fn unshare_namespaces() -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
     // Make only `/proc` private. Every other mount stays shared with the host as it was.
     Ok(mount(None::<&str>, "/proc", None::<&str>, MsFlags::MS_PRIVATE, None::<&str>)?)
@@ -110,46 +113,46 @@ fn mount_proc() -> io::Result<()> {
 pub fn can_thread_make_namespaces() -> bool {
     let (sender, result) = mpsc::channel();
     let attempt = move || {
-        let made = leave_namespaces().and_then(|()| mount_proc());
+        let created = unshare_namespaces().and_then(|()| mount_proc());
         // The caller waits for the result, but not for the kernel to remove the namespaces, which takes
         // longer.
-        let _ = sender.send(made.is_ok());
+        let _ = sender.send(created.is_ok());
     };
     thread::Builder::new().spawn(attempt).is_ok() && result.recv().unwrap_or(false)
 }
 
 /// Creates the PID namespace, starts its PID 1, and waits for it. This process (the *keeper*) stays outside the
 /// namespace, so that its death can kill PID 1.
-fn keep(parent: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
+fn run_namespace_keeper(parent: Pid, pipe: RawFd, task: &CommandSpec) -> io::Result<u8> {
     set_process_name(c"quorate-keeper");
     set_parent_death_signal(parent, || Ok(getppid()))?;
-    let relay = Supervisor::begin()?;
-    let own = processes::own_in_proc()?;
-    leave_namespaces()?;
+    let supervisor = Supervisor::new()?;
+    let own = processes::own_pid_in_proc()?;
+    unshare_namespaces()?;
     let init = init_command(own, pipe, task).spawn()?;
-    Ok(relay.until_ended(pid_of(&init)).code)
+    Ok(supervisor.wait_for_exit(pid_of(&init)).code)
 }
 
 /// Runs PID 1 of the namespace. PID 1 stays until the command's leftover processes have exited, because `exec`,
 /// outside the namespace, decides when to stop them.
-fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
+fn run_namespace_init(keeper: Pid, pipe: RawFd, task: &CommandSpec) -> io::Result<u8> {
     set_process_name(c"quorate-init");
     // `getppid` cannot see a parent outside the namespace. Read the parent's PID from the outer `/proc`, which
     // is still mounted.
-    set_parent_death_signal(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
+    set_parent_death_signal(keeper, || processes::parent_pid_in_proc().map(Pid::from_raw))?;
     let exit_code = inherit_writer(pipe);
     mount_proc()?;
     pid_offset::randomize_next_pid();
-    let relay = Supervisor::begin()?;
+    let supervisor = Supervisor::new()?;
     // Start the command through another launcher, which clears the signal mask. This process must keep its
     // own mask.
     let command = work_command(task).process_group(0).spawn()?;
-    let ended = relay.until_ended(pid_of(&command));
+    let ended = supervisor.wait_for_exit(pid_of(&command));
     if processes::reap_all() {
         // If the exit code cannot be sent, exit now. The exit tells `exec` that the command has ended, and kills
         // the leftover processes.
         if exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code])).is_ok() {
-            relay.until_none_left();
+            supervisor.wait_for_all_children();
         }
     }
     Ok(ended.code)

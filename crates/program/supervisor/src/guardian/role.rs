@@ -35,7 +35,7 @@ pub enum ProcessRole {
 /// What a supervising parent process (the guardian) passes to its child: its own PID, and two pipes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guarded {
-    pub(super) by: Pid,
+    pub(super) guardian_pid: Pid,
     /// The inherited pipe on which this process sends kill deadlines to its parent.
     pub(super) pipe: RawFd,
     /// The inherited pipe on which this process receives stop signals from its parent.
@@ -53,7 +53,7 @@ pub enum Isolation {
 
 impl Isolation {
     /// The depth of the command and its orphans in the process tree below this process. A direct child has depth 1.
-    pub(crate) fn generation_of_command(self) -> usize {
+    pub(crate) fn command_tree_depth(self) -> usize {
         match self {
             Self::Group => 1,
             // Two processes lie between this process and the command: the creator of the namespace, and the
@@ -68,34 +68,42 @@ impl ProcessRole {
     #[must_use]
     pub fn of(arguments: impl IntoIterator<Item = OsString>) -> Self {
         let arguments: Vec<OsString> = arguments.into_iter().collect();
-        Self::hidden(&arguments).unwrap_or(Self::CommandLine(arguments))
+        Self::parse_internal(&arguments).unwrap_or(Self::CommandLine(arguments))
     }
 
-    fn hidden(arguments: &[OsString]) -> Option<Self> {
+    fn parse_internal(arguments: &[OsString]) -> Option<Self> {
         let [program, name, parent, rest @ ..] = arguments else { return None };
         let parent = || Some(Pid::from_raw(parent.to_str()?.parse().ok()?));
         match name.to_str()? {
             ELECTOR => {
                 let [pipe, stops, rest @ ..] = rest else { return None };
                 let descriptor = |text: &OsString| text.to_str()?.parse().ok();
-                let guarded = Guarded { by: parent()?, pipe: descriptor(pipe)?, stops: descriptor(stops)? };
+                let guarded =
+                    Guarded { guardian_pid: parent()?, pipe: descriptor(pipe)?, stops: descriptor(stops)? };
                 let arguments = std::iter::once(program).chain(rest).cloned().collect();
                 Some(Self::Elector(guarded, arguments))
             }
-            WORK => Some(Self::Launcher(LauncherRole::Work { parent: parent()?, task: Task::parse(rest)? })),
+            WORK => Some(Self::Launcher(LauncherRole::Work {
+                parent: parent()?,
+                task: CommandSpec::parse(rest)?,
+            })),
             KEEPER => {
                 let [pipe, rest @ ..] = rest else { return None };
                 let pipe = pipe.to_str()?.parse().ok()?;
                 Some(Self::Launcher(LauncherRole::Keeper {
                     parent: parent()?,
                     pipe,
-                    task: Task::parse(rest)?,
+                    task: CommandSpec::parse(rest)?,
                 }))
             }
             INIT => {
                 let [pipe, rest @ ..] = rest else { return None };
                 let pipe = pipe.to_str()?.parse().ok()?;
-                Some(Self::Launcher(LauncherRole::Init { keeper: parent()?, pipe, task: Task::parse(rest)? }))
+                Some(Self::Launcher(LauncherRole::Init {
+                    keeper: parent()?,
+                    pipe,
+                    task: CommandSpec::parse(rest)?,
+                }))
             }
             _ => None,
         }
@@ -104,7 +112,7 @@ impl ProcessRole {
 
 /// The command, and how it is asked to stop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Task {
+pub struct CommandSpec {
     /// The signal that asks the command and its leftover processes to stop.
     #[serde(with = "signal_number")]
     pub stop_signal: Signal,
@@ -118,9 +126,9 @@ pub struct Task {
     pub command: Vec<OsString>,
 }
 
-impl Task {
-    fn parse(words: &[OsString]) -> Option<Self> {
-        let [signal, drain_ms, grace_ms, nice, command @ ..] = words else { return None };
+impl CommandSpec {
+    fn parse(argv: &[OsString]) -> Option<Self> {
+        let [signal, drain_ms, grace_ms, nice, command @ ..] = argv else { return None };
         let stop_signal = Signal::try_from(signal.to_str()?.parse::<i32>().ok()?).ok()?;
         let time = |ms: &OsString| Some(Duration::from_millis(ms.to_str()?.parse().ok()?));
         let drain_timeout = time(drain_ms)?;
@@ -129,7 +137,7 @@ impl Task {
         Some(Self { stop_signal, drain_timeout, stop_grace, nice, command: command.to_vec() })
     }
 
-    fn words(&self) -> impl Iterator<Item = OsString> {
+    fn argv(&self) -> impl Iterator<Item = OsString> {
         let times = [self.drain_timeout, self.stop_grace].map(|time| time.as_millis().to_string());
         let [drain_ms, grace_ms] = times;
         let numbers = [(self.stop_signal as i32).to_string(), drain_ms, grace_ms, self.nice.to_string()];
@@ -174,27 +182,27 @@ pub(super) fn elector_command(pipe: RawFd, stops: RawFd) -> Command {
 /// A `Command` that runs the task by way of this program, which resets the signal mask and the priority first.
 /// The new process dies with the thread that spawns it.
 #[must_use]
-pub fn work_command(task: &Task) -> Command {
+pub fn work_command(task: &CommandSpec) -> Command {
     let mut command = current_exe_command();
-    command.args([WORK, &Pid::this().to_string()]).args(task.words());
+    command.args([WORK, &Pid::this().to_string()]).args(task.argv());
     command
 }
 
 /// Like [`work_command`], but in a PID namespace. If the command leaves processes behind, the child stays
 /// until they have ended, and the exit code comes through `pipe` meanwhile. Close `pipe` before another child
 /// can inherit it.
-pub(crate) fn namespace_command(task: &Task, pipe: &PipeWriter) -> io::Result<Command> {
+pub(crate) fn namespace_command(task: &CommandSpec, pipe: &PipeWriter) -> io::Result<Command> {
     fcntl_setfd(pipe, FdFlags::empty())?;
     let mut command = current_exe_command();
-    command.args([KEEPER, &Pid::this().to_string(), &pipe.as_raw_fd().to_string()]).args(task.words());
+    command.args([KEEPER, &Pid::this().to_string(), &pipe.as_raw_fd().to_string()]).args(task.argv());
     Ok(command)
 }
 
 /// A `Command` for PID 1 of a new namespace, which inherits `pipe`. `keeper` is the PID of this process as
 /// `/proc` shows it.
-pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &Task) -> Command {
+pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &CommandSpec) -> Command {
     let mut command = current_exe_command();
-    command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.words());
+    command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.argv());
     command
 }
 
@@ -205,33 +213,34 @@ mod tests {
 
     use super::*;
 
-    fn words(command: &Command) -> Vec<OsString> {
+    fn argv(command: &Command) -> Vec<OsString> {
         std::iter::once("quorate".into()).chain(command.get_args().map(OsStr::to_owned)).collect()
     }
 
     #[test]
     fn what_is_started_again_knows_as_what() {
-        let task = Task {
+        let task = CommandSpec {
             stop_signal: Signal::SIGQUIT,
             drain_timeout: Duration::from_millis(900),
             stop_grace: Duration::from_millis(300),
             nice: -3,
             command: vec!["sleep".into(), "5".into()],
         };
-        let stage = LauncherRole::Work { parent: Pid::this(), task: task.clone() };
-        assert_eq!(ProcessRole::of(words(&work_command(&task))), ProcessRole::Launcher(stage));
+        let launcher_role = LauncherRole::Work { parent: Pid::this(), task: task.clone() };
+        assert_eq!(ProcessRole::of(argv(&work_command(&task))), ProcessRole::Launcher(launcher_role));
         let (_, pipe) = io::pipe().unwrap();
-        let stage = LauncherRole::Keeper { parent: Pid::this(), pipe: pipe.as_raw_fd(), task: task.clone() };
+        let launcher_role =
+            LauncherRole::Keeper { parent: Pid::this(), pipe: pipe.as_raw_fd(), task: task.clone() };
         assert_eq!(
-            ProcessRole::of(words(&namespace_command(&task, &pipe).unwrap())),
-            ProcessRole::Launcher(stage)
+            ProcessRole::of(argv(&namespace_command(&task, &pipe).unwrap())),
+            ProcessRole::Launcher(launcher_role)
         );
-        let stage = LauncherRole::Init { keeper: Pid::from_raw(7), pipe: 9, task: task.clone() };
-        assert_eq!(ProcessRole::of(words(&init_command(7, 9, &task))), ProcessRole::Launcher(stage));
-        let ProcessRole::Elector(guarded, line) = ProcessRole::of(words(&elector_command(9, 11))) else {
+        let launcher_role = LauncherRole::Init { keeper: Pid::from_raw(7), pipe: 9, task: task.clone() };
+        assert_eq!(ProcessRole::of(argv(&init_command(7, 9, &task))), ProcessRole::Launcher(launcher_role));
+        let ProcessRole::Elector(guarded, line) = ProcessRole::of(argv(&elector_command(9, 11))) else {
             panic!("no elector")
         };
-        assert_eq!(guarded, Guarded { by: Pid::this(), pipe: 9, stops: 11 });
+        assert_eq!(guarded, Guarded { guardian_pid: Pid::this(), pipe: 9, stops: 11 });
         assert_eq!(line[1..], env::args_os().collect::<Vec<_>>()[1..]);
     }
 

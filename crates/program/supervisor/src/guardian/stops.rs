@@ -90,14 +90,14 @@ impl SignalRoute {
 
 /// A received signal, with its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Received {
+pub(super) struct ReceivedSignal {
     pub(super) signal: Signal,
     pub(super) route: SignalRoute,
     /// Whether the sender is outside this PID namespace.
     is_from_outside: bool,
 }
 
-impl Received {
+impl ReceivedSignal {
     /// Decodes a `siginfo`. `parent` is the parent of this process. Returns `None` for real-time signals,
     /// which have no name.
     pub(super) fn new(info: &siginfo, parent: Pid) -> Option<Self> {
@@ -113,7 +113,7 @@ struct StopCounter(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
 
 impl StopCounter {
     /// Counts the signal, and returns whether it is a new stop request.
-    fn is_new(&mut self, Received { signal, route, .. }: Received) -> bool {
+    fn is_new(&mut self, ReceivedSignal { signal, route, .. }: ReceivedSignal) -> bool {
         let copies = self.0.entry(signal).or_default();
         let stops = copies.iter().copied().max().unwrap_or(0);
         let own = &mut copies[route as usize];
@@ -146,7 +146,7 @@ impl StopSender {
     ) -> io::Result<(Self, PipeReader)> {
         let (inherited, pipe) = io::pipe()?;
         // Without `/proc` the child cannot take over the pipe, so shutdown requests are forwarded as signals.
-        let pipe = Path::new(DESCRIPTORS).exists().then_some(pipe);
+        let pipe = Path::new(PROC_FD_PATH).exists().then_some(pipe);
         let sender = Self {
             kinds: kinds.to_vec(),
             from_runtime: from_runtime.to_vec(),
@@ -158,7 +158,7 @@ impl StopSender {
     }
 
     /// Forwards each shutdown request to the child once, without its duplicates. Forwards all other signals as they come.
-    pub(super) fn forward(&mut self, received: Received, elector: Pid) {
+    pub(super) fn forward(&mut self, received: ReceivedSignal, elector: Pid) {
         let signal = received.signal;
         let is_from_runtime = self.from_runtime.contains(&signal) && received.is_from_outside;
         let is_stop = is_from_runtime || self.kinds.contains(&signal);
@@ -177,25 +177,25 @@ impl StopSender {
     }
 }
 
-const DESCRIPTORS: &str = "/proc/self/fd";
+const PROC_FD_PATH: &str = "/proc/self/fd";
 
 /// Receives the signals that ask this process to shut down. They are blocked and read from a signalfd, which
 /// reveals their sender.
 #[derive(Debug)]
-pub struct Stops {
+pub struct StopSignalSource {
     signals: SignalFd,
     parent: Pid,
     guardian: Option<File>,
 }
 
-impl Stops {
+impl StopSignalSource {
     /// Blocks these signals, also for threads that start later. Child processes have to unblock the signals
     /// themselves. Must be called before there is a second thread.
     ///
     /// # Errors
     ///
     /// The system has no descriptor left.
-    pub fn begin(kinds: &[Signal]) -> io::Result<Self> {
+    pub fn new(kinds: &[Signal]) -> io::Result<Self> {
         let kinds: SigSet = kinds.iter().copied().collect();
         kinds.thread_block()?;
         let signals = SignalFd::with_flags(&kinds, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)?;
@@ -204,7 +204,7 @@ impl Stops {
 
     /// Takes over the descriptor that [`StopSender::new`] left to be inherited, so that no other child inherits it.
     pub(super) fn inherit(&mut self, descriptor: RawFd) {
-        let path = Path::new(DESCRIPTORS).join(descriptor.to_string());
+        let path = Path::new(PROC_FD_PATH).join(descriptor.to_string());
         // Without `O_NONBLOCK`, opening the pipe would block if the guardian has exited.
         self.guardian = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path).ok();
         // Closing fails only if the descriptor does not exist.
@@ -227,7 +227,7 @@ impl Stops {
     }
 }
 
-/// The asynchronous receiver of stop signals, which [`Stops::listen`] creates.
+/// The asynchronous receiver of stop signals, which [`StopSignalSource::listen`] creates.
 #[derive(Debug)]
 pub struct StopListener {
     signals: AsyncFd<SignalFd>,
@@ -253,13 +253,13 @@ impl StopListener {
     }
 }
 
-async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
+async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> ReceivedSignal {
     loop {
         // Waiting fails only when the tokio runtime shuts down.
         let Ok(mut ready) = signals.readable().await else { return std::future::pending().await };
         match signals.get_ref().read_signal() {
             Ok(Some(info)) => {
-                if let Some(received) = Received::new(&info, parent) {
+                if let Some(received) = ReceivedSignal::new(&info, parent) {
                     return received;
                 }
             }
@@ -268,7 +268,7 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
     }
 }
 
-async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
+async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> ReceivedSignal {
     while let Some(pipe) = guardian {
         let Ok(byte) = pipe.read_u8().await else {
             // The supervising parent has exited. No action is needed, because the kernel then sends this process SIGTERM.
@@ -279,7 +279,7 @@ async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
             if byte & FROM_RUNTIME != 0 {
                 CONTAINER_STOP.get_or_init(|| signal);
             }
-            return Received { signal, route: SignalRoute::Guardian, is_from_outside: false };
+            return ReceivedSignal { signal, route: SignalRoute::Guardian, is_from_outside: false };
         }
     }
     std::future::pending().await
@@ -290,10 +290,10 @@ mod tests {
     use super::*;
 
     /// Which of these count as new stops.
-    fn counted(all: &[(Signal, SignalRoute)]) -> Vec<bool> {
+    fn new_stop_flags(all: &[(Signal, SignalRoute)]) -> Vec<bool> {
         let mut counter = StopCounter::default();
         all.iter()
-            .map(|&(signal, route)| counter.is_new(Received { signal, route, is_from_outside: false }))
+            .map(|&(signal, route)| counter.is_new(ReceivedSignal { signal, route, is_from_outside: false }))
             .collect()
     }
 
@@ -311,13 +311,13 @@ mod tests {
             [Parent, Group],
             [Group, Group],
         ] {
-            assert_eq!(counted(&routes.map(|route| (SIGTERM, route))), [true, false], "{routes:?}");
+            assert_eq!(new_stop_flags(&routes.map(|route| (SIGTERM, route))), [true, false], "{routes:?}");
         }
         let twice = [Other, Guardian, Guardian, Other].map(|route| (SIGTERM, route));
-        assert_eq!(counted(&twice), [true, false, true, false]);
+        assert_eq!(new_stop_flags(&twice), [true, false, true, false]);
         for route in [Terminal, Parent, Other, Guardian] {
-            assert_eq!(counted(&[(SIGTERM, route); 2]), [true, true], "{route:?}");
+            assert_eq!(new_stop_flags(&[(SIGTERM, route); 2]), [true, true], "{route:?}");
         }
-        assert_eq!(counted(&[(SIGTERM, Other), (SIGINT, Terminal)]), [true, true], "another signal");
+        assert_eq!(new_stop_flags(&[(SIGTERM, Other), (SIGINT, Terminal)]), [true, true], "another signal");
     }
 }

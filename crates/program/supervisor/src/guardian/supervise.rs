@@ -13,9 +13,9 @@ use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::unistd::{Pid, getppid};
 
-use super::deadline::Deadline;
-use super::last_resort::{LEASE_LOST, LastResort};
-use super::stops::Received;
+use super::deadline::DeadlineReceiver;
+use super::last_resort::{LEASE_LOST_EXIT_CODE, LastResort};
+use super::stops::ReceivedSignal;
 use crate::processes::{self, ProcessExit, Reaped};
 
 /// The signals in these two lists are not forwarded. A fault concerns only the process that caused it. A
@@ -36,18 +36,18 @@ const NOT_FORWARDED: [Signal; 6] =
     [Signal::SIGCHLD, Signal::SIGPIPE, Signal::SIGURG, Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
 /// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
 /// the next.
-const SWEEP_PAUSE_MS: u16 = 5;
+const KILL_RETRY_INTERVAL_MS: u16 = 5;
 
 /// How many rounds of killing descendants run at the short interval. Processes that are left after this many
 /// rounds are frozen, or in an uninterruptible wait.
-const SWEEPS: u32 = 200;
-/// The time between two rounds of killing descendants after the first [`SWEEPS`].
-const LATER_PAUSE_MS: u16 = 100;
+const FAST_KILL_ROUNDS: u32 = 200;
+/// The time between two rounds of killing descendants after the first [`FAST_KILL_ROUNDS`].
+const SLOW_KILL_RETRY_INTERVAL_MS: u16 = 100;
 
 pub(super) struct Supervisor {
     signals: SignalFd,
     parent: Pid,
-    sweeps: Cell<u32>,
+    kill_rounds: Cell<u32>,
     last_resort: LastResort,
 }
 
@@ -57,19 +57,19 @@ impl Supervisor {
     /// # Errors
     ///
     /// The system has no descriptor left.
-    pub(super) fn begin() -> io::Result<Self> {
-        let mut heard = SigSet::all();
-        let deaf = Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(NOT_HANDLED);
-        deaf.for_each(|signal| heard.remove(signal));
-        heard.add(Signal::SIGCHLD);
-        heard.thread_set_mask()?;
+    pub(super) fn new() -> io::Result<Self> {
+        let mut handled = SigSet::all();
+        let unhandled = Signal::iterator().filter(|&signal| processes::is_ignored(signal)).chain(NOT_HANDLED);
+        unhandled.for_each(|signal| handled.remove(signal));
+        handled.add(Signal::SIGCHLD);
+        handled.thread_set_mask()?;
         // The work must not inherit the descriptor.
-        let signals = SignalFd::with_flags(&heard, SfdFlags::SFD_CLOEXEC)?;
+        let signals = SignalFd::with_flags(&handled, SfdFlags::SFD_CLOEXEC)?;
         Ok(Self {
             signals,
             parent: getppid(),
-            sweeps: Cell::default(),
-            last_resort: LastResort::Exit(LEASE_LOST),
+            kill_rounds: Cell::default(),
+            last_resort: LastResort::Exit(LEASE_LOST_EXIT_CODE),
         })
     }
 
@@ -80,31 +80,31 @@ impl Supervisor {
     }
 
     /// Forwards signals to the child until it has ended.
-    pub(super) fn until_ended(&self, child: Pid) -> ProcessExit {
-        self.until_ended_or(child, None, |received| {
+    pub(super) fn wait_for_exit(&self, child: Pid) -> ProcessExit {
+        self.wait_for_exit_with_deadline(child, None, |received| {
             // Ignore errors, because the child may be exiting.
             let _ = kill(child, received.signal);
         })
     }
 
     /// Passes signals to `forward` until the child has ended. Once the deadline has passed, kills every descendant.
-    pub(super) fn until_ended_or(
+    pub(super) fn wait_for_exit_with_deadline(
         &self,
         child: Pid,
-        mut deadline: Option<&mut Deadline>,
-        mut forward: impl FnMut(Received),
+        mut deadline: Option<&mut DeadlineReceiver>,
+        mut forward: impl FnMut(ReceivedSignal),
     ) -> ProcessExit {
         loop {
-            let is_over = deadline.as_mut().is_some_and(|deadline| deadline.has_expired());
+            let has_expired = deadline.as_mut().is_some_and(|deadline| deadline.has_expired());
             match processes::reap() {
-                Reaped::One(pid, ended) if pid == child => return ended,
-                Reaped::Unnamed(ended) if kill(child, None).is_err() => return ended,
-                Reaped::One(..) | Reaped::Unnamed(_) => {}
+                Reaped::Exited(pid, ended) if pid == child => return ended,
+                Reaped::UnknownPid(ended) if kill(child, None).is_err() => return ended,
+                Reaped::Exited(..) | Reaped::UnknownPid(_) => {}
                 // Impossible: the child is reaped only here.
-                Reaped::NoneLeft => return ProcessExit::unknown(),
-                Reaped::StillRunning if is_over => self.sweep(),
+                Reaped::NoChildren => return ProcessExit::unknown(),
+                Reaped::StillRunning if has_expired => self.kill_descendants_once(),
                 Reaped::StillRunning => {
-                    let others = deadline.as_deref().into_iter().flat_map(Deadline::descriptors);
+                    let others = deadline.as_deref().into_iter().flat_map(DeadlineReceiver::descriptors);
                     if let Some(received) = self.next_to_forward(others) {
                         forward(received);
                     }
@@ -114,54 +114,59 @@ impl Supervisor {
     }
 
     /// Waits until no child is left. Kills nothing, and forwards nothing.
-    pub(super) fn until_none_left(&self) {
+    pub(super) fn wait_for_all_children(&self) {
         while processes::reap_all() {
-            self.next(PollTimeout::NONE, None);
+            self.next_signal(PollTimeout::NONE, None);
         }
     }
 
     /// Kills every descendant and waits until none is left. `elector` is the exit status of the supervised child.
-    pub(super) fn end_all(mut self, elector: ProcessExit) {
+    pub(super) fn kill_all_descendants(mut self, elector: ProcessExit) {
         if let (LastResort::Exit(code), None) = (&mut self.last_resort, elector.signal) {
             *code = elector.code;
         }
         while processes::reap_all() {
-            self.sweep();
+            self.kill_descendants_once();
         }
     }
 
     /// Kills every descendant that can be found, and waits for a moment. Terminates `exec` if permission to
     /// kill a descendant is denied.
-    fn sweep(&self) {
+    fn kill_descendants_once(&self) {
         kill_own_namespace();
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
         if !killed.unkillable.is_empty() {
             self.last_resort.apply(&killed.unkillable);
         }
-        let swept = self.sweeps.replace(self.sweeps.get().saturating_add(1));
-        let pause_ms = if swept < SWEEPS { SWEEP_PAUSE_MS } else { LATER_PAUSE_MS };
-        self.next(PollTimeout::from(pause_ms), None);
+        let rounds = self.kill_rounds.replace(self.kill_rounds.get().saturating_add(1));
+        let pause_ms =
+            if rounds < FAST_KILL_ROUNDS { KILL_RETRY_INTERVAL_MS } else { SLOW_KILL_RETRY_INTERVAL_MS };
+        self.next_signal(PollTimeout::from(pause_ms), None);
     }
 
-    fn next_to_forward<'a>(&'a self, others: impl IntoIterator<Item = BorrowedFd<'a>>) -> Option<Received> {
-        self.next(PollTimeout::NONE, others).filter(|heard| !NOT_FORWARDED.contains(&heard.signal))
-    }
-
-    /// Waits up to `limit` for the next signal. Returns `None` earlier if one of the other descriptors is
-    /// readable.
-    fn next<'a>(
+    fn next_to_forward<'a>(
         &'a self,
-        limit: PollTimeout,
         others: impl IntoIterator<Item = BorrowedFd<'a>>,
-    ) -> Option<Received> {
+    ) -> Option<ReceivedSignal> {
+        self.next_signal(PollTimeout::NONE, others)
+            .filter(|received| !NOT_FORWARDED.contains(&received.signal))
+    }
+
+    /// Waits up to `timeout` for the next signal. Returns `None` earlier if one of the other descriptors is
+    /// readable.
+    fn next_signal<'a>(
+        &'a self,
+        timeout: PollTimeout,
+        others: impl IntoIterator<Item = BorrowedFd<'a>>,
+    ) -> Option<ReceivedSignal> {
         let all = std::iter::once(self.signals.as_fd()).chain(others);
         let mut ready: Vec<_> = all.map(|descriptor| PollFd::new(descriptor, PollFlags::POLLIN)).collect();
         // An interruption counts as a timeout: the caller checks everything again.
-        poll(&mut ready, limit).ok()?;
+        poll(&mut ready, timeout).ok()?;
         if !ready.first()?.any()? {
             return None;
         }
-        Received::new(&self.signals.read_signal().ok().flatten()?, self.parent)
+        ReceivedSignal::new(&self.signals.read_signal().ok().flatten()?, self.parent)
     }
 }
 

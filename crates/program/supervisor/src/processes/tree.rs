@@ -17,7 +17,7 @@ const IDLE_PARENTS: [&str; 6] = ["tini", "dumb-init", "docker-init", "catatonit"
 
 /// The processes to which a signal was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Signalled {
+pub struct SignalOutcome {
     /// The number of all descendants.
     pub found: usize,
     /// The number of descendants that run as another user and may not be signalled.
@@ -31,13 +31,13 @@ pub struct Signalled {
 /// # Errors
 ///
 /// If `/proc` cannot be read.
-pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<Signalled> {
+pub fn signal_descendants(signal: impl Into<Option<Signal>>) -> io::Result<SignalOutcome> {
     Ok(signal_each(&find_descendants()?, signal.into()))
 }
 
 /// Sends a signal to these descendants.
-pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> Signalled {
-    let mut signalled = Signalled { found: found.len(), ..Signalled::default() };
+pub(crate) fn signal_each(found: &[Descendant], signal: Option<Signal>) -> SignalOutcome {
+    let mut signalled = SignalOutcome { found: found.len(), ..SignalOutcome::default() };
     for descendant in found {
         // Other errors mean that the process has exited, which `reap` reports.
         if kill(descendant.pid, signal) == Err(Errno::EPERM) && !descendant.has_exited {
@@ -65,10 +65,10 @@ pub fn descendants() -> io::Result<Vec<Pid>> {
 }
 
 /// Raises the nice value of the descendants' threads to at least `nice`, as far as that is permitted. Skips
-/// descendants above the depth `first_generation`; children have depth 1.
-pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
+/// descendants above the depth `min_depth`; children have depth 1.
+pub(crate) fn renice_descendants(min_depth: usize, nice: i32) {
     let found = find_descendants().unwrap_or_default();
-    for descendant in found.iter().filter(|descendant| descendant.generation >= first_generation) {
+    for descendant in found.iter().filter(|descendant| descendant.tree_depth >= min_depth) {
         let threads =
             std::fs::read_dir(format!("/proc/{}/task", descendant.pid)).into_iter().flatten().flatten();
         for thread in threads
@@ -83,14 +83,14 @@ pub(crate) fn renice_descendants(first_generation: usize, nice: i32) {
 
 /// Whether each of these processes descends from the outermost `quorate` supervisor, or is an ancestor of this
 /// process that only waits, such as a shell. False if `/proc` belongs to another PID namespace.
-pub(crate) fn are_all_related(processes: &[i32]) -> bool {
-    let row = |pid: i32| Row::of(&pid.to_string()).ok().flatten();
+pub(crate) fn are_all_in_own_tree(processes: &[i32]) -> bool {
+    let row = |pid: i32| ProcStatus::read(&pid.to_string()).ok().flatten();
     let lineage = |pid: i32| std::iter::successors(row(pid), move |child| row(child.parent));
     let own = Pid::this().as_raw();
-    if own_in_proc().ok() != Some(own) {
+    if own_pid_in_proc().ok() != Some(own) {
         return false;
     }
-    let ancestors: Vec<Row> = lineage(own).collect();
+    let ancestors: Vec<ProcStatus> = lineage(own).collect();
     let root = ancestors
         .iter()
         .rfind(|row| row.name.as_bytes() == super::GUARDIAN_NAME.to_bytes())
@@ -115,9 +115,9 @@ pub(crate) fn are_all_related(processes: &[i32]) -> bool {
 pub(crate) struct Descendant {
     pub(crate) pid: Pid,
     /// The depth below this process, whose children have 1.
-    pub(crate) generation: usize,
+    pub(crate) tree_depth: usize,
     pid_in_proc: i32,
-    parent_in_proc: i32,
+    parent_pid_in_proc: i32,
     has_exited: bool,
     /// Whether the process is in a nested PID namespace and is not PID 1 there, so that it dies with that PID
     /// 1.
@@ -126,7 +126,7 @@ pub(crate) struct Descendant {
 
 impl Descendant {
     pub(crate) fn is_child_of(&self, parent: &Self) -> bool {
-        self.parent_in_proc == parent.pid_in_proc
+        self.parent_pid_in_proc == parent.pid_in_proc
     }
 
     /// Whether the process is a shell, by the first word of its command line. The process's name may be that of
@@ -142,22 +142,22 @@ impl Descendant {
 
 /// Lists the descendants of this process, parents before their children.
 pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
-    let own = Row::of("self")?.ok_or(io::ErrorKind::NotFound)?;
-    let depth = own.numbers.len();
-    let found = match below(own.pid) {
+    let own = ProcStatus::read("self")?.ok_or(io::ErrorKind::NotFound)?;
+    let depth = own.namespace_pids.len();
+    let found = match walk_children_files(own.pid) {
         // Some kernels are built without `/proc/PID/task/TID/children`.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => among_all(own.pid)?,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => scan_all_processes(own.pid)?,
         found => found?,
     };
-    let describe = |(pid, generation): (i32, usize)| {
-        let row = Row::of(&pid.to_string()).ok()??;
+    let describe = |(pid, tree_depth): (i32, usize)| {
+        let row = ProcStatus::read(&pid.to_string()).ok()??;
         Some(Descendant {
-            generation,
+            tree_depth,
             pid_in_proc: row.pid,
-            parent_in_proc: row.parent,
-            pid: Pid::from_raw(*row.numbers.get(depth - 1)?),
+            parent_pid_in_proc: row.parent,
+            pid: Pid::from_raw(*row.namespace_pids.get(depth - 1)?),
             has_exited: row.has_exited,
-            dies_with_namespace: row.numbers.get(depth).is_some_and(|&number| number != 1),
+            dies_with_namespace: row.namespace_pids.get(depth).is_some_and(|&number| number != 1),
         })
     };
     Ok(found.into_iter().filter_map(describe).collect())
@@ -165,13 +165,13 @@ pub(crate) fn find_descendants() -> io::Result<Vec<Descendant>> {
 
 /// Lists each descendant with its generation. Reads the `children` files, so the cost does not depend on the
 /// number of unrelated processes.
-fn below(own: i32) -> io::Result<Vec<(i32, usize)>> {
+fn walk_children_files(own: i32) -> io::Result<Vec<(i32, usize)>> {
     let mut found: Vec<_> = children_of(own)?.into_iter().map(|child| (child, 1)).collect();
     let mut next = 0;
-    while let Some(&(pid, generation)) = found.get(next) {
+    while let Some(&(pid, tree_depth)) = found.get(next) {
         // The descendant may have exited meanwhile. This process then adopts its children, and the next
         // search finds them.
-        found.extend(children_of(pid).unwrap_or_default().into_iter().map(|child| (child, generation + 1)));
+        found.extend(children_of(pid).unwrap_or_default().into_iter().map(|child| (child, tree_depth + 1)));
         next += 1;
     }
     Ok(found)
@@ -186,7 +186,7 @@ fn children_of(pid: i32) -> io::Result<Vec<i32>> {
     Ok(children)
 }
 
-fn among_all(own: i32) -> io::Result<Vec<(i32, usize)>> {
+fn scan_all_processes(own: i32) -> io::Result<Vec<(i32, usize)>> {
     let mut rows = Vec::new();
     for entry in std::fs::read_dir("/proc")? {
         let name = entry?.file_name();
@@ -194,12 +194,12 @@ fn among_all(own: i32) -> io::Result<Vec<(i32, usize)>> {
             continue;
         };
         // A process that is gone or hidden is not a descendant.
-        rows.extend(Row::of(name).ok().flatten());
+        rows.extend(ProcStatus::read(name).ok().flatten());
     }
     let mut found = vec![(own, 0)];
     let mut next = 0;
-    while let Some(&(parent, generation)) = found.get(next) {
-        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| (row.pid, generation + 1)));
+    while let Some(&(parent, tree_depth)) = found.get(next) {
+        found.extend(rows.iter().filter(|row| row.parent == parent).map(|row| (row.pid, tree_depth + 1)));
         next += 1;
     }
     Ok(found.split_off(1))
@@ -207,19 +207,19 @@ fn among_all(own: i32) -> io::Result<Vec<(i32, usize)>> {
 
 /// A process as `/proc` shows it. A process that is being reaped shows PID 0, and is skipped, because
 /// `kill(0)` would signal the caller's process group.
-struct Row {
+struct ProcStatus {
     /// The PIDs of the process and its parent, in the PID namespace of `/proc`.
     pid: i32,
     parent: i32,
     /// The process's PID in each namespace (`NSpid`), from the namespace of `/proc` to the innermost.
-    numbers: Vec<i32>,
+    namespace_pids: Vec<i32>,
     /// Whether the process is a zombie whose threads have all exited.
     has_exited: bool,
     name: String,
 }
 
-impl Row {
-    fn of(name: &str) -> io::Result<Option<Self>> {
+impl ProcStatus {
+    fn read(name: &str) -> io::Result<Option<Self>> {
         Ok(Self::parse(&std::fs::read_to_string(format!("/proc/{name}/status"))?))
     }
 
@@ -230,12 +230,12 @@ impl Row {
     fn parse(status: &str) -> Option<Self> {
         let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
         let number = |text: &str| text.trim().parse::<i32>().ok();
-        let of_process = |text: &str| number(text).filter(|&number| number > 0);
+        let parse_pid = |text: &str| number(text).filter(|&number| number > 0);
         Some(Self {
-            pid: of_process(field("Pid")?)?,
+            pid: parse_pid(field("Pid")?)?,
             name: field("Name").unwrap_or_default().trim().to_owned(),
             parent: number(field("PPid")?)?,
-            numbers: field("NSpid")?.split_whitespace().map(of_process).collect::<Option<_>>()?,
+            namespace_pids: field("NSpid")?.split_whitespace().map(parse_pid).collect::<Option<_>>()?,
             has_exited: field("State").is_some_and(|state| state.trim_start().starts_with(['Z', 'X']))
                 && field("Threads").and_then(number).is_some_and(|threads| threads <= 1),
         })
@@ -247,8 +247,8 @@ impl Row {
 /// # Errors
 ///
 /// If `/proc` cannot be read.
-pub fn parent_in_proc() -> io::Result<i32> {
-    Row::of("self")?.map(|row| row.parent).ok_or_else(|| io::ErrorKind::InvalidData.into())
+pub fn parent_pid_in_proc() -> io::Result<i32> {
+    ProcStatus::read("self")?.map(|row| row.parent).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
 /// The PID of this process in `/proc`.
@@ -256,8 +256,8 @@ pub fn parent_in_proc() -> io::Result<i32> {
 /// # Errors
 ///
 /// If `/proc` cannot be read.
-pub fn own_in_proc() -> io::Result<i32> {
-    Row::of("self")?.map(|row| row.pid).ok_or_else(|| io::ErrorKind::InvalidData.into())
+pub fn own_pid_in_proc() -> io::Result<i32> {
+    ProcStatus::read("self")?.map(|row| row.pid).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 
 #[cfg(test)]
@@ -271,16 +271,16 @@ mod tests {
 
     #[test]
     fn a_status_is_read_across_namespaces() {
-        let row = Row::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
-        assert_eq!((row.pid, row.parent, row.numbers), (70, 7, vec![70, 12, 1]));
-        assert!(Row::parse("Name:\tx\n").is_none());
+        let row = ProcStatus::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
+        assert_eq!((row.pid, row.parent, row.namespace_pids), (70, 7, vec![70, 12, 1]));
+        assert!(ProcStatus::parse("Name:\tx\n").is_none());
     }
 
     #[test]
     fn a_zombie_has_exited_only_if_none_of_its_threads_runs() {
         let has_exited = |state, threads| {
             let status = format!("State:\t{state}\nPid:\t70\nPPid:\t7\nNSpid:\t70\nThreads:\t{threads}\n");
-            Row::parse(&status).unwrap().has_exited
+            ProcStatus::parse(&status).unwrap().has_exited
         };
         assert!(has_exited("Z (zombie)", 1));
         assert!(!has_exited("Z (zombie)", 2) && !has_exited("S (sleeping)", 1));
@@ -289,50 +289,50 @@ mod tests {
     /// `kill(0, …)` signals the caller's whole process group.
     #[test]
     fn a_process_that_is_being_reaped_is_nobody_to_signal() {
-        assert!(Row::parse("State:\tX (dead)\nPid:\t70\nPPid:\t0\nNSpid:\t0\n").is_none());
-        assert!(Row::parse("State:\tX (dead)\nPid:\t0\nPPid:\t0\nNSpid:\t70\n").is_none());
-        assert!(Row::parse("Pid:\t70\nPPid:\t7\nNSpid:\t70\t0\n").is_none());
+        assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t70\nPPid:\t0\nNSpid:\t0\n").is_none());
+        assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t0\nPPid:\t0\nNSpid:\t70\n").is_none());
+        assert!(ProcStatus::parse("Pid:\t70\nPPid:\t7\nNSpid:\t70\t0\n").is_none());
     }
 
     #[test]
     fn children_are_found_down_to_the_grandchildren_and_strangers_are_not() {
         let mut shell = std::process::Command::new("sh").args(["-c", "sleep 60 & wait"]).spawn().unwrap();
         let child = Pid::from_raw(i32::try_from(shell.id()).unwrap());
-        let under = |pid: Pid| {
+        let children = |pid: Pid| {
             let rows = descendants().unwrap().into_iter();
             rows.filter(|&found| {
                 found != pid
-                    && Row::of(&found.to_string())
+                    && ProcStatus::read(&found.to_string())
                         .ok()
                         .flatten()
                         .is_some_and(|row| row.parent == pid.as_raw())
             })
             .collect::<Vec<_>>()
         };
-        while under(child).is_empty() {
+        while children(child).is_empty() {
             std::thread::yield_now();
         }
         let found = descendants().unwrap();
         assert!(
             found.contains(&child) && !found.contains(&Pid::from_raw(1)) && !found.contains(&Pid::this())
         );
-        for pid in under(child) {
+        for pid in children(child) {
             kill(pid, Signal::SIGKILL).unwrap();
         }
         shell.wait().unwrap();
     }
 
     /// A group of processes that starts and reaps others without end.
-    struct Busy(std::process::Child);
+    struct ForkLoop(std::process::Child);
 
-    impl Busy {
+    impl ForkLoop {
         fn start() -> Self {
             let line = "while :; do (exec true) & (exec true) & wait; done";
             Self(std::process::Command::new("sh").args(["-c", line]).process_group(0).spawn().unwrap())
         }
     }
 
-    impl Drop for Busy {
+    impl Drop for ForkLoop {
         fn drop(&mut self) {
             let _ = killpg(Pid::from_raw(self.0.id().cast_signed()), Signal::SIGKILL);
             let _ = self.0.wait();
@@ -343,7 +343,7 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn however_many_are_being_reaped_only_processes_are_found() {
-        let _busy = [Busy::start(), Busy::start()];
+        let _busy = [ForkLoop::start(), ForkLoop::start()];
         for _ in 0..4_000 {
             assert!(descendants().unwrap().iter().all(|pid| pid.as_raw() > 0));
         }

@@ -20,18 +20,17 @@ use quorate_proto::{Moment, Term, whole_ms};
 use quorate_work_contract::{CutOff, RunResult, WorkEnd};
 use tokio::sync::{mpsc, oneshot};
 
-use super::Commands;
-use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
+use super::SharedState;
+use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
 use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
-use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded};
+use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded_gate};
 use crate::processes::ProcessExit;
 
-/// The exit code of a command that was killed.
-const KILLED: u8 = 128 + Signal::SIGKILL as u8;
+const KILLED_EXIT_CODE: u8 = 128 + Signal::SIGKILL as u8;
 
 /// The state of one election's command, which lasts across its child processes.
 pub(super) struct ElectionCommand {
-    commands: Arc<Commands>,
+    shared: Arc<SharedState>,
     election: Box<dyn Election>,
     leadership: Arc<dyn Leadership>,
     /// Commands from the election. The channel closes when the election has ended.
@@ -45,32 +44,29 @@ pub(super) struct ElectionCommand {
 /// closed.
 struct Child {
     link: Link<FromChild, ToChild>,
-    begun: Moment,
+    started_at: Moment,
     /// The term that the child may act for, and the last deadline that was sent to the child.
     lease: Option<(Term, Moment)>,
     /// The sender that confirms to the election that the work has stopped, once no process acts for the term any more.
-    closing: Option<oneshot::Sender<()>>,
+    close_confirmation: Option<oneshot::Sender<()>>,
     /// Whether the child has been asked to exit, because the election or this process is ending.
     is_exit_requested: bool,
     /// Whether the child can take no more work, because it has closed the connection, or its supervising process
     /// was killed.
     is_gone: bool,
-    /// Whether the child has exited without being asked to by this process.
-    has_left_unasked: bool,
+    has_exited_unexpectedly: bool,
     outcome: Option<ChildOutcome>,
 }
 
 impl ElectionCommand {
     /// Creates the command's state, and the handle through which the election controls the command.
-    pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
+    pub(super) fn new(shared: Arc<SharedState>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
         let leadership = election.leadership();
         let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let gate = threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None);
-        let backoffs = commands.plan.command.backoffs;
-        (
-            gate,
-            Self { commands, election, leadership, gate_commands, backoffs, next_start: Moment::default() },
-        )
+        let gate =
+            threaded_gate(GateKind::Command, move |gate_command| drop(sender.try_send(gate_command)), None);
+        let backoffs = shared.plan.command.backoffs;
+        (gate, Self { shared, election, leadership, gate_commands, backoffs, next_start: Moment::default() })
     }
 
     /// Runs until the election has ended. With `--promote` and `--demote`, also waits until the command has exited.
@@ -81,11 +77,11 @@ impl ElectionCommand {
                 Box::pin(self.run_child(None)).await;
             }
         }
-        while let Some(order) = self.gate_commands.recv().await {
-            match order {
+        while let Some(gate_command) = self.gate_commands.recv().await {
+            match gate_command {
                 // Start no child if a `Close` is already queued, or is about to follow because of a shutdown.
                 GateCommand::Open(term)
-                    if self.gate_commands.is_empty() && !self.commands.shutdown.is_cancelled() =>
+                    if self.gate_commands.is_empty() && !self.shared.shutdown.is_cancelled() =>
                 {
                     Box::pin(self.run_child(Some(term))).await;
                 }
@@ -96,11 +92,11 @@ impl ElectionCommand {
     }
 
     fn has_roles(&self) -> bool {
-        self.commands.plan.command.roles.is_some()
+        self.shared.plan.command.roles.is_some()
     }
 
     fn may_work(&self) -> bool {
-        self.leadership.claim().is_some_and(|claim| claim.leads_before_soft(clock::now().at))
+        self.leadership.claim().is_some_and(|claim| claim.is_before_soft_deadline(clock::now().at))
     }
 
     /// Waits for the backoff before the next start of a command with `--promote` and `--demote`. Returns `false`
@@ -108,7 +104,7 @@ impl ElectionCommand {
     async fn wait_for_next_start(&mut self) -> bool {
         let election = self.leadership.election().to_owned();
         let pause = self.next_start.observer_elapsed(clock::now().at);
-        let mut guardians = self.commands.guardians.subscribe();
+        let mut guardians = self.shared.guardians.subscribe();
         let mut may_start = pin!(async {
             tokio::time::sleep(pause).await;
             // If the election was removed from the set and added again, its previous command may still run.
@@ -117,8 +113,8 @@ impl ElectionCommand {
         loop {
             tokio::select! {
                 biased;
-                () = self.commands.shutdown.cancelled() => return false,
-                order = self.gate_commands.recv() => match order {
+                () = self.shared.shutdown.cancelled() => return false,
+                gate_command = self.gate_commands.recv() => match gate_command {
                     // Ignore a term that is won during the backoff. The candidate has already been told to hand
                     // over, which ends that term.
                     Some(GateCommand::Open(_)) => {}
@@ -141,9 +137,7 @@ impl ElectionCommand {
         };
         // The guardian has not been reaped, so `id` returns its PID.
         let pid = Pid::from_raw(guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or(i32::MAX));
-        self.commands
-            .guardians
-            .send_modify(|all| drop(all.insert(pid, self.leadership.election().to_owned())));
+        self.shared.guardians.send_modify(|all| drop(all.insert(pid, self.leadership.election().to_owned())));
         tracing::debug!(
             election = self.leadership.election(),
             term,
@@ -166,56 +160,56 @@ impl ElectionCommand {
                     // Treat the child as gone now. Its supervising process may wait indefinitely for killed
                     // processes before it exits.
                     is_connected = false;
-                    self.give_up(&mut child);
+                    self.handle_child_gone(&mut child);
                 },
                 ended = guardian.wait(), if status.is_none() => {
-                    self.commands.guardians.send_modify(|all| drop(all.remove(&pid)));
+                    self.shared.guardians.send_modify(|all| drop(all.remove(&pid)));
                     if !ended.as_ref().is_ok_and(|status| status.code().is_some()) {
-                        self.give_up(&mut child);
+                        self.handle_child_gone(&mut child);
                     }
                     status = Some(ended);
                 }
-                order = self.gate_commands.recv(), if has_election => {
-                    has_election = order.is_some();
-                    self.handle_gate_command(&mut child, order);
+                gate_command = self.gate_commands.recv(), if has_election => {
+                    has_election = gate_command.is_some();
+                    self.handle_gate_command(&mut child, gate_command);
                 }
-                () = self.commands.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
+                () = self.shared.shutdown.cancelled(), if !child.is_exit_requested => child.request_exit(),
                 _ = renewals.changed() => self.send_renewal(&mut child),
             }
         }
         match status {
             Some(status) => self.finish(child, status).await,
             // The election has let the lease of a stuck command expire, and has ended.
-            None => self.commands.guardians.send_modify(|all| drop(all.remove(&pid))),
+            None => self.shared.guardians.send_modify(|all| drop(all.remove(&pid))),
         }
     }
 
     fn spawn(&self) -> io::Result<(tokio::process::Child, Child)> {
         let election = self.leadership.election();
-        let (ours, theirs) = UnixStream::pair()?;
-        let mut link = Link::new(ours)?;
-        let mut plan = self.commands.plan.command.for_election(election);
+        let (parent_socket, child_socket) = UnixStream::pair()?;
+        let mut link = Link::new(parent_socket)?;
+        let mut plan = self.shared.plan.command.for_election(election);
         plan.backoffs = self.backoffs;
-        let assignment = Assignment {
+        let settings = ChildSettings {
             plan,
             lease_name: self.leadership.lease_name(),
-            fence_margin: self.commands.plan.fence_margin,
-            open_files_limit: self.commands.open_files_limit,
-            has_exclusive_quota: self.commands.has_exclusive_quota(),
+            fence_margin: self.shared.plan.fence_margin,
+            open_files_limit: self.shared.open_files_limit,
+            has_exclusive_quota: self.shared.has_exclusive_quota(),
         };
-        link.send(&ToChild::Begin(Box::new(assignment)));
-        let command = (self.commands.plan.child)(election);
-        let input = Stdio::from(OwnedFd::from(theirs));
+        link.send(&ToChild::Begin(Box::new(settings)));
+        let command = (self.shared.plan.child)(election);
+        let input = Stdio::from(OwnedFd::from(child_socket));
         let guardian = tokio::process::Command::from(command).stdin(input).process_group(0).spawn()?;
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         let child = Child {
             link,
-            begun,
+            started_at,
             lease: None,
-            closing: None,
+            close_confirmation: None,
             is_exit_requested: false,
             is_gone: false,
-            has_left_unasked: false,
+            has_exited_unexpectedly: false,
             outcome: None,
         };
         Ok((guardian, child))
@@ -242,13 +236,13 @@ impl ElectionCommand {
         let Some((term, until)) = &mut child.lease else { return };
         if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == *term) {
             *until = claim.until;
-            let has_exclusive_quota = self.commands.has_exclusive_quota();
+            let has_exclusive_quota = self.shared.has_exclusive_quota();
             child.link.send(&ToChild::Renewed { until: claim.until, has_exclusive_quota });
         }
     }
 
-    fn handle_gate_command(&mut self, child: &mut Child, order: Option<GateCommand>) {
-        match order {
+    fn handle_gate_command(&mut self, child: &mut Child, gate_command: Option<GateCommand>) {
+        match gate_command {
             // Hand over: this child runs no more work, and a new child starts only with the next term.
             Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_exit_requested || child.is_gone) => {
                 self.back_off(Duration::ZERO, false);
@@ -256,7 +250,7 @@ impl ElectionCommand {
             Some(GateCommand::Open(term)) => self.open(child, term),
             Some(GateCommand::Close(reason, done)) if child.lease.is_some() => {
                 child.link.send(&ToChild::Stop(reason));
-                child.closing = Some(done);
+                child.close_confirmation = Some(done);
             }
             Some(GateCommand::Close(_, done)) => drop(done.send(())),
             None => child.request_exit(),
@@ -281,7 +275,7 @@ impl ElectionCommand {
                 self.election.report(report);
             }
             FromChild::Closed(term) if child.lease.is_some_and(|(open, _)| open == term) => {
-                child.report_closed();
+                child.confirm_closed();
             }
             FromChild::Closed(_) => {}
             FromChild::Exiting(outcome) => child.outcome = Some(outcome),
@@ -290,23 +284,23 @@ impl ElectionCommand {
 
     /// Handles a child that can do no more work. Shuts down if `--on-exit` or `--on-lost` requires it, and
     /// hands over after any other unexpected exit.
-    fn give_up(&mut self, child: &mut Child) {
+    fn handle_child_gone(&mut self, child: &mut Child) {
         if std::mem::replace(&mut child.is_gone, true) {
             return;
         }
         child.link.close();
         // Without `--promote` and `--demote`, a child is expected to exit when its term ends.
-        let is_expected = child.is_exit_requested || !self.has_roles() && child.closing.is_some();
-        child.has_left_unasked = !is_expected;
+        let is_expected = child.is_exit_requested || !self.has_roles() && child.close_confirmation.is_some();
+        child.has_exited_unexpectedly = !is_expected;
         tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
             "the child process for the command has ended");
-        let plan = &self.commands.plan.command;
+        let plan = &self.shared.plan.command;
         if child.outcome.is_none() {
             let term = child.lease.map(|(term, _)| term);
             self.election.report(Report::Ended {
                 term,
                 how: WorkEnd::Killed,
-                code: KILLED,
+                code: KILLED_EXIT_CODE,
                 has_failed: !is_expected,
             });
             if let Some(term) = term {
@@ -320,19 +314,19 @@ impl ElectionCommand {
             _ if child.is_exit_requested => {}
             Some(ChildOutcome::Command(code)) if plan.on_exit == OnExit::Exit => {
                 let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
-                self.commands.end_process(self.leadership.election(), outcome, "--on-exit");
+                self.shared.shut_down(self.leadership.election(), outcome, "--on-exit");
             }
             Some(ChildOutcome::Lost) | None if plan.on_lost == OnLost::Exit && child.has_lost_lease() => {
-                self.commands.end_process(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
+                self.shared.shut_down(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
             }
             _ if is_expected => {}
-            outcome => self.back_off(clock::now().at.observer_elapsed(child.begun), outcome.is_none()),
+            outcome => self.back_off(clock::now().at.observer_elapsed(child.started_at), outcome.is_none()),
         }
     }
 
     /// Hands over after a child process has exited or failed to start, and delays the next start by the backoff.
-    fn back_off(&mut self, lasted: Duration, has_failed: bool) {
-        let pause = self.backoffs.exit.after(lasted);
+    fn back_off(&mut self, run_time: Duration, has_failed: bool) {
+        let pause = self.backoffs.exit.after(run_time);
         self.next_start = clock::now().at.plus(pause);
         self.election.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
         tracing::debug!(
@@ -372,10 +366,10 @@ impl ElectionCommand {
                 }
             }
         }
-        if child.has_left_unasked && self.commands.all_exited_after_signal() {
-            self.commands.shutdown.cancel();
+        if child.has_exited_unexpectedly && self.shared.all_exited_after_signal() {
+            self.shared.shutdown.cancel();
         }
-        child.report_closed();
+        child.confirm_closed();
     }
 }
 
@@ -392,9 +386,9 @@ impl Child {
         }
     }
 
-    fn report_closed(&mut self) {
+    fn confirm_closed(&mut self) {
         self.lease = None;
-        if let Some(done) = self.closing.take() {
+        if let Some(done) = self.close_confirmation.take() {
             // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }

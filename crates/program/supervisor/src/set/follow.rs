@@ -18,11 +18,11 @@ use quorate_work_contract::Margins;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
+use super::link::{ChildOutcome, ChildSettings, FromChild, Link, ToChild};
 use super::relayed::RelayedLeadership;
 use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, QuotaSource, Report};
 use crate::gate::{Election, Gate, Leadership};
-use crate::guardian::{DeadlineSender, StopListener, Stops};
+use crate::guardian::{DeadlineSender, StopListener, StopSignalSource};
 use crate::processes;
 
 /// Why a child process cannot run the command that its parent assigns.
@@ -42,7 +42,7 @@ pub enum FollowError {
     NoThread(#[source] io::Error),
     /// The thread that runs the command has ended without an outcome.
     #[error("the thread that supervises the command failed")]
-    RunnerBroke(#[from] oneshot::error::RecvError),
+    RunnerFailed(#[from] oneshot::error::RecvError),
 }
 
 /// Runs the command that the parent assigns over `socket`. Returns the outcome once all processes of the
@@ -53,14 +53,14 @@ pub enum FollowError {
 /// See [`FollowError`].
 pub async fn follow_parent(
     socket: UnixStream,
-    stops: Stops,
+    stops: StopSignalSource,
     deadline_sender: DeadlineSender,
 ) -> Result<ExecOutcome, FollowError> {
     let mut link = Link::new(socket).map_err(FollowError::Connection)?;
-    let Some(ToChild::Begin(assignment)) = link.next().await else { return Err(FollowError::ParentGone) };
+    let Some(ToChild::Begin(settings)) = link.next().await else { return Err(FollowError::ParentGone) };
     let stops = stops.listen().map_err(FollowError::Signals)?;
-    let follower = Follower::start(*assignment, link, deadline_sender).map_err(FollowError::NoThread)?;
-    follower.follow(stops).await
+    let relay = ParentRelay::start(*settings, link, deadline_sender).map_err(FollowError::NoThread)?;
+    relay.follow(stops).await
 }
 
 /// The parent's election, as the runner of a child sees it.
@@ -86,7 +86,7 @@ impl Election for ParentElection {
 }
 
 /// Takes the place of the election in a child process: starts and stops the work as the parent instructs.
-struct Follower {
+struct ParentRelay {
     link: Link<ToChild, FromChild>,
     /// The child's copy of the lease's term and deadlines, built from the parent's messages.
     leadership: Arc<RelayedLeadership>,
@@ -106,9 +106,9 @@ struct Follower {
     outcome: oneshot::Receiver<ExecOutcome>,
 }
 
-impl Follower {
+impl ParentRelay {
     fn start(
-        Assignment { mut plan, lease_name, fence_margin, open_files_limit, has_exclusive_quota }: Assignment,
+        ChildSettings { mut plan, lease_name, fence_margin, open_files_limit, has_exclusive_quota }: ChildSettings,
         link: Link<ToChild, FromChild>,
         deadline_sender: DeadlineSender,
     ) -> io::Result<Self> {
@@ -150,7 +150,7 @@ impl Follower {
                 biased;
                 Some(report) = self.reports.recv() => self.relay(report),
                 outcome = &mut self.outcome => break outcome?,
-                Some(()) = OptionFuture::from(self.closed.as_mut()) => self.report_closed(),
+                Some(()) = OptionFuture::from(self.closed.as_mut()) => self.confirm_closed(),
                 message = self.link.next(), if has_parent => {
                     has_parent = message.is_some();
                     self.handle(message.as_ref());
@@ -249,7 +249,7 @@ impl Follower {
         }
     }
 
-    fn report_closed(&mut self) {
+    fn confirm_closed(&mut self) {
         self.closed = None;
         let Some(term) = self.term.take() else { return };
         if self.has_roles {

@@ -25,14 +25,14 @@ const MAX_BACKLOG_BYTES: usize = 4096;
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToChild {
     /// The first message, with all settings of the child. The child reads no configuration itself.
-    Begin(Box<Assignment>),
+    Begin(Box<ChildSettings>),
     /// The command may act in this term, until this instant.
     Lead(Term, #[serde(with = "moment")] Moment),
     /// The lease has been renewed.
     Renewed {
         #[serde(with = "moment")]
         until: Moment,
-        /// The present value of [`Assignment::has_exclusive_quota`].
+        /// The present value of [`ChildSettings::has_exclusive_quota`].
         has_exclusive_quota: bool,
     },
     /// The command must stop acting for the term.
@@ -44,7 +44,7 @@ pub(super) enum ToChild {
 /// The settings of a child: the command of one election, the name of its lease, and the time between killing the
 /// command and the end of the lease.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Assignment {
+pub(super) struct ChildSettings {
     pub(super) plan: CommandPlan,
     pub(super) lease_name: LeaseName,
     pub(super) fence_margin: std::time::Duration,
@@ -162,17 +162,20 @@ mod end_reason {
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serializer};
 
-    use quorate_proto::{EndReason, end_word};
-    use quorate_work_contract::ENDS;
+    use quorate_proto::{EndReason, end_reason_str};
+    use quorate_work_contract::END_REASONS;
 
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
     pub(super) fn serialize<S: Serializer>(reason: &EndReason, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(end_word(*reason))
+        to.serialize_str(end_reason_str(*reason))
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<EndReason, D::Error> {
         let word = String::deserialize(from)?;
-        ENDS.into_iter().find(|reason| end_word(*reason) == word).ok_or_else(|| Error::custom(word))
+        END_REASONS
+            .into_iter()
+            .find(|reason| end_reason_str(*reason) == word)
+            .ok_or_else(|| Error::custom(word))
     }
 }
 
@@ -180,7 +183,7 @@ mod end_reason {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
-    use quorate_work_contract::ENDS;
+    use quorate_work_contract::END_REASONS;
 
     #[tokio::test]
     async fn a_message_that_is_larger_than_the_kernels_buffer_arrives_whole_and_then_the_end() {
@@ -201,7 +204,7 @@ mod tests {
     #[test]
     fn instants_and_reasons_arrive_unchanged() {
         let until = Moment::from_nanos(u64::MAX, 7);
-        for sent in ENDS.map(ToChild::Stop).into_iter().chain([ToChild::Lead(3, until)]) {
+        for sent in END_REASONS.map(ToChild::Stop).into_iter().chain([ToChild::Lead(3, until)]) {
             let received: ToChild = serde_json::from_str(&serde_json::to_string(&sent).unwrap()).unwrap();
             assert_eq!(format!("{received:?}"), format!("{sent:?}"));
         }

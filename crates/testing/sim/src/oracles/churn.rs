@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::health::{Health, ends_a_process};
+use super::health::{Health, has_kill_or_shutdown};
 use super::{Oracle, Verdict};
 use crate::faults::Fault;
 use crate::history::{Grant, History, Scrape, Tenure};
@@ -13,15 +13,15 @@ use crate::time::{NEVER, Span, length, overlap};
 use crate::workloads::NAME;
 
 /// A leader has written its entry after this time, at any TTL.
-const WRITTEN: Duration = Duration::from_secs(2);
+const HISTORY_WRITE_TIME: Duration = Duration::from_secs(2);
 /// A candidate has read the history and the other candidates after this time.
-const READ: Duration = Duration::from_secs(12);
+const HISTORY_READ_TIME: Duration = Duration::from_secs(12);
 /// How far the wall clock of a host may be wrong at the end of a run.
-const SKEW: Duration = Duration::from_secs(2);
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(2);
 const MAX_RESTARTS: usize = 3;
 const REPLACEMENT_TIME: Duration = Duration::from_mins(1);
 /// How many leaderships of each election the voters keep at least.
-const KEPT: usize = 10;
+const MIN_HISTORY_ENTRIES: usize = 10;
 
 /// How a leadership really ended.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,7 +35,7 @@ enum Cause {
     Planned,
 }
 
-struct End<'a> {
+struct TenureEnd<'a> {
     tenure: &'a Tenure,
     next: Option<&'a Tenure>,
     at: Duration,
@@ -46,16 +46,16 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
     for scrape in &history.scrapes {
         let tenures: Vec<_> =
             history.tenures_of(&scrape.name).filter(|one| one.span.start <= scrape.at).collect();
-        let end = |index: usize| End::of(history, tenures[index], tenures.get(index + 1).copied());
+        let end = |index: usize| TenureEnd::of(history, tenures[index], tenures.get(index + 1).copied());
         let ends: Vec<_> = (0..tenures.len()).map(end).collect();
         let has_ended =
-            |end: &&End<'_>| end.next.is_some() || end.at.min(end.tenure.promised_until) <= scrape.at;
+            |end: &&TenureEnd<'_>| end.next.is_some() || end.at.min(end.tenure.promised_until) <= scrape.at;
         let allowed = ends.iter().filter(has_ended).filter(|end| end.may_count(history, &ends)).count()
             + holders_without_work(history, scrape);
         let mut times = scrape.changes.clone();
         times.sort_unstable();
         let mut times = times.into_iter();
-        let recent = &ends[ends.len().saturating_sub(KEPT - 1)..];
+        let recent = &ends[ends.len().saturating_sub(MIN_HISTORY_ENTRIES - 1)..];
         let missing = recent
             .iter()
             .filter(|end| end.must_count(history, scrape))
@@ -74,7 +74,7 @@ pub(super) fn scrapes(history: &History, verdict: &mut Verdict) {
     }
 }
 
-impl<'a> End<'a> {
+impl<'a> TenureEnd<'a> {
     fn of(history: &History, tenure: &'a Tenure, next: Option<&'a Tenure>) -> Self {
         let at = history.while_alive(tenure.process, &tenure.span).end;
         let cause = if at < tenure.span.end {
@@ -103,7 +103,8 @@ impl<'a> End<'a> {
             .span
             .start
             .max(self.at.min(self.tenure.promised_until).saturating_sub(2 * history.ttl));
-        earliest.saturating_sub(SKEW)..self.next.map_or(NEVER, |next| next.span.start) + SKEW
+        earliest.saturating_sub(MAX_CLOCK_SKEW)
+            ..self.next.map_or(NEVER, |next| next.span.start) + MAX_CLOCK_SKEW
     }
 
     /// Whether the leader could release its lease and record why.
@@ -111,18 +112,18 @@ impl<'a> End<'a> {
         can_write(
             history,
             self.tenure,
-            &(self.tenure.stopping_at.min(self.at)..self.at.max(self.tenure.kept_until) + WRITTEN),
+            &(self.tenure.stopping_at.min(self.at)..self.at.max(self.tenure.kept_until) + HISTORY_WRITE_TIME),
         )
     }
 
     fn must_count(&self, history: &History, scrape: &Scrape) -> bool {
         let Some(next) = self.next else { return false };
-        let succession = self.at.min(next.span.start)..next.span.start + WRITTEN;
-        let reading = scrape.at.saturating_sub(READ)..scrape.at;
+        let succession = self.at.min(next.span.start)..next.span.start + HISTORY_WRITE_TIME;
+        let reading = scrape.at.saturating_sub(HISTORY_READ_TIME)..scrape.at;
         let has_joined = !history.is_set
             || history.waiters(&scrape.name, &reading).any(|wait| wait.process == scrape.process);
         let is_known = succession.end <= reading.start
-            && self.at + WRITTEN <= reading.start
+            && self.at + HISTORY_WRITE_TIME <= reading.start
             && has_joined
             && can_write(history, next, &succession)
             && Health::of_host(history, scrape.host).is_healthy(&reading)
@@ -135,12 +136,13 @@ impl<'a> End<'a> {
                 Cause::Eviction => {
                     let limit =
                         history.while_alive(next.process, &next.span).end.min(self.at + REPLACEMENT_TIME);
-                    let replacing = self.at + SKEW..limit.min(reading.start).saturating_sub(SKEW);
-                    let watching = self.at + WRITTEN..scrape.at;
+                    let replacing =
+                        self.at + MAX_CLOCK_SKEW..limit.min(reading.start).saturating_sub(MAX_CLOCK_SKEW);
+                    let watching = self.at + HISTORY_WRITE_TIME..scrape.at;
                     self.is_recorded(history)
                         && self.has_replacement(history, &replacing)
                         && Health::of_all(history).is_healthy(&watching)
-                        && !ends_a_process(history, &watching, |host| host != self.tenure.host)
+                        && !has_kill_or_shutdown(history, &watching, |host| host != self.tenure.host)
                 }
                 Cause::Rollout | Cause::Restart | Cause::Planned => false,
             }
@@ -171,7 +173,7 @@ impl<'a> End<'a> {
                 Cause::Crash | Cause::LossOrFailure | Cause::Switchover | Cause::Eviction => true,
                 Cause::Rollout => self.has_replacement(
                     history,
-                    &(self.at.saturating_sub(SKEW)..self.at + REPLACEMENT_TIME + SKEW),
+                    &(self.at.saturating_sub(MAX_CLOCK_SKEW)..self.at + REPLACEMENT_TIME + MAX_CLOCK_SKEW),
                 ),
                 // A trial whose work does not get ready has failed.
                 Cause::Planned if self.tenure.revision.is_some() => self.tenure.ready_at.is_none(),
@@ -190,14 +192,13 @@ impl<'a> End<'a> {
     /// Whether no voter had the leader's release when `next` began.
     fn has_expired(&self, history: &History, next: &Tenure) -> bool {
         let before = self.tenure.span.start..=next.span.start;
-        !history
-            .grants
-            .iter()
-            .any(|grant| is_of(grant, self.tenure) && grant.is_released && before.contains(&grant.span.end))
+        !history.grants.iter().any(|grant| {
+            belongs_to(grant, self.tenure) && grant.is_released && before.contains(&grant.span.end)
+        })
     }
 }
 
-fn is_of(grant: &Grant, tenure: &Tenure) -> bool {
+fn belongs_to(grant: &Grant, tenure: &Tenure) -> bool {
     grant.process == tenure.process && grant.name == tenure.name
 }
 
@@ -207,7 +208,7 @@ fn can_write(history: &History, leader: &Tenure, span: &Span) -> bool {
 }
 
 fn loses_data(history: &History, span: &Span) -> bool {
-    Health::of_all(history).felt_in(span).any(|fault| matches!(fault, Fault::VoterRestart(..)))
+    Health::of_all(history).faults_affecting(span).any(|fault| matches!(fault, Fault::VoterRestart(..)))
 }
 
 /// How often a process that felt a fault has held several voters, or the only one, without beginning its work. Others may
@@ -217,11 +218,11 @@ fn holders_without_work(history: &History, scrape: &Scrape) -> usize {
         grant.name == scrape.name
             && grant.span.start <= scrape.at
             && (length(&grant.span) >= history.ttl / 2
-                || Health::of_host(history, grant.host).felt_in(&grant.span).next().is_some())
+                || Health::of_host(history, grant.host).faults_affecting(&grant.span).next().is_some())
             && !history
                 .tenures
                 .iter()
-                .any(|tenure| is_of(grant, tenure) && overlap(&grant.span, &tenure.span))
+                .any(|tenure| belongs_to(grant, tenure) && overlap(&grant.span, &tenure.span))
     };
     let idle: Vec<_> = history.grants.iter().filter(is_idle).collect();
     if history.present_voters.len() == 1 {

@@ -10,17 +10,17 @@ use crate::time::{Span, TTL, overlap};
 use crate::workloads::NAME;
 
 /// The candidates read a request within 11.5 s, even without a notification. Then a dead holder's lease may have to expire.
-const STEERING: Duration = Duration::from_secs(25);
+const COMMAND_LIMIT: Duration = Duration::from_secs(25);
 /// New voters join, and then the leases of the former list end.
-const VOTER_CHANGE: Duration = Duration::from_secs(35);
+const VOTER_CHANGE_LIMIT: Duration = Duration::from_secs(35);
 /// A new candidate has written its note after this time.
-const LISTED: Duration = Duration::from_secs(2);
+const CANDIDATE_LISTING_TIME: Duration = Duration::from_secs(2);
 
 pub(super) fn succeed(history: &History, verdict: &mut Verdict) {
     for command in &history.commands {
         let (oracle, limit) = match command.kind {
-            CommandKind::ChangeVoters => (Oracle::VoterChange, VOTER_CHANGE),
-            _ => (Oracle::Command, STEERING),
+            CommandKind::ChangeVoters => (Oracle::VoterChange, VOTER_CHANGE_LIMIT),
+            _ => (Oracle::Command, COMMAND_LIMIT),
         };
         let due = command.span.start + history.scaled(limit);
         let span = command.span.start..command.span.end.min(due);
@@ -35,7 +35,7 @@ fn must_succeed(history: &History, command: &Command, span: &Span) -> bool {
     let operator = Health::of_host(history, command.host);
     match command.kind {
         // A change needs all voters, and no candidate.
-        CommandKind::ChangeVoters => operator.is_calm(span),
+        CommandKind::ChangeVoters => operator.reaches_all_voters(span),
         CommandKind::Resume => operator.is_healthy(span),
         CommandKind::Pause => Health::of_all(history).is_healthy(span),
         CommandKind::Switchover { to_host } => can_switch_over(history, to_host, span),
@@ -44,7 +44,7 @@ fn must_succeed(history: &History, command: &Command, span: &Span) -> bool {
 
 /// Whether there is a leader and a candidate to take over from it, and nothing disturbs them.
 pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) -> bool {
-    let listed = span.start.saturating_sub(history.scaled(LISTED))..span.end;
+    let listed = span.start.saturating_sub(history.scaled(CANDIDATE_LISTING_TIME))..span.end;
     let leader = history.tenures_of(NAME).find(|tenure| {
         let leading = history.while_alive(tenure.process, &(tenure.span.start..tenure.stopping_at));
         leading.start < listed.start && span.start < leading.end
@@ -59,7 +59,7 @@ pub(super) fn can_switch_over(history: &History, to_host: usize, span: &Span) ->
     };
     // Notes are written once in each TTL.
     let noted = span.start.saturating_sub(history.ttl.min(TTL))..span.end;
-    !health::ends_a_process(history, &listed, |host| host == leader.host || host == to_host)
+    !health::has_kill_or_shutdown(history, &listed, |host| host == leader.host || host == to_host)
         && history.waiters(NAME, &listed).any(|wait| wait.host == to_host)
         && names_of(leader.host) == names_of(to_host)
         && !history.name_changes.iter().any(|at| listed.contains(at))

@@ -11,27 +11,27 @@ use crate::time::{Span, TTL, length, overlap, steps};
 use crate::workloads::NAME;
 
 /// A poll's interval, an attempt that times out, and the longest backoff.
-pub(super) const HANDOVER: Duration = Duration::from_millis(500 + 500 + 1250);
+pub(super) const HANDOVER_LIMIT: Duration = Duration::from_millis(500 + 500 + 1250);
 /// The same, after a dead holder's record has stayed unchanged for 10.1 s.
-const FAILOVER: Duration = HANDOVER.saturating_add(health::WATCH);
+const FAILOVER_LIMIT: Duration = HANDOVER_LIMIT.saturating_add(health::OBSERVER_WAIT);
 /// How much longer a lower priority waits.
-const LOWER_PRIORITY: Duration = Duration::from_secs(2);
+const LOWER_PRIORITY_DELAY: Duration = Duration::from_secs(2);
 /// The release and its notification, a poll, the first grant, the other grants, and the confirmation.
 const HANDOVER_ROUND_TRIPS: u32 = 5;
 /// Three turns of tasks that come late, at any TTL.
-const LATE_TURNS: Duration = Duration::from_millis(60);
+const SCHEDULING_SLACK: Duration = Duration::from_millis(60);
 /// A new standby has subscribed and read the notes after this time.
-const SUBSCRIBED: Duration = Duration::from_secs(2);
+const SUBSCRIBE_TIME: Duration = Duration::from_secs(2);
 /// A program that has missed the notification reads the end of a pause so much later.
-const UNHEARD: Duration = Duration::from_secs(15);
+const MISSED_NOTIFICATION_DELAY: Duration = Duration::from_secs(15);
 /// For so long only the chosen candidate may take the lease.
-const RESERVED: Duration = Duration::from_secs(5);
+const SWITCHOVER_RESERVATION: Duration = Duration::from_secs(5);
 /// A term that a standby has seen for so long was not a failed attempt.
-const SETTLED: Duration = Duration::from_secs(5);
+const TERM_SETTLE_TIME: Duration = Duration::from_secs(5);
 /// The members of a set have agreed on their shares so long after a change of names, and the wait for a higher priority is over.
-const NAMES_AGREED: Duration = Duration::from_secs(10);
+const NAME_CHANGE_SETTLE_TIME: Duration = Duration::from_secs(10);
 /// How often a member of a set reads who else is there.
-const MEMBERS_READ: Duration = Duration::from_millis(2500);
+const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(2500);
 
 /// A time in which no work runs.
 struct Gap<'a> {
@@ -40,20 +40,20 @@ struct Gap<'a> {
     span: Span,
     former: Option<&'a Tenure>,
     /// When an operator may keep candidates from taking the name.
-    steered: &'a [Span],
+    operator_windows: &'a [Span],
 }
 
 pub(super) fn are_short(history: &History, verdict: &mut Verdict) {
     for name in history.waits.iter().map(|wait| wait.name.as_str()).collect::<BTreeSet<_>>() {
-        let steered = &if name == NAME { steered(history) } else { Vec::new() };
+        let operator_windows = &if name == NAME { operator_windows(history) } else { Vec::new() };
         // New voters wait, too.
-        let joined = history.waits[0].span.start + history.scaled(health::REJOIN);
+        let joined = history.waits[0].span.start + history.scaled(health::MAX_REJOIN_TIME);
         let mut former: Option<&Tenure> = None;
         for next in history.tenures_of(name).map(Some).chain([None]) {
             let start = former.map_or(joined, |former| work_end(history, former));
             let span = start..next.map_or(history.ended, |next| next.span.start);
             if !span.is_empty() {
-                Gap { history, name, span, former, steered }.check(joined, verdict);
+                Gap { history, name, span, former, operator_windows }.check(joined, verdict);
             }
             // A process that was stalled may get a lease that is over already.
             former = former.into_iter().chain(next).max_by_key(|tenure| tenure.term);
@@ -72,13 +72,13 @@ fn work_end(history: &History, tenure: &Tenure) -> Duration {
 }
 
 /// A switchover that nothing disturbs is a handover like any other.
-fn steered(history: &History) -> Vec<Span> {
+fn operator_windows(history: &History) -> Vec<Span> {
     let extended = |span: &Span, by| span.start..span.end + history.scaled(by);
     let switchovers = history.switchovers().filter(|&(command, to_host)| {
         history.is_set || !commands::can_switch_over(history, to_host, &command.span)
     });
-    let pauses = history.pauses.iter().map(|pause| extended(&pause.possible, UNHEARD));
-    pauses.chain(switchovers.map(|(command, _)| extended(&command.span, RESERVED))).collect()
+    let pauses = history.pauses.iter().map(|pause| extended(&pause.possible, MISSED_NOTIFICATION_DELAY));
+    pauses.chain(switchovers.map(|(command, _)| extended(&command.span, SWITCHOVER_RESERVATION))).collect()
 }
 
 impl Gap<'_> {
@@ -98,7 +98,7 @@ impl Gap<'_> {
         }
         if self.is_clean_handover() {
             checked_from = span.start;
-            let limit = HANDOVER_ROUND_TRIPS * history.round_trip + LATE_TURNS;
+            let limit = HANDOVER_ROUND_TRIPS * history.round_trip + SCHEDULING_SLACK;
             verdict.check(Oracle::QuickHandover, length(span) <= limit, || {
                 format!("nobody held {name} in {span:?}, which is more than {limit:?}")
             });
@@ -108,12 +108,14 @@ impl Gap<'_> {
 
     fn limits(&self) -> [(Oracle, Duration); 2] {
         let Self { history, name, span, former, .. } = self;
-        let deferral = LOWER_PRIORITY * u32::from(history.priorities.values().any(|&priority| priority > 0));
-        let mut handover = HANDOVER + deferral + RESERVED * u32::from(self.follows_unseen_trial());
-        let mut failover = FAILOVER + deferral;
+        let deferral =
+            LOWER_PRIORITY_DELAY * u32::from(history.priorities.values().any(|&priority| priority > 0));
+        let mut handover =
+            HANDOVER_LIMIT + deferral + SWITCHOVER_RESERVATION * u32::from(self.follows_unseen_trial());
+        let mut failover = FAILOVER_LIMIT + deferral;
         // Both take longer in a set whose members change meanwhile.
         if let Some(former) = former.filter(|_| history.is_set) {
-            let noticed = span.start.saturating_sub(MEMBERS_READ)..span.end;
+            let noticed = span.start.saturating_sub(MEMBER_POLL_INTERVAL)..span.end;
             let has_left = history
                 .exits
                 .iter()
@@ -122,7 +124,7 @@ impl Gap<'_> {
             let has_joined = history.waits.iter().any(|wait| {
                 wait.name == *name && wait.host != former.host && span.contains(&wait.span.start)
             });
-            handover += MEMBERS_READ * u32::from(has_left);
+            handover += MEMBER_POLL_INTERVAL * u32::from(has_left);
             failover += TTL * u32::from(has_joined);
         }
         [(Oracle::Handover, history.scaled(handover)), (Oracle::Failover, history.scaled(failover))]
@@ -145,7 +147,7 @@ impl Gap<'_> {
             steps(trial.span.start..self.span.start, history.ttl / 100).chain([trial.span.start]);
         !was_proven
             && before.revision != trial.revision
-            && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(SETTLED))))
+            && starts.all(|start| !watcher.is_healthy(&(start..start + history.scaled(TERM_SETTLE_TIME))))
     }
 
     fn applies(&self, oracle: Oracle, window: &Span) -> bool {
@@ -160,7 +162,7 @@ impl Gap<'_> {
                 }
             })
         };
-        !self.is_steered(window)
+        !self.overlaps_operator_window(window)
             && (history.is_single_election() || self.are_peers_healthy(oracle, window))
             && history.waiters(name, window).any(can_win)
     }
@@ -170,20 +172,21 @@ impl Gap<'_> {
         let history = self.history;
         let is_handover = oracle == Oracle::Handover;
         let since = if is_handover { self.span.start.saturating_sub(history.ttl) } else { window.start };
-        let has_new_names = history.name_changes.iter().any(|&at| overlap(&(at..at + NAMES_AGREED), window));
+        let has_new_names =
+            history.name_changes.iter().any(|&at| overlap(&(at..at + NAME_CHANGE_SETTLE_TIME), window));
         Health::of_all(history).is_healthy(window)
             && !(is_handover && has_new_names)
             && !history.exits.values().any(|exit| exit.is_killed && (since..window.end).contains(&exit.at))
     }
 
-    fn is_steered(&self, window: &Span) -> bool {
-        self.steered.iter().any(|span| overlap(span, window))
+    fn overlaps_operator_window(&self, window: &Span) -> bool {
+        self.operator_windows.iter().any(|span| overlap(span, window))
     }
 
     /// Whether a leader has resigned next to a standby of the highest priority, and nothing at all was wrong.
     fn is_clean_handover(&self) -> bool {
         let Self { history, name, .. } = *self;
-        let around = self.span.start.saturating_sub(history.scaled(SUBSCRIBED))..self.span.end;
+        let around = self.span.start.saturating_sub(history.scaled(SUBSCRIBE_TIME))..self.span.end;
         let Some(former) = self.former.filter(|former| former.loss.is_none()) else { return false };
         let is_successor = |wait: &Wait| {
             wait.process != former.process
@@ -193,9 +196,9 @@ impl Gap<'_> {
             |grant: &Grant| overlap(&grant.span, &around) && health::cannot_release(history, grant, &around);
         history.is_single_election()
             && history.former_voters.is_empty()
-            && !self.is_steered(&around)
+            && !self.overlaps_operator_window(&around)
             && Health::of_all(history)
-                .felt_in(&around)
+                .faults_affecting(&around)
                 .all(|fault| matches!(fault, Fault::Shutdown(host) if host == former.host))
             && history.waiters(name, &around).any(is_successor)
             && !history.grants.iter().any(is_stranded)

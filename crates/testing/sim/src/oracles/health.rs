@@ -8,14 +8,14 @@ use crate::network::LinkFault;
 use crate::time::{Span, overlap};
 
 /// After a fault, to notice a dead connection and open a new one: a poll's interval, a voter timeout and an attempt.
-const RECONNECT: Duration = Duration::from_secs(2);
+const RECONNECT_TIME: Duration = Duration::from_secs(2);
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The longest one without a fault, at any TTL.
 const ROUND_TRIP: Duration = Duration::from_millis(30);
 /// A held record that has stayed unchanged for so long may be taken.
-pub(super) const WATCH: Duration = Duration::from_millis(10_100);
+pub(super) const OBSERVER_WAIT: Duration = Duration::from_millis(10_100);
 /// The longest wait of a voter that has lost its data, by docs/reference/guarantees.md.
-pub(super) const REJOIN: Duration = Duration::from_millis(20_200);
+pub(super) const MAX_REJOIN_TIME: Duration = Duration::from_millis(20_200);
 
 /// The faults that one host feels, or those that any host does.
 #[derive(Clone, Copy)]
@@ -50,36 +50,38 @@ impl<'a> Health<'a> {
     }
 
     /// Whether the processes ran in time, and reached all voters.
-    pub(super) fn is_calm(self, span: &Span) -> bool {
+    pub(super) fn reaches_all_voters(self, span: &Span) -> bool {
         (0..self.history.present_voters.end).all(|voter| self.reaches(voter, span))
     }
 
     /// The same for this voter.
     pub(super) fn reaches(self, voter: usize, span: &Span) -> bool {
-        !self.felt_in(span).any(|fault| hits(fault, voter) || is_stall(fault))
+        !self.faults_affecting(span).any(|fault| affects_voter(fault, voter) || is_stall(fault))
     }
 
     pub(super) fn has_stall(self, span: &Span) -> bool {
-        self.felt_in(span).any(is_stall)
+        self.faults_affecting(span).any(is_stall)
     }
 
     pub(super) fn has_majority(self, span: &Span) -> bool {
-        is_majority(self.history, |voter| !self.felt_in(span).any(|fault| hits(fault, voter)))
+        is_majority(self.history, |voter| {
+            !self.faults_affecting(span).any(|fault| affects_voter(fault, voter))
+        })
     }
 
     /// Whether round trips took at most 2 s, and nothing else was wrong.
     pub(super) fn is_only_slow(self, span: &Span) -> bool {
         let max_delay = self.history.scaled(Duration::from_secs(1));
-        self.felt_in(span)
+        self.faults_affecting(span)
             .all(|fault| matches!(fault, Fault::Link(_, LinkFault::Slow(by)) if by <= max_delay))
     }
 
     /// The faults that had begun, and from which programs need not have recovered.
-    pub(super) fn felt_in(self, span: &Span) -> impl Iterator<Item = Fault> {
-        let is_felt = move |(own, fault): &&(Span, Fault)| {
-            own.start < span.end && overlap(&(own.start..recovered(self.history, *fault, own.end)), span)
+    pub(super) fn faults_affecting(self, span: &Span) -> impl Iterator<Item = Fault> {
+        let is_in_effect = move |(own, fault): &&(Span, Fault)| {
+            own.start < span.end && overlap(&(own.start..recovered_at(self.history, *fault, own.end)), span)
         };
-        self.faults().filter(is_felt).map(|&(_, fault)| fault)
+        self.faults().filter(is_in_effect).map(|&(_, fault)| fault)
     }
 
     pub(super) fn faults(self) -> impl Iterator<Item = &'a (Span, Fault)> {
@@ -95,15 +97,19 @@ fn is_majority(history: &History, counts: impl Fn(usize) -> bool) -> bool {
 }
 
 /// Whether a process was killed or asked to end on one of these hosts.
-pub(super) fn ends_a_process(history: &History, span: &Span, is_meant: impl Fn(usize) -> bool) -> bool {
+pub(super) fn has_kill_or_shutdown(
+    history: &History,
+    span: &Span,
+    includes_host: impl Fn(usize) -> bool,
+) -> bool {
     Health::of_all(history)
-        .felt_in(span)
-        .any(|fault| matches!(fault, Fault::Kill(host) | Fault::Shutdown(host) if is_meant(host)))
+        .faults_affecting(span)
+        .any(|fault| matches!(fault, Fault::Kill(host) | Fault::Shutdown(host) if includes_host(host)))
 }
 
 /// Whether a fault keeps the owner of a grant from releasing it, and `process` has not watched it for long enough to take it.
 pub(super) fn is_stranded(history: &History, grant: &Grant, process: usize, window: &Span) -> bool {
-    let watched = window.start.saturating_sub(history.scaled(WATCH + RECONNECT))..window.start;
+    let watched = window.start.saturating_sub(history.scaled(OBSERVER_WAIT + RECONNECT_TIME))..window.start;
     let waiters = history.waiters(&grant.name, &watched).map(|wait| (wait.process, wait.host));
     let holders = history.tenures_of(&grant.name).filter(|tenure| tenure.span.contains(&watched.start));
     let mut watchers = waiters.chain(holders.map(|tenure| (tenure.process, tenure.host)));
@@ -126,10 +132,10 @@ pub(super) fn cannot_release(history: &History, grant: &Grant, window: &Span) ->
     // send a script that one of them has lost.
     let leaving = window.start.min(gone)..gone + ROUND_TRIP;
     let is_flush = |fault| matches!(fault, Fault::ScriptFlush(voter) if voter == grant.voter);
-    let is_spare_needed = !Health::of_all(history).is_calm(&(leaving.start..window.end));
+    let is_spare_needed = !Health::of_all(history).reaches_all_voters(&(leaving.start..window.end));
     exit.is_some_and(|exit| exit.is_killed || exit.has_late_task && is_spare_needed)
         || !owner.reaches(grant.voter, &leaving)
-        || is_spare_needed && owner.felt_in(&leaving).any(is_flush)
+        || is_spare_needed && owner.faults_affecting(&leaving).any(is_flush)
 }
 
 /// Whether the holder lost a voter before it could renew for the first time, and each spare had a rival's later term. It has to
@@ -144,10 +150,12 @@ pub(super) fn has_no_spare_yet(history: &History, tenure: &Tenure) -> bool {
 }
 
 /// When programs have recovered from a fault that has `ended`.
-fn recovered(history: &History, fault: Fault, ended: Duration) -> Duration {
-    history.scaled(RECONNECT)
+fn recovered_at(history: &History, fault: Fault, ended: Duration) -> Duration {
+    history.scaled(RECONNECT_TIME)
         + match fault {
-            Fault::VoterRestart(voter, _) => first_reached(history, voter, ended) + history.scaled(REJOIN),
+            Fault::VoterRestart(voter, _) => {
+                first_reached(history, voter, ended) + history.scaled(MAX_REJOIN_TIME)
+            }
             Fault::Link(_, LinkFault::Slow(by)) => ended + by,
             // A lease whose client has given up before the response came has to expire.
             Fault::ClientsCutOff(_) => ended + history.ttl,
@@ -161,7 +169,8 @@ fn first_reached(history: &History, voter: usize, started: Duration) -> Duration
         Fault::Link(_, LinkFault::Slow(by)) => 2 * by + ROUND_TRIP < history.scaled(VOTER_TIMEOUT),
         _ => matches!(fault, Fault::VoterClockStep(..)),
     };
-    let hindrances = history.faults.iter().filter(|&&(_, fault)| hits(fault, voter) && !is_harmless(fault));
+    let hindrances =
+        history.faults.iter().filter(|&&(_, fault)| affects_voter(fault, voter) && !is_harmless(fault));
     let asked = end_of_common_stall(history, started).unwrap_or(started);
     hindrances.fold(asked, |reached, (span, _)| if span.contains(&reached) { span.end } else { reached })
 }
@@ -182,7 +191,7 @@ fn is_stall(fault: Fault) -> bool {
     matches!(fault, Fault::Stall(_) | Fault::ClientsCutOff(_))
 }
 
-fn hits(fault: Fault, voter: usize) -> bool {
+fn affects_voter(fault: Fault, voter: usize) -> bool {
     match fault {
         Fault::Link(links, _) => links.voter.is_none_or(|hit| hit == voter),
         Fault::VoterRestart(hit, _) | Fault::VoterError(hit, _) | Fault::VoterClockStep(hit, _) => {

@@ -5,14 +5,14 @@ use std::time::Duration;
 use quorate_config::once::DEFAULT_HOLD;
 use quorate_supervisor::gate::runner::Obstacle;
 
-use super::health::{Health, ends_a_process};
+use super::health::{Health, has_kill_or_shutdown};
 use super::{Oracle, Verdict};
-use crate::faults::{Data, Fault};
+use crate::faults::{Fault, RestartData};
 use crate::history::{History, JobStart, Tenure};
 use crate::time::{Span, overlap};
 
 /// A host needs so long to find a holder.
-const TIME_TO_LOOK: Duration = Duration::from_secs(1);
+const HOLDER_DISCOVERY_TIME: Duration = Duration::from_secs(1);
 /// Five ttls, and the end of an attempt.
 const MAX_WAIT: Duration = Duration::from_mins(1);
 
@@ -31,7 +31,7 @@ pub(super) fn run_once(history: &History, verdict: &mut Verdict) {
         if start.obstacle == Some(Obstacle::Holder) {
             // A run that lasts until the next one, or whose lease has yet to expire then, makes that one stand back.
             let is_seen = |run: &Tenure| {
-                let lease = held(history, run);
+                let lease = hold_span(history, run);
                 overlap(&(lease.start..(lease.end + history.ttl).max(lease.start + DEFAULT_HOLD)), &waiting)
             };
             let is_true = runs.next().is_some() || history.tenures.iter().any(is_seen);
@@ -54,21 +54,22 @@ fn run_of<'a>(history: &'a History, start: &JobStart) -> Option<&'a Tenure> {
 }
 
 /// From the start of the job to the end of its hold.
-fn held(history: &History, run: &Tenure) -> Span {
+fn hold_span(history: &History, run: &Tenure) -> Span {
     history.while_alive(run.process, &run.span)
 }
 
 /// Whether the host has a healthy majority, and so had each host that has lately held a voter. These majorities may differ.
 fn must_succeed(history: &History, start: &JobStart, waiting: &Span) -> bool {
-    let is_well = |host, span: &Span| {
+    let is_undisturbed = |host, span: &Span| {
         // A kill or a signal may be what ends the span.
         let with_end = &(span.start..span.end + Duration::from_millis(1));
         Health::of_host(history, host).is_healthy(span)
-            && !ends_a_process(history, with_end, |hit| hit == host)
+            && !has_kill_or_shutdown(history, with_end, |hit| hit == host)
     };
     let lately = waiting.start.saturating_sub(DEFAULT_HOLD)..waiting.end;
     let mut grants = history.grants.iter().filter(|grant| overlap(&grant.span, &lately));
-    is_well(start.host, waiting) && grants.all(|grant| is_well(grant.host, &(grant.span.start..waiting.end)))
+    is_undisturbed(start.host, waiting)
+        && grants.all(|grant| is_undisturbed(grant.host, &(grant.span.start..waiting.end)))
 }
 
 /// Whether a host has started in time for the hold of a run, and the voters have kept a trace of that run. A stalled process
@@ -82,7 +83,7 @@ fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
     let since_first = first.span.start..start.span.end;
     let keeps_data = |voter| {
         !history.faults.iter().any(|(span, fault)| {
-            matches!(*fault, Fault::VoterRestart(hit, Data::Older | Data::Lost) if hit == voter)
+            matches!(*fault, Fault::VoterRestart(hit, RestartData::Older | RestartData::Lost) if hit == voter)
                 && overlap(span, &since_first)
         })
     };
@@ -90,5 +91,6 @@ fn must_notice(history: &History, start: &JobStart, first: &Tenure) -> bool {
     let has_trace = grants.clone().all(|grant| keeps_data(grant.voter))
         || grants.any(|grant| keeps_data(grant.voter) && health.reaches(grant.voter, &start.span));
     has_trace
-        && began.max(first.span.start) + TIME_TO_LOOK < held(history, first).end.min(first.promised_until)
+        && began.max(first.span.start) + HOLDER_DISCOVERY_TIME
+            < hold_span(history, first).end.min(first.promised_until)
 }

@@ -10,15 +10,15 @@ use crate::time::{NEVER, Span, overlap};
 use crate::workloads::NAME;
 
 /// At the end of a run, for so long no name of a set moves.
-const SETTLED: Duration = Duration::from_secs(20);
+const FINAL_STABLE_PERIOD: Duration = Duration::from_secs(20);
 /// A waiter has connected and entered the queue after this time.
-const QUEUED: Duration = Duration::from_millis(500);
+const ENQUEUE_TIME: Duration = Duration::from_millis(500);
 /// A process that takes no lock meanwhile learns of a change of voters in its next wait, at most so much later.
-const QUEUE_MOVED: Duration = Duration::from_secs(6);
+const QUEUE_MOVE_TIME: Duration = Duration::from_secs(6);
 /// For so long after a failure of its voter, a process uses the queue at the next one.
-const QUEUE_AVOIDED: Duration = Duration::from_secs(10);
+const QUEUE_FALLBACK_PERIOD: Duration = Duration::from_secs(10);
 /// All others know of a candidate after this time, and have handed over the names for which they stood in.
-const KNOWN: Duration = Duration::from_secs(15);
+const CANDIDATE_DISCOVERY_TIME: Duration = Duration::from_secs(15);
 
 pub(super) fn order(history: &History, verdict: &mut Verdict) {
     // Before that, waiters are passed over because new voters grant nothing.
@@ -32,10 +32,12 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
         };
         let earlier = history.waits.iter().filter(|wait| {
             let span = history.while_alive(wait.process, &wait.span);
-            first.span.start < span.start && span.start + QUEUED < own.span.start && own.span.start < span.end
+            first.span.start < span.start
+                && span.start + ENQUEUE_TIME < own.span.start
+                && own.span.start < span.end
         });
         let has_same_queue = |wait: &&Wait| {
-            let waiting = wait.span.start.saturating_sub(QUEUE_AVOIDED)..served;
+            let waiting = wait.span.start.saturating_sub(QUEUE_FALLBACK_PERIOD)..served;
             // Waiters race after a holder has crashed (docs/reference/limits.md).
             let has_crashed_holder = history.grants.iter().any(|grant| {
                 overlap(&grant.span, &waiting)
@@ -62,14 +64,14 @@ pub(super) fn order(history: &History, verdict: &mut Verdict) {
 fn may_move_queue(history: &History, wait: &Span) -> bool {
     !history.present_voters.contains(&0)
         && history.commands.iter().any(|Command { kind, span, .. }| {
-            *kind == CommandKind::ChangeVoters && overlap(&(span.start..span.end + QUEUE_MOVED), wait)
+            *kind == CommandKind::ChangeVoters && overlap(&(span.start..span.end + QUEUE_MOVE_TIME), wait)
         })
 }
 
 /// A lower priority neither takes a name that a higher one wants, nor keeps one that it has only read first.
 pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
     let Some(highest) = history.priorities.values().max().filter(|&&priority| priority > 0) else { return };
-    let known = history.scaled(KNOWN);
+    let known = history.scaled(CANDIDATE_DISCOVERY_TIME);
     let is_preferred = |process| history.priorities.get(&process) == Some(highest);
     for tenure in &history.tenures {
         let began = tenure.span.start;
@@ -101,7 +103,7 @@ pub(super) fn priorities(history: &History, verdict: &mut Verdict) {
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {
     Health::of_all(history).is_healthy(span)
-        && !health::ends_a_process(history, span, |_| history.is_set)
+        && !health::has_kill_or_shutdown(history, span, |_| history.is_set)
         && !history.switchovers().any(|(switchover, _)| overlap(&switchover.span, span))
 }
 
@@ -112,7 +114,7 @@ pub(super) fn switchovers(history: &History, verdict: &mut Verdict) {
             continue;
         };
         if Health::of_all(history).is_healthy(&switchover.span)
-            && !health::ends_a_process(history, &switchover.span, |_| true)
+            && !health::has_kill_or_shutdown(history, &switchover.span, |_| true)
         {
             verdict.check(Oracle::Switchover, next.host == to_host, || {
                 format!("{switchover:?} led to {next:?}")
@@ -138,7 +140,7 @@ pub(super) fn shares(history: &History, verdict: &mut Verdict) {
     let shares: BTreeMap<_, _> = members.map(|&process| (process, share(process))).collect();
     let is_even = shares.values().all(|one| shares.values().all(|other| one.abs_diff(*other) <= 1));
     let moved = history.tenures.last().map(|tenure| tenure.span.start).unwrap_or_default();
-    let is_settled = moved + SETTLED <= history.ended;
+    let is_settled = moved + FINAL_STABLE_PERIOD <= history.ended;
     verdict.check(Oracle::Shares, is_even && is_settled, || {
         format!("the shares are {shares:?} since {moved:?}")
     });

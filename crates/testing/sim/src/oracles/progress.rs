@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::gaps::HANDOVER;
+use super::gaps::HANDOVER_LIMIT;
 use super::health::{self, Health};
 use super::{Oracle, Verdict};
 use crate::faults::Fault;
@@ -15,7 +15,7 @@ const RENEWAL_WINDOW: Duration = Duration::from_millis(6400);
 /// A holder survives a restart of its only voter that takes so long, at the default TTL.
 const BRIEF_RESTART: Duration = Duration::from_millis(3500);
 /// A voter's error is shown for so long after other requests have succeeded.
-const ERROR_SHOWN: Duration = Duration::from_secs(10);
+const ERROR_RETENTION: Duration = Duration::from_secs(10);
 /// A process that ends repeats its release for so long, at any TTL.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -28,7 +28,9 @@ pub(super) fn leases_are_kept(history: &History, verdict: &mut Verdict) {
         }
         verdict.lost_leases.count(tenure.loss.is_some());
         let second = history.scaled(Duration::from_secs(1));
-        for at in steps(held, second).filter(|&at| !Health::of_all(history).is_calm(&(at..at + second))) {
+        for at in
+            steps(held, second).filter(|&at| !Health::of_all(history).reaches_all_voters(&(at..at + second)))
+        {
             verdict.checked_seconds.count(must_hold(history, tenure, at));
         }
     }
@@ -61,7 +63,7 @@ fn must_recover(history: &History, tenure: &Tenure, at: Duration) -> bool {
 
 /// A candidate that reaches a voter leaves no ballot there that it does not use.
 pub(super) fn releases(history: &History, verdict: &mut Verdict) {
-    let limit = history.scaled(HANDOVER);
+    let limit = history.scaled(HANDOVER_LIMIT);
     // Nobody asks a retired voter.
     let present = history.grants.iter().filter(|grant| history.present_voters.contains(&grant.voter));
     for grant in present.filter(|grant| history.priorities.contains_key(&grant.process)) {
@@ -94,7 +96,7 @@ pub(super) fn last_releases(history: &History, verdict: &mut Verdict) {
         let is_reset = |fault| matches!(fault, Fault::Link(_, LinkFault::Reset) | Fault::Shutdown(_));
         let later = trying.start + EXIT_TIMEOUT / 2..trying.end;
         if trying.end < history.ended
-            && owner.felt_in(&trying).all(is_reset)
+            && owner.faults_affecting(&trying).all(is_reset)
             && !owner.faults().any(|(span, _)| overlap(span, &later))
         {
             let is_left = |grant: &Grant| {
@@ -111,8 +113,8 @@ pub(super) fn last_releases(history: &History, verdict: &mut Verdict) {
     }
 }
 
-pub(super) fn no_leftovers(history: &History, verdict: &mut Verdict) {
-    for (process, &tasks) in &history.leftover_tasks {
+pub(super) fn no_leaked_tasks(history: &History, verdict: &mut Verdict) {
+    for (process, &tasks) in &history.leaked_tasks {
         let ended = history.exits[process].at;
         if Health::of_all(history).is_healthy(&(ended.saturating_sub(TTL)..ended)) {
             verdict.check(Oracle::NoLeftovers, tasks == 0, || {
@@ -122,10 +124,10 @@ pub(super) fn no_leftovers(history: &History, verdict: &mut Verdict) {
     }
 }
 
-pub(super) fn no_blame(history: &History, verdict: &mut Verdict) {
+pub(super) fn no_false_voter_errors(history: &History, verdict: &mut Verdict) {
     for (at, host, voter, error) in &history.voter_reports {
         // A fault may have begun earlier in the same millisecond.
-        let recently = at.saturating_sub(history.scaled(ERROR_SHOWN))..*at + Duration::from_millis(1);
+        let recently = at.saturating_sub(history.scaled(ERROR_RETENTION))..*at + Duration::from_millis(1);
         if history.present_voters.contains(voter)
             && Health::of_host(history, *host).reaches(*voter, &recently)
         {

@@ -9,12 +9,12 @@ use crate::time::{Span, TTL};
 use crate::workloads::rollouts::{Behavior, MAX_BACK_OFF, MIN_READY};
 
 /// The note of a process that was killed lasts so long, and its next container may start later still.
-const RECOVERY: Duration = TTL.saturating_mul(3).saturating_add(MAX_BACK_OFF);
+const CRASH_RECOVERY_TIME: Duration = TTL.saturating_mul(3).saturating_add(MAX_BACK_OFF);
 /// Without the start of the work: four pods in turn start and are probed within 6 s each, the leader reads the request
 /// within 10 s and hands over, and the work stays ready for 5 s.
-const ROLLOUT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
+const ROLLOUT_LIMIT: Duration = Duration::from_secs(4 * 6 + 10 + 3 + 5);
 /// A standby reads the state of starting work each second, and its trial begins within the next one.
-const READINESS_KNOWN: Duration = Duration::from_secs(2);
+const READINESS_PROPAGATION_TIME: Duration = Duration::from_secs(2);
 
 /// A new pod is Ready only after work of its revision has stayed ready, unless no revision has worked yet.
 pub(super) fn readiness(history: &History, verdict: &mut Verdict) {
@@ -43,7 +43,9 @@ pub(super) fn releases(history: &History, verdict: &mut Verdict) {
         let span = release.span.start..release.span.end.min(history.ended);
         let is_new = history.releases[..=index].iter().all(|earlier| earlier.revision != release.revision);
         match release.behavior {
-            Behavior::ReadyAfter(start) if is_new => check_good(history, release, ROLLOUT + start, verdict),
+            Behavior::ReadyAfter(start) if is_new => {
+                check_good(history, release, ROLLOUT_LIMIT + start, verdict);
+            }
             Behavior::ReadyAfter(_) => {}
             _ => check_broken(history, release, &span, verdict),
         }
@@ -76,7 +78,9 @@ fn check_broken(history: &History, release: &Release, span: &Span, verdict: &mut
 /// Else the trial does not count.
 fn interrupts_ready_work(history: &History, trial: &Tenure) -> bool {
     let before = history.tenures.iter().rfind(|tenure| tenure.span.start < trial.span.start);
-    before.and_then(|tenure| tenure.ready_at).is_some_and(|at| at + READINESS_KNOWN <= trial.span.start)
+    before
+        .and_then(|tenure| tenure.ready_at)
+        .is_some_and(|at| at + READINESS_PROPAGATION_TIME <= trial.span.start)
 }
 
 /// In the end a good pod works if there is one. A good release is complete, if need be after `switchover --to`.
@@ -91,6 +95,6 @@ fn has_ready_pod(history: &History, release: &Release) -> bool {
 }
 
 fn is_undisturbed(history: &History, span: &Span) -> bool {
-    let around = span.start.saturating_sub(RECOVERY)..span.end;
-    Health::of_all(history).is_healthy(&around) && !health::ends_a_process(history, &around, |_| true)
+    let around = span.start.saturating_sub(CRASH_RECOVERY_TIME)..span.end;
+    Health::of_all(history).is_healthy(&around) && !health::has_kill_or_shutdown(history, &around, |_| true)
 }

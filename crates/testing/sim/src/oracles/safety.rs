@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::health::Health;
 use super::{Oracle, Verdict};
-use crate::faults::{Data, Fault};
+use crate::faults::{Fault, RestartData};
 use crate::history::{Grant, History, Notice, Tenure};
 use crate::time::{Span, overlap};
 
@@ -45,15 +45,17 @@ pub(super) fn validity(history: &History, verdict: &mut Verdict) {
             Notice::Lapsed if Health::of_host(history, tenure.host).has_stall(&grace) => continue,
             Notice::Lapsed => grace,
         };
-        verdict.check(Oracle::Validity, is_backed(history, &tenure.name, tenure.process, &needed), || {
-            format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice)
-        });
+        verdict.check(
+            Oracle::Validity,
+            is_granted_by_majority(history, &tenure.name, tenure.process, &needed),
+            || format!("the voters have not granted {needed:?} ({:?}) to {tenure:?}", promise.notice),
+        );
     }
 }
 
 /// Whether, at the start of the span, a majority had stored a renewal that lasts until its end. A later loss of data changes
 /// nothing, because such a voter waits.
-pub(super) fn is_backed(history: &History, name: &str, process: usize, span: &Span) -> bool {
+pub(super) fn is_granted_by_majority(history: &History, name: &str, process: usize, span: &Span) -> bool {
     let lasts = |grant: &Grant| {
         grant.process == process
             && !(grant.is_released && grant.span.end < span.start)
@@ -70,7 +72,7 @@ pub(super) fn pauses(history: &History, verdict: &mut Verdict) {
         let Some(mut guaranteed) = pause.guaranteed.clone() else { continue };
         // The limit: a pause that only dead or emptied voters had.
         for (span, fault) in history.faults.iter().filter(|(span, _)| overlap(span, &pause.possible)) {
-            let loses_data = matches!(fault, Fault::VoterRestart(_, Data::Older | Data::Lost));
+            let loses_data = matches!(fault, Fault::VoterRestart(_, RestartData::Older | RestartData::Lost));
             if loses_data && !Health::of_all(history).has_majority(&(span.start..span.end + history.ttl)) {
                 guaranteed.end = guaranteed.end.min(span.end);
             }

@@ -3,19 +3,20 @@
 use std::time::Duration;
 
 use super::health::Health;
-use super::safety::{STOP_GRACE, is_backed};
+use super::safety::{STOP_GRACE, is_granted_by_majority};
 use super::{Oracle, Verdict};
 use crate::history::{Grant, History, Sample, Tenure};
 use crate::workloads::NAME;
 
 /// A standby has polled the voters after this time.
-const LEADER_KNOWN: Duration = Duration::from_secs(3);
+const LEADER_DISCOVERY_TIME: Duration = Duration::from_secs(3);
 
 pub(super) fn samples(history: &History, verdict: &mut Verdict) {
     for sample in &history.samples {
         let latest = history.tenures.iter().filter(|tenure| tenure.span.start < sample.at);
         let latest = latest.max_by_key(|tenure| tenure.term);
-        let error = false_yes(history, sample, latest).or_else(|| false_no(history, sample, latest?));
+        let error =
+            false_positive(history, sample, latest).or_else(|| false_negative(history, sample, latest?));
         verdict.check(Oracle::Shown, error.is_none(), || {
             format!("{}: {sample:?}, with {latest:?}", error.unwrap_or_default())
         });
@@ -23,7 +24,7 @@ pub(super) fn samples(history: &History, verdict: &mut Verdict) {
 }
 
 /// This holds under all faults.
-fn false_yes(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Option<&'static str> {
+fn false_positive(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Option<&'static str> {
     let is_ready = sample.is_ready.contains(&true);
     let invites_work = sample.is_leaderz_ok || is_ready;
     if !invites_work && !sample.is_leader_metric && sample.validity.is_zero() {
@@ -34,7 +35,7 @@ fn false_yes(history: &History, sample: &Sample, latest: Option<&Tenure>) -> Opt
     let latest = latest.filter(|tenure| Some(tenure.term) >= sample.term);
     if latest.is_some_and(|tenure| tenure.process != sample.process) {
         Some("a second leader")
-    } else if !is_backed(history, NAME, sample.process, &(sample.at..sample.at + needed)) {
+    } else if !is_granted_by_majority(history, NAME, sample.process, &(sample.at..sample.at + needed)) {
         Some("more than the voters have granted")
     } else if sample.voters_held > voters_renewed(history, sample) {
         Some("more voters than have renewed the lease")
@@ -56,16 +57,16 @@ fn voters_renewed(history: &History, sample: &Sample) -> usize {
     (0..history.present_voters.end).filter(|&voter| history.grants_at(NAME, voter).any(lasts)).count()
 }
 
-fn false_no(history: &History, sample: &Sample, latest: &Tenure) -> Option<&'static str> {
+fn false_negative(history: &History, sample: &Sample, latest: &Tenure) -> Option<&'static str> {
     if latest.last_act? <= sample.at {
         return None;
     }
     let is_own = latest.process == sample.process;
     let recently = sample.at.saturating_sub(history.ttl)..sample.at;
     // A sidecar's lease may be in jeopardy between two acts.
-    let is_healthy = |host| Health::of_host(history, host).is_calm(&recently);
+    let is_healthy = |host| Health::of_host(history, host).reaches_all_voters(&recently);
     let is_settled = is_healthy(latest.host) && is_healthy(sample.host);
-    let known_since = sample.at.saturating_sub(history.scaled(LEADER_KNOWN));
+    let known_since = sample.at.saturating_sub(history.scaled(LEADER_DISCOVERY_TIME));
     let has_polled = latest.span.start < known_since
         && history.waits.iter().any(|wait| {
             wait.process == sample.process && wait.span.start < known_since && sample.at < wait.span.end

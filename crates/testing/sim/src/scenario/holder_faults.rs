@@ -7,10 +7,10 @@ use std::time::Duration;
 use fastrand::Rng;
 use tokio::time::{sleep, timeout};
 
-use super::{draw_unrest, rest, unrest_left};
-use crate::faults::{Data, Fault};
+use super::{fault_period_remaining, random_fault_duration, wait_for_next_event};
+use crate::faults::{Fault, RestartData};
 use crate::network::{LinkFault, Links};
-use crate::time::{NEVER, draw_ms};
+use crate::time::{NEVER, random_duration_ms};
 use crate::world::World;
 
 const CUTS: [LinkFault; 4] =
@@ -18,21 +18,21 @@ const CUTS: [LinkFault; 4] =
 /// At the default TTL: from a little less than a holder tolerates, until well into its successor's term.
 const OUTAGE_MS: Range<u64> = 5000..18_000;
 
-struct Injector {
+struct FaultInjector {
     world: Arc<World>,
     rng: Rng,
     hosts: usize,
 }
 
 /// Hits one holder after the other, until the unrest is over.
-pub(super) async fn disturb(world: Arc<World>, hosts: usize, has_commands: bool) {
+pub(super) async fn inject_faults(world: Arc<World>, hosts: usize, has_commands: bool) {
     // Commands need healthy periods to be checked in.
     let rest_ms = if has_commands { 10_000..80_000 } else { 3000..14_000 };
-    let mut injector = Injector { rng: world.rng(), world: Arc::clone(&world), hosts };
-    while rest(&world, &mut injector.rng, rest_ms.clone()).await {
+    let mut injector = FaultInjector { rng: world.rng(), world: Arc::clone(&world), hosts };
+    while wait_for_next_event(&world, &mut injector.rng, rest_ms.clone()).await {
         if let Some(holder) = injector.holder() {
             // The awaited instant may never come.
-            let _ = timeout(unrest_left(&world), injector.hit(holder)).await;
+            let _ = timeout(fault_period_remaining(&world), injector.hit(holder)).await;
         }
     }
 }
@@ -41,7 +41,7 @@ fn links_from(host: usize) -> Links {
     Links { host: Some(host), voter: None }
 }
 
-impl Injector {
+impl FaultInjector {
     fn holder(&self) -> Option<usize> {
         let history = self.world.history();
         let last = history.tenures.last()?;
@@ -52,11 +52,11 @@ impl Injector {
         // A majority that loses its data after a change is beyond the limits.
         let is_changing = !self.world.history().former_voters.is_empty();
         match self.rng.u8(..16) {
-            0..4 => self.take_out(holder).await,
+            0..4 => self.disable_host(holder).await,
             4 | 5 => {
-                let delay = self.world.scaled(draw_ms(&mut self.rng, 128..1000));
+                let delay = self.world.scaled(random_duration_ms(&mut self.rng, 128..1000));
                 sleep(self.inject(Fault::Link(links_from(holder), LinkFault::Slow(delay)), 2000..6000)).await;
-                self.take_out(holder).await;
+                self.disable_host(holder).await;
             }
             6 | 7 => {
                 self.shut_down(holder);
@@ -67,7 +67,7 @@ impl Injector {
             8 | 9 => {
                 self.shut_down(holder);
                 let winner = self.next_winner().await;
-                self.take_out(winner).await;
+                self.disable_host(winner).await;
             }
             10 if !is_changing => self.restore_backups(holder).await,
             _ => self.shut_down(holder),
@@ -76,9 +76,9 @@ impl Injector {
 
     /// Returns for how long the fault lasts.
     fn inject(&mut self, fault: Fault, range_ms: Range<u64>) -> Duration {
-        let lasts = draw_unrest(&self.world, &mut self.rng, range_ms);
-        fault.inject(&self.world, lasts);
-        lasts
+        let duration = random_fault_duration(&self.world, &mut self.rng, range_ms);
+        fault.inject(&self.world, duration);
+        duration
     }
 
     fn shut_down(&self, host: usize) {
@@ -86,7 +86,7 @@ impl Injector {
     }
 
     /// Kills the host, stalls it, or cuts it off from all voters or from all but one.
-    async fn take_out(&mut self, host: usize) {
+    async fn disable_host(&mut self, host: usize) {
         let cut = self.rng.choice(CUTS).unwrap();
         let faults = match self.rng.u8(..6) {
             0 => vec![Fault::Kill(host)],
@@ -127,7 +127,7 @@ impl Injector {
         let Some(holder) = self.holder() else { return };
         self.inject(Fault::Link(links_from(holder), LinkFault::Partition), 500..OUTAGE_MS.end);
         for voter in 0..self.world.voters.len() {
-            self.inject(Fault::VoterRestart(voter, Data::Older), 50..500);
+            self.inject(Fault::VoterRestart(voter, RestartData::Older), 50..500);
         }
         for host in (0..self.hosts).filter(|&host| host != holder) {
             Fault::Kill(host).inject(&self.world, Duration::ZERO);

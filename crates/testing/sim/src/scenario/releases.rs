@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::{END, UNREST};
-use crate::time::{self, draw_ms};
+use super::{FAULT_PERIOD, RUN_DURATION};
+use crate::time::{self, random_duration_ms};
 use crate::workloads::rollouts::{Behavior, Deployment};
 use crate::world::World;
 
@@ -17,26 +17,28 @@ const BEHAVIORS: [Behavior; 6] = [
     Behavior::NeverReady,
 ];
 /// Without faults, the first revision is rolled out by then.
-const INSTALLED: Duration = Duration::from_secs(25);
+const INSTALL_TIME: Duration = Duration::from_secs(25);
 /// How often the operator reads the status once the faults are over.
 const STATUS_INTERVAL: Duration = Duration::from_secs(25);
 /// Enough for two revisions that never get ready to use up their longest trials of 80 s, and for one more of a good one.
-const MAX_END: Duration = Duration::from_secs(400);
+const MAX_RUN_DURATION: Duration = Duration::from_secs(400);
 
 /// Returns when the last release has settled, or should have.
 pub(super) async fn release(world: &World, mut deployment: Deployment) {
     let mut rng = world.rng();
     deployment.roll_out(GOOD);
-    deployment.run(INSTALLED).await;
-    while time::now() < UNREST.end {
+    deployment.run(INSTALL_TIME).await;
+    while time::now() < FAULT_PERIOD.end {
         if rng.u8(..4) == 0 {
             deployment.roll_back(rng.usize(..deployment.revisions()));
         } else {
             deployment.roll_out(rng.choice(BEHAVIORS).unwrap());
         }
-        deployment.run(draw_ms(&mut rng, 8000..120_000)).await;
+        deployment.run(random_duration_ms(&mut rng, 8000..120_000)).await;
     }
-    while time::now() < END || time::now() < MAX_END && !world.history().is_rollout_settled() {
+    while time::now() < RUN_DURATION
+        || time::now() < MAX_RUN_DURATION && !world.history().is_rollout_settled()
+    {
         deployment.retry();
         deployment.run(STATUS_INTERVAL).await;
     }

@@ -23,12 +23,12 @@ pub(crate) struct Scripts {
     /// A text of the scripts, and what replaces it.
     pub(crate) planted: Option<(&'static str, &'static str)>,
     /// Whether the fast path is compared with the rules.
-    pub(crate) compares: bool,
+    pub(crate) compares_fast_path: bool,
 }
 
 pub(super) struct Script {
     function: Function,
-    by_rules: Option<Function>,
+    without_fast_path: Option<Function>,
 }
 
 impl Scripts {
@@ -38,7 +38,7 @@ impl Scripts {
             .load(include_str!("environment.lua"))
             .call(host_functions(&lua, Arc::clone(&server)).unwrap())
             .unwrap();
-        Self { lua, run, server, by_hash: BTreeMap::new(), planted: None, compares: false }
+        Self { lua, run, server, by_hash: BTreeMap::new(), planted: None, compares_fast_path: false }
     }
 
     /// Returns its hash.
@@ -47,13 +47,17 @@ impl Scripts {
         self.by_hash.entry(hash.clone().into()).or_insert_with(|| {
             let compile = |text: &str| self.lua.load(text).set_name("script").into_function().unwrap();
             let text = str::from_utf8(text).unwrap().replacen("#!", "--", 1);
-            let by_rules = text.replace(WITHOUT_FAST_PATH.0, WITHOUT_FAST_PATH.1);
-            assert_eq!(by_rules != text, text.contains("fast_path/"), "dispatch.lua has changed");
+            let without_fast_path = text.replace(WITHOUT_FAST_PATH.0, WITHOUT_FAST_PATH.1);
+            assert_eq!(without_fast_path != text, text.contains("fast_path/"), "dispatch.lua has changed");
             match self.planted {
-                Some((from, to)) => Script { function: compile(&by_rules.replace(from, to)), by_rules: None },
+                Some((from, to)) => Script {
+                    function: compile(&without_fast_path.replace(from, to)),
+                    without_fast_path: None,
+                },
                 None => Script {
                     function: compile(&text),
-                    by_rules: (self.compares && by_rules != text).then(|| compile(&by_rules)),
+                    without_fast_path: (self.compares_fast_path && without_fast_path != text)
+                        .then(|| compile(&without_fast_path)),
                 },
             }
         });
@@ -66,11 +70,11 @@ impl Scripts {
             |words: &[Bytes]| self.lua.create_sequence_from(words.iter().map(LuaString::wrap)).unwrap();
         let (keys, arguments) = words.split_at(number(key_count)?);
         let call = |function| to_reply(&self.run.call((function, list(keys), list(arguments))).unwrap());
-        let Some(by_rules) = &script.by_rules else { return Ok(call(&script.function)) };
+        let Some(without_fast_path) = &script.without_fast_path else { return Ok(call(&script.function)) };
         let server = || self.server.lock().unwrap();
         let copy = server().without_clients();
         let real = std::mem::replace(&mut *server(), copy);
-        let expected = call(by_rules);
+        let expected = call(without_fast_path);
         let copy = std::mem::replace(&mut *server(), real);
         let reply = call(&script.function);
         assert!(

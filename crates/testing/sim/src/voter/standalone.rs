@@ -54,7 +54,7 @@ pub fn run(configuration: &Path) -> io::Result<()> {
 fn restored() -> Voter {
     let mut rng = Rng::with_seed(quorate_host::clock::now().wall_us);
     let mut voter = Voter { wall_clock: || UNIX_EPOCH.elapsed().unwrap(), ..Voter::new(&mut rng) };
-    voter.scripts.compares = true;
+    voter.scripts.compares_fast_path = true;
     let mut commands = fs::read(SNAPSHOT).unwrap_or_default();
     while let Some(words) = resp::take_command(&mut commands) {
         voter.server.lock().unwrap().keyspace.run(&lower_case(&words[0]), &words[1..]).unwrap();

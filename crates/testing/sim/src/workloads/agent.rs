@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 pub use self::client::{Client, Ending, Granted};
 use super::config;
 use crate::process::Process;
-use crate::time::{NEVER, draw_ms};
+use crate::time::{NEVER, random_duration_ms};
 
 /// What the program builds from its configuration.
 #[must_use]
@@ -54,18 +54,18 @@ pub fn start(process: &Process, planted: Mutation) -> (Router, impl Future<Outpu
 pub async fn agent(process: Arc<Process>, takes_locks: bool) {
     let (routes, released) = start(&process, Mutation::none());
     let client = Client { process: &process, routes, takes_locks, planted: Mutation::none() };
-    tokio::join!(take_turns(&client), take_turns(&client));
+    tokio::join!(acquire_repeatedly(&client), acquire_repeatedly(&client));
     released.await;
 }
 
-async fn take_turns(client: &Client<'_>) {
+async fn acquire_repeatedly(client: &Client<'_>) {
     let mut rng = client.process.world.rng();
     while !client.process.shutdown.is_cancelled() {
-        let cancel_after = if rng.u8(..4) == 0 { draw_ms(&mut rng, 1..3000) } else { NEVER };
+        let cancel_after = if rng.u8(..4) == 0 { random_duration_ms(&mut rng, 1..3000) } else { NEVER };
         if let Ok(Some(lease)) = timeout(cancel_after, client.take()).await {
             let ending = if rng.u8(..8) == 0 { Ending::Silence } else { Ending::Delete };
-            client.hold(&lease, draw_ms(&mut rng, 10..15_000), ending).await;
+            client.hold(&lease, random_duration_ms(&mut rng, 10..15_000), ending).await;
         }
-        sleep(draw_ms(&mut rng, 1..5000)).await;
+        sleep(random_duration_ms(&mut rng, 1..5000)).await;
     }
 }

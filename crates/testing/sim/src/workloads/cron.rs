@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_agent::exec::{Contender, given_up};
+use quorate_agent::exec::{Contender, wait_for_acquire_failure};
 use quorate_config::once;
 use quorate_host::task;
 use quorate_proto::{EndReason, LeasePolicy};
@@ -15,8 +15,8 @@ use tokio::runtime::Handle;
 use tokio::time::sleep;
 use tracing::info;
 
-use super::gate::{Gate, Run, act_until_soft};
-use super::{Holding, NAME, agent};
+use super::gate::{Gate, Run, work_until_soft_deadline};
+use super::{NAME, TenureRecorder, agent};
 use crate::history::JobStart;
 use crate::process::Process;
 use crate::time::{self, NEVER};
@@ -27,7 +27,7 @@ pub struct Job {
     /// Which of the scheduled runs it is.
     pub number: u32,
     /// How long its command takes.
-    pub lasts: Duration,
+    pub duration: Duration,
     /// The UID of the Kubernetes Job, if the process is a pod.
     pub uid: Option<&'static str>,
 }
@@ -66,7 +66,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
         biased;
         () = process.shutdown.cancelled() => (None, None),
         run = runs.recv() => (run, None),
-        obstacle = given_up(acquire, once::DEFAULT_HOLD, vec![contender]) => (None, Some(obstacle)),
+        obstacle = wait_for_acquire_failure(acquire, once::DEFAULT_HOLD, vec![contender]) => (None, Some(obstacle)),
     };
     drop(runs);
     info!(job.number, ?obstacle, "the wait of the job ends");
@@ -74,7 +74,7 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
     world.history().job_starts[index].obstacle = obstacle;
     if let Some(run) = run {
         let hold = acquire.hold_after(time::now().saturating_sub(began), once::DEFAULT_HOLD);
-        run_and_hold(&process, &handle, run, job.lasts, hold).await;
+        run_and_hold(&process, &handle, run, job.duration, hold).await;
     }
     let has_left = set.end();
     election.await.unwrap().unwrap();
@@ -82,19 +82,25 @@ pub async fn exec_once(process: Arc<Process>, job: Job) -> Option<Obstacle> {
     obstacle
 }
 
-async fn run_and_hold(process: &Process, handle: &WorkHandle, mut run: Run, lasts: Duration, hold: Duration) {
+async fn run_and_hold(
+    process: &Process,
+    handle: &WorkHandle,
+    mut run: Run,
+    duration: Duration,
+    hold: Duration,
+) {
     let term = run.term;
-    let holding = Holding::begin(process, NAME, term);
+    let holding = TenureRecorder::begin(process, NAME, term);
     let command = async {
         handle.report(WorkEvent::State(term, WorkState::Ready));
-        sleep(lasts).await;
+        sleep(duration).await;
         handle.report(WorkEvent::Result(term, RunResult { exit_code: Some(0), cut_off: None }));
         handle.report(WorkEvent::JobEnded(term, JobEnd::Completed));
-        sleep(hold.saturating_sub(lasts)).await;
+        sleep(hold.saturating_sub(duration)).await;
     };
     let reason = tokio::select! {
         biased;
-        () = act_until_soft(&holding, handle, term) => EndReason::Lapsed,
+        () = work_until_soft_deadline(&holding, handle, term) => EndReason::Lapsed,
         reason = &mut run.stop => reason.unwrap(),
         _ = process.shutdown.run_until_cancelled(command) => EndReason::Resigned,
     };

@@ -8,8 +8,8 @@ use futures_util::{FutureExt, StreamExt};
 use quorate_api::{Assignment, Election, Elections, ElectionsBuilder, Leadership, Metrics};
 use tokio::sync::watch;
 
-use super::scraper::scraped;
-use super::{NAME, Waiting, connect, work};
+use super::scraper::run_with_scraping;
+use super::{NAME, WaitRecorder, connect, work};
 use crate::process::Process;
 use crate::time::{self, NEVER};
 use crate::world::VOTER_NAMES;
@@ -21,14 +21,14 @@ pub async fn candidate(process: Arc<Process>, priority: u16) {
         Election::builder(NAME).ttl(process.world.ttl()).identity(process.identity()).priority(priority);
     let metrics = Metrics::new();
     let mut election = builder.metrics(&metrics).start(&connect(&process)).unwrap();
-    let waiting = Waiting::new(&process, NAME);
+    let waiting = WaitRecorder::new(&process, NAME);
     let campaigning = async {
         while let Some(leadership) = process.shutdown.run_until_cancelled(election.campaign()).await {
             lead(&process, leadership.unwrap()).await;
             report_voters(&process, &election);
         }
     };
-    let campaigning = scraped(&process, || metrics.render(), campaigning);
+    let campaigning = run_with_scraping(&process, || metrics.render(), campaigning);
     tokio::join!(campaigning, process.shutdown.cancelled().map(|()| drop(waiting)));
     election.end().await;
 }
@@ -41,7 +41,8 @@ pub async fn set_member(process: Arc<Process>, priority: u16, names: watch::Rece
     let metrics = Metrics::new();
     let builder =
         builder.each(|election| election.identity(process.identity()).priority(priority).metrics(&metrics));
-    scraped(&process, || metrics.render(), lead_assignments(Arc::clone(&process), builder, names)).await;
+    run_with_scraping(&process, || metrics.render(), lead_assignments(Arc::clone(&process), builder, names))
+        .await;
 }
 
 /// Works for each name that a set assigns, until the shutdown.
@@ -64,7 +65,7 @@ pub async fn lead_assignments(
                 process.world.history().name_changes.push(time::now());
                 waiting.retain(|name, _| names.contains(name));
                 for name in &names {
-                    waiting.entry(name.clone()).or_insert_with(|| Waiting::new(&process, name));
+                    waiting.entry(name.clone()).or_insert_with(|| WaitRecorder::new(&process, name));
                 }
                 elections.set_names(names).unwrap();
             }

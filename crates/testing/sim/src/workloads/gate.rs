@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::rollouts::Behavior;
-use super::{ACT_INTERVAL, Holding, NAME};
+use super::{NAME, TenureRecorder, WORK_INTERVAL};
 use crate::process::Process;
 use crate::time::{self, NEVER};
 
@@ -96,7 +96,7 @@ pub(super) async fn run_command(
         return;
     }
     let term = run.term;
-    let holding = Holding::begin(process, NAME, term);
+    let holding = TenureRecorder::begin(process, NAME, term);
     holding.record(|tenure| tenure.revision = revision);
     let (start, life) = match behavior {
         Behavior::ReadyAfter(start) => (start, NEVER),
@@ -116,7 +116,7 @@ pub(super) async fn run_command(
     };
     let reason = tokio::select! {
         biased;
-        () = act_until_soft(&holding, handle, term) => {
+        () = work_until_soft_deadline(&holding, handle, term) => {
             resigner.ran_out(term);
             EndReason::Lapsed
         }
@@ -128,13 +128,13 @@ pub(super) async fn run_command(
 }
 
 /// Returns when no renewal has come in time, as the supervisor stops its command then.
-pub(super) async fn act_until_soft(holding: &Holding<'_>, handle: &WorkHandle, term: Term) {
+pub(super) async fn work_until_soft_deadline(holding: &TenureRecorder<'_>, handle: &WorkHandle, term: Term) {
     while let Some(claim) = handle.claim().filter(|claim| claim.term == term) {
         let now = clock::now().at;
-        holding.act(claim.remaining(now), claim.leads_before_soft(now));
+        holding.record_work(claim.remaining(now), claim.is_before_soft_deadline(now));
         match claim.stop_decision(now) {
-            StopDecision::Leads => sleep(ACT_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
-            StopDecision::GivenUp => sleep(ACT_INTERVAL).await,
+            StopDecision::Leads => sleep(WORK_INTERVAL.min(claim.soft.observer_elapsed(now))).await,
+            StopDecision::GivenUp => sleep(WORK_INTERVAL).await,
             StopDecision::RanOut => return,
         }
     }

@@ -7,24 +7,24 @@ use quorate_api::{Lock, Voters};
 use quorate_redis::slot_name;
 use tokio::time::{sleep, timeout};
 
-use super::{NAME, Waiting, connect, work};
+use super::{NAME, WaitRecorder, connect, work};
 use crate::process::Process;
-use crate::time::{self, NEVER, TTL, draw_ms};
+use crate::time::{self, NEVER, TTL, random_duration_ms};
 
 /// So many tasks take a lock with this limit again and again. After its shutdown the process stays, to count its tasks.
 pub async fn worker(process: Arc<Process>, tasks: usize, limit: usize) {
     process.world.history().has_one_queue = tasks == 1 && limit == 1;
     let voters = connect(&process);
-    join_all((0..tasks).map(|_| take_turns(&process, &voters, limit))).await;
+    join_all((0..tasks).map(|_| acquire_repeatedly(&process, &voters, limit))).await;
     drop(voters);
-    count_leftovers(&process).await;
+    count_leaked_tasks(&process).await;
 }
 
 /// For a process that has dropped all that it had of Quorate.
-pub async fn count_leftovers(process: &Process) {
+pub async fn count_leaked_tasks(process: &Process) {
     process.world.history().voters_dropped.insert(process.number, time::now());
     sleep(2 * TTL).await;
-    process.world.history().leftover_tasks.insert(process.number, process.tasks() - 1);
+    process.world.history().leaked_tasks.insert(process.number, process.tasks() - 1);
 }
 
 /// Tries once and exits, as under cron.
@@ -34,23 +34,24 @@ pub async fn job(process: Arc<Process>) {
     }
 }
 
-async fn take_turns(process: &Arc<Process>, voters: &Voters, limit: usize) {
+async fn acquire_repeatedly(process: &Arc<Process>, voters: &Voters, limit: usize) {
     let mut rng = process.world.rng();
     loop {
-        let cancel_after = if rng.u8(..4) == 0 { draw_ms(&mut rng, 1..3000) } else { NEVER };
+        let cancel_after = if rng.u8(..4) == 0 { random_duration_ms(&mut rng, 1..3000) } else { NEVER };
         let taking =
             timeout(cancel_after, voters.lock(NAME).identity(process.identity()).limit(limit).take());
-        let waiting: Vec<_> = (0..limit).map(|slot| Waiting::new(process, &slot_name(NAME, slot))).collect();
+        let waiting: Vec<_> =
+            (0..limit).map(|slot| WaitRecorder::new(process, &slot_name(NAME, slot))).collect();
         let Some(taken) = process.shutdown.run_until_cancelled(taking).await else { return };
         drop(waiting);
         if let Ok(lock) = taken {
             hold(process, lock.unwrap()).await;
         }
-        sleep(draw_ms(&mut rng, 1..5000)).await;
+        sleep(random_duration_ms(&mut rng, 1..5000)).await;
     }
 }
 
 async fn hold(process: &Process, lock: Lock) {
-    work(process, &lock.leadership(), draw_ms(&mut process.world.rng(), 10..15_000)).await;
+    work(process, &lock.leadership(), random_duration_ms(&mut process.world.rng(), 10..15_000)).await;
     lock.release().await;
 }

@@ -20,12 +20,12 @@ const ONE_ELECTION: PauseOptions = PauseOptions { all: false, is_dry_run: false 
 const CLOCK_ERROR: Duration = Duration::from_secs(5);
 
 /// Records a command from its start, because it may never end.
-struct Running<'a> {
+struct CommandRecorder<'a> {
     process: &'a Process,
     index: usize,
 }
 
-impl<'a> Running<'a> {
+impl<'a> CommandRecorder<'a> {
     fn begin(process: &'a Process, kind: CommandKind) -> Self {
         info!("{kind:?} begins");
         let commands = &mut process.world.history().commands;
@@ -43,18 +43,18 @@ impl<'a> Running<'a> {
 }
 
 /// `quorate pause --for`.
-pub async fn pause(process: Arc<Process>, lasts: Duration) {
+pub async fn pause(process: Arc<Process>, duration: Duration) {
     let world = &process.world;
     let began = time::now();
     let index = world.history().pauses.len();
     world.history().pauses.push(Pause { name: NAME.to_owned(), possible: began..NEVER, guaranteed: None });
-    let running = Running::begin(&process, CommandKind::Pause);
-    let result = pause::pause(&config(&process), ONE_ELECTION, lasts, None, |_| Ok(())).await.map(drop);
+    let running = CommandRecorder::begin(&process, CommandKind::Pause);
+    let result = pause::pause(&config(&process), ONE_ELECTION, duration, None, |_| Ok(())).await.map(drop);
     running.end(&result);
     let clock_error = world.scaled(CLOCK_ERROR);
     let recorded = &mut world.history().pauses[index];
-    recorded.possible.end = time::now() + lasts + clock_error;
-    recorded.guaranteed = result.is_ok().then(|| time::now()..began + lasts.saturating_sub(clock_error));
+    recorded.possible.end = time::now() + duration + clock_error;
+    recorded.guaranteed = result.is_ok().then(|| time::now()..began + duration.saturating_sub(clock_error));
 }
 
 /// `quorate resume`.
@@ -62,7 +62,7 @@ pub async fn resume(process: Arc<Process>) {
     for span in process.world.history().pauses.iter_mut().filter_map(|pause| pause.guaranteed.as_mut()) {
         span.end = span.end.min(time::now());
     }
-    let running = Running::begin(&process, CommandKind::Resume);
+    let running = CommandRecorder::begin(&process, CommandKind::Resume);
     let result = pause::resume(&config(&process), ONE_ELECTION, |_| Ok(())).await.map(|report| report.pause);
     running.end(&result);
     if let (Ok(Some(_)), Some(last)) = (result, process.world.history().pauses.last_mut()) {
@@ -72,7 +72,7 @@ pub async fn resume(process: Arc<Process>) {
 
 /// `quorate switchover --to`.
 pub async fn switch_over(process: Arc<Process>, to_host: usize) {
-    let running = Running::begin(&process, CommandKind::Switchover { to_host });
+    let running = CommandRecorder::begin(&process, CommandKind::Switchover { to_host });
     let to = &format!("host-{to_host}");
     let options = SwitchoverOptions { to, is_dry_run: false, ready_timeout: TTL };
     let result = switchover::switch_over(&config(&process), options, |_| {}).await;
@@ -94,17 +94,17 @@ pub async fn switch_over_to_pod(process: Arc<Process>, pod: String) {
 
 /// `quorate change-voters --yes`.
 pub async fn change_voters(process: Arc<Process>) {
-    let running = Running::begin(&process, CommandKind::ChangeVoters);
+    let running = CommandRecorder::begin(&process, CommandKind::ChangeVoters);
     let ttl = process.world.ttl();
     let config = config(&process);
     let change = Change::new(&config, &[], Some(ttl)).unwrap();
-    let result = change.run(ChangeMode::Confirmed, 3 * ttl, &mut Agreeing).await;
+    let result = change.run(ChangeMode::Confirmed, 3 * ttl, &mut AutoConfirm).await;
     running.end(&result);
 }
 
-struct Agreeing;
+struct AutoConfirm;
 
-impl Operator for Agreeing {
+impl Operator for AutoConfirm {
     fn notify(&mut self, _: ChangeEvent<'_>) -> io::Result<()> {
         Ok(())
     }

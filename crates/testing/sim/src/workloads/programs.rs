@@ -20,15 +20,15 @@ use tower::ServiceExt;
 
 use super::gate::{self, Run};
 use super::rollouts::Behavior;
-use super::scraper::{render, scraped};
-use super::{ACT_INTERVAL, Holding, NAME, Waiting, agent};
+use super::scraper::{render, run_with_scraping};
+use super::{NAME, TenureRecorder, WORK_INTERVAL, WaitRecorder, agent};
 use crate::history::{Sample, Tenure};
 use crate::process::Process;
-use crate::time::{self, NEVER, draw_ms};
+use crate::time::{self, NEVER, random_duration_ms};
 
 /// `quorate exec`. Its command needs a moment to get ready.
 pub async fn exec(process: Arc<Process>, priority: u16) {
-    let behavior = Behavior::ReadyAfter(draw_ms(&mut process.world.rng(), 1..2000));
+    let behavior = Behavior::ReadyAfter(random_duration_ms(&mut process.world.rng(), 1..2000));
     campaign(&process, priority, true, async |handle, resigner, run| {
         gate::run_command(&process, behavior, None, handle, resigner, run).await;
     })
@@ -38,14 +38,14 @@ pub async fn exec(process: Arc<Process>, priority: u16) {
 /// `quorate run`. Its worker asks before each act, so the lease may outlast a jeopardy, and nothing has to stop.
 pub async fn sidecar(process: Arc<Process>, priority: u16) {
     campaign(&process, priority, false, async |handle, _, mut run| {
-        let holding = Holding::begin(&process, NAME, run.term);
+        let holding = TenureRecorder::begin(&process, NAME, run.term);
         holding.record(|tenure| tenure.ready_at = Some(Duration::ZERO));
         let reason = loop {
             if let Some(claim) = handle.claim().filter(|claim| claim.term == run.term) {
                 let now = clock::now().at;
-                holding.act(claim.remaining(now), claim.leads_before_soft(now));
+                holding.record_work(claim.remaining(now), claim.is_before_soft_deadline(now));
             }
-            if let Ok(reason) = timeout(ACT_INTERVAL, &mut run.stop).await {
+            if let Ok(reason) = timeout(WORK_INTERVAL, &mut run.stop).await {
                 break reason.unwrap();
             }
         };
@@ -66,7 +66,7 @@ async fn campaign(
     let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics.metrics_sink());
     let preference = Preference { priority, failback: None };
     let set = node.join_set([NAME.to_owned()].into(), settings, preference, directory.clone()).unwrap();
-    let waiting = Waiting::new(process, NAME);
+    let waiting = WaitRecorder::new(process, NAME);
     let shutdown = process.shutdown.cancelled().map(|()| drop(waiting));
     let elections = directory.clone();
     let metrics = Arc::new(move || Ok(render(&metrics, &elections)));
@@ -77,7 +77,7 @@ async fn campaign(
     tokio::select! {
         biased;
         () = verify(process, routes.clone()), if verifies => {}
-        () = scraped(process, || metrics().unwrap(), gate::campaign(set, has_command, work, shutdown)) => {}
+        () = run_with_scraping(process, || metrics().unwrap(), gate::campaign(set, has_command, work, shutdown)) => {}
         () = monitor(process, routes) => {}
     }
 }
@@ -87,11 +87,11 @@ async fn verify(process: &Process, routes: Router) {
     let world = &process.world;
     let mut rng = world.rng();
     loop {
-        sleep(world.scaled(draw_ms(&mut rng, 200..2000))).await;
+        sleep(world.scaled(random_duration_ms(&mut rng, 200..2000))).await;
         let is_held = |tenure: &Tenure| tenure.process == process.number && tenure.span.end == NEVER;
         let Some(index) = world.history().tenures.iter().rposition(is_held) else { continue };
         let term = world.history().tenures[index].term;
-        let for_ms = world.scaled(draw_ms(&mut rng, 100..3000)).as_millis();
+        let for_ms = world.scaled(random_duration_ms(&mut rng, 100..3000)).as_millis();
         let asked = time::now();
         let request =
             Request::get(format!("/verify?term={term}&forMs={for_ms}")).body(Body::empty()).unwrap();
@@ -114,11 +114,11 @@ async fn monitor(process: &Process, routes: Router) {
     let mut rng = world.rng();
     loop {
         tokio::select! {
-            () = sleep(world.scaled(draw_ms(&mut rng, 500..8000))) => {}
+            () = sleep(world.scaled(random_duration_ms(&mut rng, 500..8000))) => {}
             () = world.work_begun.notified() => {}
-            () = world.turning_points.notified() => {}
+            () = world.critical_moments.notified() => {}
         }
-        sleep(draw_ms(&mut rng, 1..100)).await;
+        sleep(random_duration_ms(&mut rng, 1..100)).await;
         if let Some(sample) = sample(process, &routes) {
             world.history().samples.push(sample);
         }

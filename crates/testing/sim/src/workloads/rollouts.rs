@@ -14,11 +14,11 @@ use quorate_steering::RevisionStanding;
 use tokio::time::sleep;
 use tracing::info;
 
-use self::container::{Probed, Template};
+use self::container::{ProbeResult, Template};
 use super::operator;
 use crate::history::Release;
 use crate::process::Process;
-use crate::time::{self, NEVER, draw_ms};
+use crate::time::{self, NEVER, random_duration_ms};
 use crate::world::World;
 
 /// The default of `--min-ready`.
@@ -37,7 +37,7 @@ pub struct Deployment {
     /// By revision.
     behaviors: Vec<Behavior>,
     sets: Vec<ReplicaSet>,
-    wanted: usize,
+    desired: usize,
     pods: Vec<Pod>,
     created_pods: usize,
     earliest_start: Duration,
@@ -48,7 +48,7 @@ struct Pod {
     template: Template,
     host: usize,
     container: Option<Arc<Process>>,
-    probed: Rc<Cell<Probed>>,
+    probed: Rc<Cell<ProbeResult>>,
     next_start: Duration,
     restarts: u32,
 }
@@ -63,7 +63,7 @@ impl Deployment {
             strategy,
             behaviors: Vec::new(),
             sets: Vec::new(),
-            wanted: 0,
+            desired: 0,
             pods: Vec::new(),
             created_pods: 0,
             earliest_start: Duration::ZERO,
@@ -100,7 +100,7 @@ impl Deployment {
     pub fn roll_back(&mut self, revision: usize) {
         let behavior = self.behaviors[revision];
         info!(?behavior, "revision {revision} is wanted");
-        self.wanted = revision;
+        self.desired = revision;
         let releases = &mut self.world.history().releases;
         if let Some(last) = releases.last_mut() {
             last.span.end = time::now();
@@ -121,8 +121,8 @@ impl Deployment {
     }
 
     /// Lets so much time pass.
-    pub async fn run(&mut self, lasts: Duration) {
-        let end = time::now() + lasts;
+    pub async fn run(&mut self, duration: Duration) {
+        let end = time::now() + duration;
         while time::now() < end {
             for pod in &mut self.pods {
                 pod.keep_running(&self.world);
@@ -131,7 +131,7 @@ impl Deployment {
                 let is_available = |pod: &&Pod| pod.template.revision == revision && pod.is_ready();
                 set.available = self.pods.iter().filter(is_available).count();
             }
-            reconcile(&mut self.sets, self.wanted, self.replicas, self.strategy);
+            reconcile(&mut self.sets, self.desired, self.replicas, self.strategy);
             (0..self.sets.len()).for_each(|revision| self.scale(revision));
             self.record();
             sleep(TICK).await;
@@ -141,7 +141,7 @@ impl Deployment {
     /// If the wanted revision is good and a pod calls it failed, an operator runs the command that the status shows.
     pub fn retry(&self) {
         let has_failed = |pod: &&Pod| {
-            pod.template.revision == self.wanted
+            pod.template.revision == self.desired
                 && pod.probed.get().standing == Some(RevisionStanding::Failed)
         };
         let Some(pod) = self.pods.iter().find(has_failed).filter(|pod| pod.template.behavior.works()) else {
@@ -156,7 +156,7 @@ impl Deployment {
     #[must_use]
     pub fn is_rolled_out(&self) -> bool {
         let needed = if self.strategy == Strategy::LeaderOnly { 1 } else { self.replicas };
-        self.pods.iter().all(|pod| pod.template.revision == self.wanted)
+        self.pods.iter().all(|pod| pod.template.revision == self.desired)
             && self.pods.iter().filter(|pod| pod.is_ready()).count() == needed
     }
 
@@ -164,7 +164,7 @@ impl Deployment {
     fn scale(&mut self, revision: usize) {
         let is_of_it = |pod: &Pod| pod.template.revision == revision;
         let count = self.pods.iter().filter(|pod| is_of_it(pod)).count();
-        for _ in self.sets[revision].wanted..count {
+        for _ in self.sets[revision].desired..count {
             let indexes = (0..self.pods.len()).filter(|&index| is_of_it(&self.pods[index]));
             let index = indexes.min_by_key(|&index| self.pods[index].is_ready()).unwrap();
             let pod = self.pods.remove(index);
@@ -174,7 +174,7 @@ impl Deployment {
                 container.shutdown.cancel();
             }
         }
-        for _ in count..self.sets[revision].wanted {
+        for _ in count..self.sets[revision].desired {
             self.pods.push(Pod {
                 template: Template {
                     name: format!("pod-{revision}-{}", self.created_pods),
@@ -186,7 +186,9 @@ impl Deployment {
                 host: self.created_pods % (self.replicas + 1),
                 container: None,
                 probed: Rc::default(),
-                next_start: self.earliest_start.max(time::now() + draw_ms(&mut self.rng, 200..4000)),
+                next_start: self
+                    .earliest_start
+                    .max(time::now() + random_duration_ms(&mut self.rng, 200..4000)),
                 restarts: 0,
             });
             self.created_pods += 1;

@@ -15,7 +15,7 @@ use crate::time::{self, UNIX_TIME_AT_START};
 const INTERVAL: Duration = Duration::from_secs(15);
 
 /// Runs a `program`, and scrapes its metrics meanwhile.
-pub(super) async fn scraped(
+pub(super) async fn run_with_scraping(
     process: &Process,
     render: impl Fn() -> String,
     program: impl Future<Output = ()>,

@@ -9,7 +9,7 @@ use super::*;
 #[test]
 fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_meanwhile() {
     run_program(async |process| {
-        let (_first, leadership) = leading(&process).await;
+        let (_first, leadership) = elect_leader(&process).await;
         let term = leadership.term();
         let mut second = election(&process, "second");
         let refused = second.campaign_within(SECOND).await.unwrap_err();
@@ -30,7 +30,7 @@ fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_me
 
 #[test]
 fn a_campaign_without_time_is_one_try() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let mut first = election(&process, "first");
         let _leadership = first.campaign_within(Duration::ZERO).await.unwrap();
         let begun = time::now();
@@ -55,7 +55,7 @@ fn a_lock_is_kept_for_each_part_of_the_work() {
 
 #[test]
 fn a_campaign_waits_while_an_odd_voter_shows_a_holder_of_its_name() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let key = "quorate:{orders}:lease";
         process.world.redis(0, &["HSET", "quorate:memory", ":voters", "1 a"]);
         process.world.redis(0, &["SET", key, "quorate2:1"]);

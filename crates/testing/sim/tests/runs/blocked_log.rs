@@ -50,6 +50,6 @@ fn a_leadership_that_ends_while_a_renewal_is_logged_does_not_come_back() {
         *log.0.lock().unwrap() = Some((process, candidate.handle.clone()));
         sleep(3 * SECOND).await;
         assert_ne!(candidate.handle.term(clock::now().at), Some(term));
-        assert!(candidate.facts.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
+        assert!(candidate.metrics.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
     });
 }

@@ -1,21 +1,21 @@
 //! What happens in one election costs the candidates of others nothing.
 
-use super::rollouts::{GOOD, installed};
+use super::rollouts::{GOOD, install_deployment};
 use super::*;
 use quorate_sim::workloads::rollouts::Strategy;
 
-const BYSTANDER: usize = 5;
-const REQUESTS: &str = "quorate:memory:notes:wishes";
-const SWITCHOVER: &str = "quorate:{orders}:notes:switchover";
+const BYSTANDER_HOST: usize = 5;
+const REQUESTS_KEY: &str = "quorate:memory:notes:wishes";
+const SWITCHOVER_KEY: &str = "quorate:{orders}:notes:switchover";
 const CHANNEL_OF_PREFIX: &str = "quorate:{}:hint";
 
-fn list_earlier_candidate(world: &World) {
+fn list_legacy_candidate(world: &World) {
     let list = r#"[["1","{\"identity\":\"earlier\"}",9999999999999]]"#;
     world.redis(0, &["SET", "quorate:{orders}:notes:candidates", list]);
 }
 
 async fn start_bystander(world: &Arc<World>) {
-    world.start(BYSTANDER, async |process| {
+    world.start(BYSTANDER_HOST, async |process| {
         let mut election = Election::builder("other").start(&connect(&process)).unwrap();
         let _leadership = election.campaign().await.unwrap();
         sleep(100 * TTL).await;
@@ -25,7 +25,7 @@ async fn start_bystander(world: &Arc<World>) {
 
 /// Whether the bystander reads the requests during an event, which has to end before its next regular read.
 async fn wakes_bystander(world: &Arc<World>, event: impl Future) -> bool {
-    let next_read = || world.network.next_request(links(BYSTANDER, 0), REQUESTS);
+    let next_read = || world.network.next_request(links(BYSTANDER_HOST, 0), REQUESTS_KEY);
     next_read().await;
     sleep(100 * MS).await;
     let read = next_read();
@@ -38,9 +38,21 @@ fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         start_bystander(world).await;
-        assert!(!wakes_bystander(world, command(world, |process| operator::switch_over(process, 1))).await);
-        assert!(!wakes_bystander(world, command(world, |process| operator::pause(process, 6 * TTL))).await);
-        assert!(!wakes_bystander(world, command(world, operator::resume)).await);
+        assert!(
+            !wakes_bystander(
+                world,
+                time_operator_command(world, |process| operator::switch_over(process, 1))
+            )
+            .await
+        );
+        assert!(
+            !wakes_bystander(
+                world,
+                time_operator_command(world, |process| operator::pause(process, 6 * TTL))
+            )
+            .await
+        );
+        assert!(!wakes_bystander(world, time_operator_command(world, operator::resume)).await);
         for message in ["notes", "notes other"] {
             let hint = async { world.redis(0, &["PUBLISH", CHANNEL_OF_PREFIX, message]) };
             assert!(wakes_bystander(world, hint).await, "{message}");
@@ -52,9 +64,9 @@ fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
 fn a_rollout_sends_hints_and_requests_to_all_only_next_to_a_candidate_of_an_earlier_version() {
     for has_earlier in [false, true] {
         run(async |world| {
-            let mut deployment = installed(world, 1, Strategy::Default).await;
+            let mut deployment = install_deployment(world, 1, Strategy::Default).await;
             if has_earlier {
-                list_earlier_candidate(world);
+                list_legacy_candidate(world);
             }
             let hint = world
                 .network
@@ -63,7 +75,7 @@ fn a_rollout_sends_hints_and_requests_to_all_only_next_to_a_candidate_of_an_earl
             deployment.run(2 * TTL).await;
             assert!(deployment.is_rolled_out());
             assert_eq!(timeout(MS, hint).await.is_ok(), has_earlier);
-            assert_eq!(world.redis(0, &["GET", REQUESTS]).contains("switchover orders"), has_earlier);
+            assert_eq!(world.redis(0, &["GET", REQUESTS_KEY]).contains("switchover orders"), has_earlier);
         });
     }
 }
@@ -74,9 +86,9 @@ fn a_rollout_needs_no_room_among_the_requests_of_others() {
         let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
         let notes: Vec<_> =
             (0..100).map(|name| format!(r#"["switchover {name}",{request:?},1800003600000]"#)).collect();
-        let mut deployment = installed(world, 1, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         for voter in 0..3 {
-            world.redis(voter, &["SET", REQUESTS, &format!("[{}]", notes.join(","))]);
+            world.redis(voter, &["SET", REQUESTS_KEY, &format!("[{}]", notes.join(","))]);
         }
         deployment.roll_out(GOOD);
         deployment.run(2 * TTL).await;
@@ -87,22 +99,22 @@ fn a_rollout_needs_no_room_among_the_requests_of_others() {
 #[test]
 fn a_voter_gets_the_switchover_of_a_rollout_back_until_that_expires() {
     run(async |world| {
-        let mut deployment = installed(world, 1, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(GOOD);
         deployment.run(2 * TTL).await;
-        world.redis(0, &["DEL", SWITCHOVER]);
+        world.redis(0, &["DEL", SWITCHOVER_KEY]);
         for (after, is_stored) in [(TTL, true), (4 * TTL, false)] {
             deployment.run(after).await;
-            assert_eq!(world.redis(0, &["GET", SWITCHOVER]).contains("switchover orders"), is_stored);
+            assert_eq!(world.redis(0, &["GET", SWITCHOVER_KEY]).contains("switchover orders"), is_stored);
         }
     });
 }
 
-const EARLIER_HISTORY: &str = "quorate:memory:notes:history";
-const HISTORY: &str = "quorate:memory:notes:history:singles";
+const LEGACY_HISTORY_KEY: &str = "quorate:memory:notes:history";
+const HISTORY_KEY: &str = "quorate:memory:notes:history:singles";
 
 /// Stores the leaderships 7 to 16 as version 0.2.0 does.
-fn store_earlier_history(world: &World) {
+fn store_legacy_history(world: &World) {
     let note = |term| {
         let tenure = format!(
             r#"{{"election":"orders","identity":"earlier","term":{term},"from":"2001","to":"2002"}}"#
@@ -111,18 +123,18 @@ fn store_earlier_history(world: &World) {
     };
     let list = format!("[{}]", (7..=16).map(note).collect::<Vec<_>>().join(","));
     for voter in 0..3 {
-        world.redis(voter, &["SET", EARLIER_HISTORY, &list]);
+        world.redis(voter, &["SET", LEGACY_HISTORY_KEY, &list]);
     }
 }
 
 #[test]
 fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
     run(async |world| {
-        store_earlier_history(world);
+        store_legacy_history(world);
         leader_and_standbys(world, 1).await;
         sleep(TTL).await;
-        assert!(world.redis(0, &["HGET", HISTORY, "=orders"]).contains("earlier"));
-        let read = world.network.next_request(Links::ALL, EARLIER_HISTORY);
+        assert!(world.redis(0, &["HGET", HISTORY_KEY, "=orders"]).contains("earlier"));
+        let read = world.network.next_request(Links::ALL, LEGACY_HISTORY_KEY);
         candidate(world, 2);
         sleep(2 * SECOND).await;
         Fault::Kill(0).inject(world, MS);
@@ -136,10 +148,10 @@ fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
 fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
     run(async |world| {
         world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 10");
-        store_earlier_history(world);
+        store_legacy_history(world);
         leader_and_standbys(world, 0).await;
         sleep(TTL).await;
-        assert!(!world.redis(0, &["HGET", HISTORY, "=orders"]).contains("\"7 orders"));
+        assert!(!world.redis(0, &["HGET", HISTORY_KEY, "=orders"]).contains("\"7 orders"));
         assert!(timeout(13 * TTL, world.network.next_request(Links::ALL, "7 orders")).await.is_err());
     });
 }
@@ -153,15 +165,15 @@ fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
             r#"[["switchover orders",{request:?},1800003600000],["switchover other",{request:?},1800003600000]]"#
         );
         for voter in 0..3 {
-            world.redis(voter, &["SET", REQUESTS, &list]);
+            world.redis(voter, &["SET", REQUESTS_KEY, &list]);
         }
         start_bystander(world).await;
         for voter in 0..3 {
-            world.redis(voter, &["DEL", REQUESTS]);
+            world.redis(voter, &["DEL", REQUESTS_KEY]);
         }
         world.redis(0, &["PUBLISH", CHANNEL_OF_PREFIX, "notes"]);
         sleep(SECOND).await;
-        let stored = world.redis(0, &["GET", REQUESTS]);
+        let stored = world.redis(0, &["GET", REQUESTS_KEY]);
         assert!(stored.contains("switchover other") && !stored.contains("switchover orders"), "{stored}");
     });
 }
@@ -169,15 +181,17 @@ fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
 /// A lock stands for the leader of version 0.2.0: neither reads that key.
 #[test]
 fn a_standby_ends_a_switchover_that_a_leader_of_an_earlier_version_cannot_see() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let world = &process.world;
         let _lock = connect(&process).lock("orders").take().await.unwrap();
         let request = r#"{"number":1,"wish":{"to":"2","identity":"a","term":7,"by":"a"},"apart":true}"#;
-        world
-            .redis(0, &["SET", SWITCHOVER, &format!(r#"[["switchover orders",{request:?},1800009000000]]"#)]);
-        list_earlier_candidate(world);
+        world.redis(
+            0,
+            &["SET", SWITCHOVER_KEY, &format!(r#"[["switchover orders",{request:?},1800009000000]]"#)],
+        );
+        list_legacy_candidate(world);
         candidate(world, 1);
         sleep(2 * TTL).await;
-        assert!(world.redis(0, &["GET", SWITCHOVER]).contains("null"));
+        assert!(world.redis(0, &["GET", SWITCHOVER_KEY]).contains("null"));
     });
 }

@@ -26,7 +26,7 @@ enum Call {
 
 /// When a call is dropped.
 #[derive(Clone, Copy, Debug)]
-enum Point {
+enum DropPoint {
     /// When it is woken after so many polls: what it has waited for has happened, and it never learns that.
     Woken(u32),
     /// After so many delays.
@@ -68,10 +68,10 @@ fn names(name: &str) -> [String; 2] {
 }
 
 /// Returns whether the call was dropped before its end.
-async fn drop_at(point: Point, call: impl Future<Output = ()>) -> bool {
+async fn drop_at(point: DropPoint, call: impl Future<Output = ()>) -> bool {
     match point {
-        Point::Delays(count) => timeout(DELAY * count + DELAY / 2, call).await.is_err(),
-        Point::Woken(mut polls) => {
+        DropPoint::Delays(count) => timeout(DELAY * count + DELAY / 2, call).await.is_err(),
+        DropPoint::Woken(mut polls) => {
             let mut call = pin!(call);
             poll_fn(|context| {
                 let Some(left) = polls.checked_sub(1) else { return Poll::Ready(true) };
@@ -84,7 +84,7 @@ async fn drop_at(point: Point, call: impl Future<Output = ()>) -> bool {
 }
 
 /// Drops the call at later and later points, until it ends before that.
-async fn sweep(process: &Process, call: Call, point: fn(u32) -> Point) {
+async fn drop_at_every_point(process: &Process, call: Call, point: fn(u32) -> DropPoint) {
     let [voters, rival] = [connect(process), connect(process)];
     for count in 1.. {
         let name = format!("{call:?} {:?}", point(count));
@@ -100,11 +100,11 @@ async fn sweep(process: &Process, call: Call, point: fn(u32) -> Point) {
 #[test]
 fn a_call_that_is_dropped_at_any_await_leaves_no_name_locked() {
     use Call::{Campaign, Lead, Set, Take, TakeAll, TakeFromHolder, TakeSlot, TryTake};
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         process.world.network.set_one_way_ms(10);
         for call in [Take, TryTake, TakeFromHolder, TakeSlot, TakeAll, Campaign, Lead, Set] {
-            sweep(&process, call, Point::Woken).await;
-            sweep(&process, call, Point::Delays).await;
+            drop_at_every_point(&process, call, DropPoint::Woken).await;
+            drop_at_every_point(&process, call, DropPoint::Delays).await;
         }
     });
 }

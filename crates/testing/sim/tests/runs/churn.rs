@@ -3,7 +3,7 @@
 use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::workloads::rollouts::{Deployment, Strategy};
 
-use super::rollouts::{CRASHES, GOOD, installed};
+use super::rollouts::{CRASHES, GOOD, install_deployment};
 use super::*;
 
 /// Evicts the leader so often, and waits for a scrape.
@@ -42,7 +42,7 @@ fn four_evictions_count_after_a_rollout_without_trials() {
 #[ignore = "takes long"]
 fn a_stalled_rollout_counts_its_crash_and_hides_no_eviction() {
     assert_churn(1 + 3, async |world| {
-        let mut deployment = installed(world, 2, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(CRASHES);
         deployment.run(2 * TTL).await;
         evict(&mut deployment, 3).await;

@@ -17,15 +17,15 @@ use super::*;
 
 /// What was reported.
 #[derive(Default)]
-pub struct Facts(Mutex<Vec<MetricEvent>>);
+pub struct RecordedMetrics(Mutex<Vec<MetricEvent>>);
 
-impl MetricsSink for Facts {
+impl MetricsSink for RecordedMetrics {
     fn record(&self, event: MetricEvent) {
         self.0.lock().unwrap().push(event);
     }
 }
 
-impl Facts {
+impl RecordedMetrics {
     pub fn has(&self, wanted: impl Fn(&MetricEvent) -> bool) -> bool {
         self.0.lock().unwrap().iter().any(wanted)
     }
@@ -36,7 +36,7 @@ pub struct Candidate {
     verifier: Verifier,
     control: CandidateControl,
     resigner: Resigner,
-    pub facts: Arc<Facts>,
+    pub metrics: Arc<RecordedMetrics>,
     shutdown: CancellationToken,
     task: JoinHandle<Result<(), ElectionError>>,
 }
@@ -45,22 +45,22 @@ impl Candidate {
     pub fn start(process: &Process, identity: &str, work: impl Work) -> Self {
         let (node, _, mut settings) = agent::node(process);
         identity.clone_into(&mut settings.candidate_info.identity);
-        let facts = Arc::new(Facts::default());
-        let joined = node.join(settings, Preference::default(), facts.clone()).unwrap();
+        let metrics = Arc::new(RecordedMetrics::default());
+        let joined = node.join(settings, Preference::default(), metrics.clone()).unwrap();
         let shutdown = CancellationToken::new();
         Self {
             handle: joined.task.handle.clone(),
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             resigner: joined.task.resigner.clone(),
-            facts,
+            metrics,
             task: task::spawn(joined.run(work, shutdown.clone())),
             shutdown,
         }
     }
 
     /// Waits for an event, and returns it with all that came before it.
-    async fn logged(&self, kind: ElectionEventKind) -> Vec<ElectionEvent> {
+    async fn events_until(&self, kind: ElectionEventKind) -> Vec<ElectionEvent> {
         let (current, mut events) = self.handle.watch(clock::now().at);
         let mut logged = vec![current];
         while logged.last().unwrap().kind != kind {
@@ -70,7 +70,7 @@ impl Candidate {
     }
 
     pub async fn elected(&self) -> Term {
-        self.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap()
+        self.events_until(ElectionEventKind::Elected).await.last().unwrap().term.unwrap()
     }
 
     async fn end(self) {
@@ -79,9 +79,9 @@ impl Candidate {
     }
 }
 
-fn cut_off_majority(process: &Process, lasts: Duration) {
+fn cut_off_majority(process: &Process, duration: Duration) {
     for voter in 1..3 {
-        break_links(&process.world, links(None, voter), LinkFault::Reset, lasts);
+        break_links(&process.world, links(None, voter), LinkFault::Reset, duration);
     }
 }
 
@@ -103,7 +103,7 @@ fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
 
         first.end().await;
         assert!(second.elected().await > term);
-        assert!(second.facts.has(|event| matches!(*event, MetricEvent::FailedOver { kind: ElectionReason::Released, took } if took < SECOND)));
+        assert!(second.metrics.has(|event| matches!(*event, MetricEvent::FailedOver { kind: ElectionReason::Released, took } if took < SECOND)));
     });
 }
 
@@ -116,9 +116,9 @@ fn work_that_ran_out_of_time_is_a_loss_also_if_its_owner_gives_up_at_once() {
             // The election's task does not run between the two.
             leader.resigner.ran_out(leader.elected().await);
             give_up(&leader);
-            let facts = Arc::clone(&leader.facts);
+            let metrics = Arc::clone(&leader.metrics);
             leader.end().await;
-            assert!(facts.has(|fact| matches!(fact, MetricEvent::Ended(EndReason::Lapsed))));
+            assert!(metrics.has(|fact| matches!(fact, MetricEvent::Ended(EndReason::Lapsed))));
         });
     }
 }
@@ -156,16 +156,16 @@ fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
         let candidate = Candidate::start(&process, "x", NoWork);
         let term = candidate.elected().await;
         cut_off_majority(&process, TTL + SECOND);
-        let logged = candidate.logged(ElectionEventKind::Lost).await;
+        let logged = candidate.events_until(ElectionEventKind::Lost).await;
         let kinds: Vec<_> = logged.iter().map(|events| events.kind).collect();
         assert_eq!(kinds, [ElectionEventKind::Elected, ElectionEventKind::Jeopardy, ElectionEventKind::Lost]);
         let left = logged[1].validity_remaining_ms;
         assert!((3450..=3500).contains(&left), "jeopardy was told {left} ms before the end");
         assert!(!candidate.handle.holds(clock::now().at));
         assert!(candidate.handle.is_able(), "voters lost later do not make it unready");
-        assert!(candidate.facts.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
-        assert!(candidate.facts.has(|event| *event == MetricEvent::RenewalFailed));
-        let logged = candidate.logged(ElectionEventKind::Elected).await;
+        assert!(candidate.metrics.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
+        assert!(candidate.metrics.has(|event| *event == MetricEvent::RenewalFailed));
+        let logged = candidate.events_until(ElectionEventKind::Elected).await;
         assert!(logged.last().unwrap().term.unwrap() > term);
         // Its late release is not a handover, and its old ballot is not another leader.
         assert_eq!(logged.last().unwrap().reason, Some("expired"));
@@ -182,12 +182,12 @@ fn a_renewal_that_lands_before_hard_makes_safe_what_was_in_jeopardy() {
         let candidate = Candidate::start(&process, "x", NoWork);
         candidate.elected().await;
         cut_off_majority(&process, 7 * SECOND);
-        candidate.logged(ElectionEventKind::Jeopardy).await;
-        assert!(!candidate.handle.leads_before_soft(clock::now().at));
+        candidate.events_until(ElectionEventKind::Jeopardy).await;
+        assert!(!candidate.handle.is_before_soft_deadline(clock::now().at));
         let kinds: Vec<_> =
-            candidate.logged(ElectionEventKind::Safe).await.iter().map(|event| event.kind).collect();
+            candidate.events_until(ElectionEventKind::Safe).await.iter().map(|event| event.kind).collect();
         assert_eq!(kinds, [ElectionEventKind::Jeopardy, ElectionEventKind::Safe]);
-        assert!(candidate.handle.leads_before_soft(clock::now().at));
+        assert!(candidate.handle.is_before_soft_deadline(clock::now().at));
     });
 }
 
@@ -208,10 +208,10 @@ fn nobody_else_leads_before_the_work_has_stopped() {
         let second = Candidate::start(&process, "second", NoWork);
         let stopped = time::now() + 2 * TTL;
         first.shutdown.cancel();
-        first.logged(ElectionEventKind::Jeopardy).await;
+        first.events_until(ElectionEventKind::Jeopardy).await;
         let now = clock::now().at;
         assert_eq!(first.handle.phase(now), Phase::Stopping);
-        assert!(first.handle.holds(now) && !first.handle.leads_before_soft(now));
+        assert!(first.handle.holds(now) && !first.handle.is_before_soft_deadline(now));
         second.elected().await;
         assert!((stopped..stopped + SECOND).contains(&time::now()));
     });
@@ -228,9 +228,9 @@ fn an_attempt_sleeps_while_it_waits_for_distant_voters() {
         sleep(2 * SECOND).await;
         leader.shutdown.cancel();
         world.network.next_request(links(1, None), "grant").await;
-        let before = standby.turns();
+        let before = standby.poll_count();
         sleep(3 * MS).await;
-        assert!(standby.turns() - before < 5, "{} after {before}", standby.turns());
+        assert!(standby.poll_count() - before < 5, "{} after {before}", standby.poll_count());
     });
 }
 
@@ -242,16 +242,18 @@ fn a_handover_after_a_split_vote_is_not_counted_as_an_expiry() {
             world.start(host, async |process| {
                 let standby = Candidate::start(&process, &process.identity(), NoWork);
                 standby.elected().await;
-                assert!(standby.facts.has(|event| *event == MetricEvent::Elected(ElectionReason::Released)));
+                assert!(
+                    standby.metrics.has(|event| *event == MetricEvent::Elected(ElectionReason::Released))
+                );
                 process.world.redis(1, &["SET", "elected", "yes"]);
             });
         }
         break_links(world, links(None, 0), LinkFault::RequestsHeld, NEVER);
         sleep(5 * SECOND).await;
         leader.shutdown.cancel();
-        let hold_grant = async |own, lasts| {
+        let hold_grant = async |own, duration| {
             world.network.next_request(links(own, own), "grant").await;
-            break_links(world, links(own, own), LinkFault::RequestsHeld, lasts);
+            break_links(world, links(own, own), LinkFault::RequestsHeld, duration);
         };
         tokio::join!(hold_grant(1, SECOND), hold_grant(2, NEVER));
         sleep(3 * SECOND).await;

@@ -10,7 +10,7 @@ use super::*;
 fn failover() -> History {
     let history = run(async |world| {
         world.start(0, |process| programs::exec(process, 0));
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         world.start(1, |process| programs::sidecar(process, 0));
         break_links(world, links(0, None), LinkFault::Partition, NEVER);
         sleep(TTL + 2 * SECOND).await;

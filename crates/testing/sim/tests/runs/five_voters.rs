@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn run_on_five(script: impl AsyncFnOnce(&Arc<World>)) {
+fn run_on_five_voters(script: impl AsyncFnOnce(&Arc<World>)) {
     assert_no_loss(&run_with_voters(5, script));
 }
 
@@ -23,7 +23,7 @@ async fn max_handover(world: &Arc<World>, count: usize) -> Duration {
 /// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
 #[test]
 fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         leader_and_standbys(world, 3).await;
         let longest = max_handover(world, 10).await;
         assert!(longest < SECOND / 2, "{longest:?}");
@@ -33,7 +33,7 @@ fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
 /// One hung voter slows every operation: 501 ms with rslock, 5 s with redlock-universal, for ever with redlock-py.
 #[test]
 fn elections_with_a_hung_voter_do_not_wait_for_it() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(None, 4), LinkFault::RequestsHeld, NEVER);
         let longest = max_handover(world, 5).await;
@@ -44,7 +44,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
 /// An unconditional write lets two win: kube-leader-election (Rust).
 #[test]
 fn of_candidates_that_start_at_once_exactly_one_is_elected() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         let_voters_join(world).await;
         for host in 0..4 {
             candidate(world, host);
@@ -57,9 +57,9 @@ fn of_candidates_that_start_at_once_exactly_one_is_elected() {
 /// redsync with go-redis's 5 s read timeout and redlock-universal lose a lease that is being renewed.
 #[test]
 fn one_frozen_voter_costs_the_leader_nothing() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         result_of(world, 0, async |process| {
-            let (election, leadership) = leading(&process).await;
+            let (election, leadership) = elect_leader(&process).await;
             sleep(3 * SECOND).await;
             break_links(&process.world, links(None, 0), LinkFault::RequestsHeld, 2 * TTL);
             for _ in 0..200 {
@@ -77,7 +77,7 @@ fn one_frozen_voter_costs_the_leader_nothing() {
 /// a renewal error kill a healthy leader.
 #[test]
 fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         world.network.next_request(links(0, None), "confirm").await;
         for voter in 0..3 {
@@ -92,7 +92,7 @@ fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
 /// Renewal busy-loops: 17,705 scripts per server in 3 s at ttl 1.2 s with redlock-universal.
 #[test]
 fn renewals_and_polls_cost_what_the_timing_says() {
-    run_on_five(async |world| {
+    run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         let count = async |operation| {
             let mut sent = 0;

@@ -23,7 +23,7 @@ async fn successor(mut election: Election) -> (u64, Moment) {
 #[test]
 fn the_lease_is_released_when_the_last_part_of_the_work_has_let_go_and_not_before() {
     run_program(async |process| {
-        let (first, leadership) = leading(&process).await;
+        let (first, leadership) = elect_leader(&process).await;
         let second = task::spawn(successor(election(&process, "second")));
         let term = leadership.term();
         let part = leadership.clone();
@@ -44,7 +44,7 @@ fn the_lease_is_released_when_the_last_part_of_the_work_has_let_go_and_not_befor
 #[test]
 fn a_leadership_that_was_only_dropped_is_kept_until_what_it_promised_has_passed() {
     run_program(async |process| {
-        let (mut first, leadership) = leading(&process).await;
+        let (mut first, leadership) = elect_leader(&process).await;
         let second = task::spawn(successor(election(&process, "second")));
         let term = leadership.term();
         let promised = clock::now().at.plus(leadership.remaining());
@@ -60,7 +60,7 @@ fn a_leadership_that_was_only_dropped_is_kept_until_what_it_promised_has_passed(
 #[test]
 fn while_it_is_held_nobody_campaigns_again_and_then_the_next_term_is_larger() {
     run_program(async |process| {
-        let (mut election, leadership) = leading(&process).await;
+        let (mut election, leadership) = elect_leader(&process).await;
         let term = leadership.term();
         assert_eq!(election.campaign().await.unwrap_err(), Error::StillHeld { term });
         assert!(leadership.holds() && leadership.verify().await, "asking in vain changes nothing");
@@ -74,7 +74,7 @@ fn while_it_is_held_nobody_campaigns_again_and_then_the_next_term_is_larger() {
 #[test]
 fn when_renewals_fail_the_work_is_told_while_there_is_time_and_the_leadership_does_not_come_back() {
     run_program(async |process| {
-        let (mut election, leadership) = leading(&process).await;
+        let (mut election, leadership) = elect_leader(&process).await;
         stall_majority(&process.world, 7 * SECOND);
         assert!(!leadership.verify().await, "silence is not agreement");
         assert_eq!(leadership.wait().await, EndReason::Lapsed);
@@ -94,7 +94,7 @@ fn when_renewals_fail_the_work_is_told_while_there_is_time_and_the_leadership_do
 #[test]
 fn when_a_majority_loses_its_data_the_leadership_is_over_at_once() {
     run_program(async |process| {
-        let (mut election, leadership) = leading(&process).await;
+        let (mut election, leadership) = elect_leader(&process).await;
         // Until it holds all three: it cannot lose a voter that it never had.
         sleep(100 * MS).await;
         for voter in 0..2 {
@@ -112,7 +112,7 @@ fn when_a_majority_loses_its_data_the_leadership_is_over_at_once() {
 #[test]
 fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
     run_program(async |process| {
-        let (mut fickle, leadership) = leading(&process).await;
+        let (mut fickle, leadership) = elect_leader(&process).await;
         leadership.resign().await;
         let mut won = 0;
         // Down to a timeout that nobody is elected in, so that the last thing is to give up.
@@ -134,7 +134,7 @@ fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
 #[test]
 fn an_election_that_nobody_has_any_more_hands_over_and_ends() {
     run_program(async |process| {
-        let (first, leadership) = leading(&process).await;
+        let (first, leadership) = elect_leader(&process).await;
         let second = task::spawn(successor(election(&process, "second")));
         drop(first);
         assert!(leadership.holds() && leadership.verify().await, "what is held goes on");
@@ -145,9 +145,9 @@ fn an_election_that_nobody_has_any_more_hands_over_and_ends() {
 }
 
 /// Reports, when the work is dropped, whether the program still leads.
-struct Working(Leadership, UnboundedSender<bool>);
+struct DropReporter(Leadership, UnboundedSender<bool>);
 
-impl Drop for Working {
+impl Drop for DropReporter {
     fn drop(&mut self) {
         let _ = self.1.send(self.0.holds());
     }
@@ -162,7 +162,7 @@ fn work_that_never_asks_is_dropped_while_the_lease_lasts_and_begun_again_in_a_la
         task::spawn(async move {
             let work = |leadership: Leadership| {
                 begin.send(leadership.term()).unwrap();
-                let working = Working(leadership, end.clone());
+                let working = DropReporter(leadership, end.clone());
                 async move {
                     let _working = working;
                     pending::<()>().await;
@@ -234,7 +234,7 @@ fn the_result_of_work_waits_for_a_clone_that_outlives_the_work() {
             async {}
         };
         let mut leading = Box::pin(election.lead(work));
-        assert!(timeout(JOINED + SECOND, &mut leading).await.is_err());
+        assert!(timeout(VOTER_JOIN_TIME + SECOND, &mut leading).await.is_err());
         drop(kept.take().unwrap());
         timeout(SECOND, leading).await.unwrap().unwrap();
     });

@@ -4,11 +4,11 @@ use quorate_proto::{Bug, Mutation};
 use quorate_sim::oracles::Oracle;
 use quorate_sim::workloads::agent::{self, Client, Ending, Granted};
 
-use super::planted::assert_told_apart;
+use super::planted::assert_fails_only_with_bug;
 use super::*;
 
 /// The faults begin so long after the client has got its lease. A standby waits by then.
-const CALM: Duration = Duration::from_secs(3);
+const FAULT_DELAY: Duration = Duration::from_secs(3);
 
 fn assert_caught(
     oracle: Oracle,
@@ -30,9 +30,9 @@ fn assert_caught(
                 sleep(10 * MS).await;
             }
             candidate(world, 1);
-            sleep(CALM).await;
-            for (fault, lasts) in faults {
-                fault.inject(world, *lasts);
+            sleep(FAULT_DELAY).await;
+            for (fault, duration) in faults {
+                fault.inject(world, *duration);
             }
             sleep(22 * SECOND).await;
         })
@@ -42,21 +42,21 @@ fn assert_caught(
         quorate_sim::oracles::Verdict::of(&history(seed, true)).violations.contains_key(&oracle)
     };
     let seed = (0..20).find(shows_bug).unwrap();
-    assert_told_apart(oracle, |has_bug| history(seed, has_bug));
+    assert_fails_only_with_bug(oracle, |has_bug| history(seed, has_bug));
 }
 
 #[test]
 fn a_client_that_counts_its_lease_from_the_response() {
     let late_response = (Fault::ClientsCutOff(0), 3 * SECOND);
     assert_caught(Oracle::OneHolder, Bug::LeaseFromResponse, &[late_response], async |client, lease| {
-        client.hold(lease, CALM + 2 * SECOND, Ending::Silence).await;
+        client.hold(lease, FAULT_DELAY + 2 * SECOND, Ending::Silence).await;
     });
 }
 
 #[test]
 fn an_agent_that_releases_as_soon_as_it_says_stop() {
     assert_caught(Oracle::OneHolder, Bug::LeaseReleasedAtStop, &[], async |client, lease| {
-        client.hold(lease, CALM, Ending::Silence).await;
+        client.hold(lease, FAULT_DELAY, Ending::Silence).await;
     });
 }
 
@@ -67,12 +67,12 @@ fn an_agent_that_forgets_its_promise_when_the_leadership_is_lost() {
     assert_caught(Oracle::OneHolder, Bug::LeasePromiseTakenBack, &steps, async |client, lease| {
         // One of these arrives after the loss, and before the task of the lease has run.
         let keeping = async {
-            sleep(CALM).await;
+            sleep(FAULT_DELAY).await;
             for _ in 0..2 {
                 client.process.world.network.next_request(links(0, None), "observe").await;
                 let answered = time::now() + 20 * MS;
                 while time::now() < answered {
-                    client.keep_in_passing(lease).await;
+                    client.send_extra_keepalive(lease).await;
                     tokio::task::yield_now().await;
                 }
             }
@@ -92,6 +92,6 @@ fn an_agent_that_promises_more_than_its_claim() {
 #[test]
 fn an_agent_that_keeps_the_lease_of_a_silent_client() {
     assert_caught(Oracle::Handover, Bug::LeaseWithoutClient, &[], async |client, lease| {
-        client.hold(lease, CALM, Ending::Silence).await;
+        client.hold(lease, FAULT_DELAY, Ending::Silence).await;
     });
 }

@@ -31,7 +31,7 @@ fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
 
 #[test]
 fn as_many_tries_at_once_as_there_are_slots_all_succeed() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let tries = [(); 3].map(|()| connect(&process).lock(NAME).limit(3).try_take());
         let mut slots: Vec<_> = join_all(tries).await.iter().flatten().map(Lock::slot).collect();
         slots.sort_unstable();
@@ -41,7 +41,7 @@ fn as_many_tries_at_once_as_there_are_slots_all_succeed() {
 
 #[test]
 fn names_in_opposite_orders_do_not_deadlock() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let transfer = async |names| {
             let voters = connect(&process);
             for _ in 0..10 {
@@ -70,7 +70,7 @@ fn a_failure_to_take_several_names_keeps_none() {
 
 #[test]
 fn a_name_that_is_lost_while_the_next_is_awaited_is_taken_again() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let world = &process.world;
         let voters = connect(&process);
         let term_of_a = async || voters.lock("a").holder().await.unwrap().unwrap().term;

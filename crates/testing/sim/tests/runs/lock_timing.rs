@@ -11,7 +11,7 @@ use super::*;
 
 #[test]
 fn one_try_takes_a_free_name_also_from_afar() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         // Meanwhile the voters show the attempt's own grants.
         process.world.network.set_one_way_ms(20);
         let voters = connect(&process);
@@ -27,7 +27,7 @@ fn one_try_takes_a_free_name_also_from_afar() {
 /// The process may end as soon as the release returns, and what it has not sent by then is lost.
 #[test]
 fn a_release_does_not_count_on_a_voter_that_another_holds() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let world = &process.world;
         set_foreign_key(world, 2, NAME);
         let lock = connect(&process).lock(NAME).take().await.unwrap();
@@ -100,7 +100,7 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
         assert_eq!(refused.error, Error::VotersStarted { lock: NAME.to_owned() });
         assert!(refused.retry_in.unwrap() > TTL.saturating_sub(100 * MS), "{refused}");
         assert!(refused.to_string().contains("their data: a try can succeed in "), "{refused}");
-        assert!(voters.lock(NAME).wait(JOINED).take().await.is_ok());
+        assert!(voters.lock(NAME).wait(VOTER_JOIN_TIME).take().await.is_ok());
     });
 }
 
@@ -117,9 +117,9 @@ fn a_voter_that_has_just_fallen_silent_does_not_delay_the_error() {
 
 #[test]
 fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
-    let group = quorate_proto::group_of("busy");
+    let group = quorate_proto::hash_bucket_of("busy");
     let mut names = (0..1_000_000).map(|number| format!("free-{number}"));
-    let free = names.find(|name| quorate_proto::group_of(name) == group).unwrap();
+    let free = names.find(|name| quorate_proto::hash_bucket_of(name) == group).unwrap();
     run(async |world| {
         let_voters_join(world).await;
         world.start(0, async |process| {
@@ -140,7 +140,7 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
 fn the_last_tries_of_a_burst_get_their_free_locks_although_their_process_stalls() {
     // From some point on nobody queues any more.
     for stalls_after in [20, 40, 70] {
-        run_program_on_old_voters(async move |process| {
+        run_program_on_joined_voters(async move |process| {
             process.world.network.set_one_way_ms(20);
             let voters = connect(&process);
             let ended = Cell::new(0);

@@ -22,7 +22,7 @@ async fn settled_locks(process: &Process) -> Vec<Lock> {
 #[test]
 fn all_step_down_if_their_clock_has_stood_also_after_the_lookout_has_ended() {
     for lookout_ends in [false, true] {
-        run_program_on_old_voters(async move |process| {
+        run_program_on_joined_voters(async move |process| {
             let mut locks = settled_locks(&process).await;
             process.world.network.next_request(Links::ALL, "quorate:{d}:lease").await;
             sleep(20 * MS).await;
@@ -41,7 +41,7 @@ fn all_step_down_if_their_clock_has_stood_also_after_the_lookout_has_ended() {
 
 #[test]
 fn a_sleeper_does_not_take_the_drift_of_a_minute_for_a_clock_that_has_stood() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let mut locks = settled_locks(&process).await;
         for seconds in 1..=60 {
             for voter in 0..3 {

@@ -37,7 +37,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_api::{Election, Leadership};
-use quorate_sim::faults::{Data, Fault};
+use quorate_sim::faults::{Fault, RestartData};
 use quorate_sim::history::History;
 use quorate_sim::network::{LinkFault, Links};
 use quorate_sim::process::Process;
@@ -50,8 +50,8 @@ use tokio::time::{sleep, timeout};
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 /// New voters can vote after this time.
-const JOINED: Duration = Duration::from_secs(12);
-const OPERATOR: usize = 7;
+const VOTER_JOIN_TIME: Duration = Duration::from_secs(12);
+const OPERATOR_HOST: usize = 7;
 
 /// With three voters, each 1 ms away.
 fn run(script: impl AsyncFnOnce(&Arc<World>)) -> History {
@@ -71,7 +71,7 @@ fn run_program<F: Future<Output = ()> + 'static>(program: impl FnOnce(Arc<Proces
 }
 
 /// The same once the voters can vote.
-fn run_program_on_old_voters<F: Future<Output = ()> + 'static>(program: impl FnOnce(Arc<Process>) -> F) {
+fn run_program_on_joined_voters<F: Future<Output = ()> + 'static>(program: impl FnOnce(Arc<Process>) -> F) {
     run(async |world| {
         let_voters_join(world).await;
         result_of(world, 0, program).await;
@@ -79,7 +79,7 @@ fn run_program_on_old_voters<F: Future<Output = ()> + 'static>(program: impl FnO
 }
 
 async fn let_voters_join(world: &Arc<World>) {
-    command(world, async |process| {
+    time_operator_command(world, async |process| {
         let lock = connect(&process).lock("any").take().await.unwrap();
         sleep(SECOND).await;
         lock.release().await;
@@ -110,14 +110,14 @@ fn links(host: impl Into<Option<usize>>, voter: impl Into<Option<usize>>) -> Lin
     Links { host: host.into(), voter: voter.into() }
 }
 
-fn break_links(world: &Arc<World>, links: Links, fault: LinkFault, lasts: Duration) {
-    Fault::Link(links, fault).inject(world, lasts);
+fn break_links(world: &Arc<World>, links: Links, fault: LinkFault, duration: Duration) {
+    Fault::Link(links, fault).inject(world, duration);
 }
 
 /// Of three voters.
-fn stall_majority(world: &Arc<World>, lasts: Duration) {
+fn stall_majority(world: &Arc<World>, duration: Duration) {
     for voter in 1..3 {
-        break_links(world, links(None, voter), LinkFault::RequestsHeld, lasts);
+        break_links(world, links(None, voter), LinkFault::RequestsHeld, duration);
     }
 }
 
@@ -135,14 +135,14 @@ fn election(process: &Process, identity: &str) -> Election {
     Election::builder(NAME).identity(identity).start(&connect(process)).unwrap()
 }
 
-async fn leading(process: &Process) -> (Election, Leadership) {
+async fn elect_leader(process: &Process) -> (Election, Leadership) {
     let mut election = election(process, "first");
     let leadership = election.campaign().await.unwrap();
     (election, leadership)
 }
 
 fn restart_empty(world: &Arc<World>, voter: usize) {
-    Fault::VoterRestart(voter, Data::Lost).inject(world, 10 * MS);
+    Fault::VoterRestart(voter, RestartData::Lost).inject(world, 10 * MS);
 }
 
 fn candidate(world: &Arc<World>, host: usize) -> Arc<Process> {
@@ -152,7 +152,7 @@ fn candidate(world: &Arc<World>, host: usize) -> Arc<Process> {
 /// Starts a leader on host 0, and so many standbys on the next hosts.
 async fn leader_and_standbys(world: &Arc<World>, standbys: usize) -> Arc<Process> {
     let leader = candidate(world, 0);
-    sleep(JOINED).await;
+    sleep(VOTER_JOIN_TIME).await;
     for host in 1..=standbys {
         candidate(world, host);
     }
@@ -162,12 +162,12 @@ async fn leader_and_standbys(world: &Arc<World>, standbys: usize) -> Arc<Process
 }
 
 /// Runs a program on the operator's host, and returns how long it took.
-async fn command<F: Future<Output = ()> + 'static>(
+async fn time_operator_command<F: Future<Output = ()> + 'static>(
     world: &Arc<World>,
     program: impl FnOnce(Arc<Process>) -> F,
 ) -> Duration {
     let began = time::now();
-    result_of(world, OPERATOR, program).await;
+    result_of(world, OPERATOR_HOST, program).await;
     since(began)
 }
 

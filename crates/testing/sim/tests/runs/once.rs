@@ -5,7 +5,7 @@ use quorate_sim::workloads::cron::{Job, Obstacle, exec_once};
 
 use super::*;
 
-const JOB: Job = Job { number: 0, lasts: SECOND, uid: None };
+const JOB: Job = Job { number: 0, duration: SECOND, uid: None };
 
 fn start(world: &Arc<World>, host: usize, job: Job) -> Arc<Process> {
     world.start(host, async move |process| {
@@ -24,7 +24,7 @@ fn cut_link(world: &Arc<World>) {
     }
 }
 
-fn run_on_old_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
+fn run_on_joined_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
     run(async |world| {
         let_voters_join(world).await;
         script(world).await;
@@ -35,7 +35,7 @@ fn run_on_old_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
 fn behind_a_cut_link_a_host_stands_back_for_the_history_or_for_renewals() {
     // At the end of the hold there are too few renewals left.
     for (delay, has_history) in [(29 * SECOND, true), (3 * SECOND, false)] {
-        run_on_old_voters(async |world| {
+        run_on_joined_voters(async |world| {
             cut_link(world);
             start(world, 0, JOB);
             sleep(delay).await;
@@ -49,15 +49,15 @@ fn behind_a_cut_link_a_host_stands_back_for_the_history_or_for_renewals() {
 
 #[test]
 fn behind_a_cut_link_the_retry_of_a_crashed_pod_runs() {
-    run_on_old_voters(async |world| {
-        let job = Job { uid: Some("east"), lasts: TTL, ..JOB };
+    run_on_joined_voters(async |world| {
+        let job = Job { uid: Some("east"), duration: TTL, ..JOB };
         cut_link(world);
         start(world, 0, job);
         sleep(SECOND).await;
         start(world, 1, job);
         sleep(3 * SECOND).await;
         Fault::Kill(0).inject(world, MS);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         assert_eq!(holders(world), [0, 1]);
     });
 }
@@ -65,7 +65,7 @@ fn behind_a_cut_link_the_retry_of_a_crashed_pod_runs() {
 #[test]
 fn the_failed_attempt_of_a_rival_is_not_taken_for_a_run() {
     for is_link_cut in [false, true] {
-        run_on_old_voters(async |world| {
+        run_on_joined_voters(async |world| {
             if is_link_cut {
                 cut_link(world);
             }
@@ -83,7 +83,7 @@ fn the_failed_attempt_of_a_rival_is_not_taken_for_a_run() {
 
 #[test]
 fn after_an_outage_a_host_does_not_repeat_a_run_whose_hold_has_ended() {
-    run_on_old_voters(async |world| {
+    run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(2 * TTL).await;
         break_links(world, links(1, None), LinkFault::Reset, 15 * SECOND);
@@ -95,7 +95,7 @@ fn after_an_outage_a_host_does_not_repeat_a_run_whose_hold_has_ended() {
 fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
     // Before and after its entry in the history.
     for crashes_after in [100 * MS, 800 * MS] {
-        run_on_old_voters(async |world| {
+        run_on_joined_voters(async |world| {
             start(world, 0, JOB);
             sleep(crashes_after).await;
             Fault::Kill(0).inject(world, MS);
@@ -108,8 +108,8 @@ fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
 #[test]
 fn crashed_job_can_be_run_again_on_another_host_once_its_lease_has_expired() {
     for (delay, expected) in [(TTL / 2, Some(Obstacle::Holder)), (TTL + SECOND, None)] {
-        run_on_old_voters(async |world| {
-            start(world, 0, Job { lasts: TTL, ..JOB });
+        run_on_joined_voters(async |world| {
+            start(world, 0, Job { duration: TTL, ..JOB });
             sleep(3 * SECOND).await;
             Fault::Kill(0).inject(world, MS);
             sleep(delay).await;
@@ -120,7 +120,7 @@ fn crashed_job_can_be_run_again_on_another_host_once_its_lease_has_expired() {
 
 #[test]
 fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
-    run_on_old_voters(async |world| {
+    run_on_joined_voters(async |world| {
         cut_link(world);
         start(world, 0, JOB);
         sleep(100 * MS).await;
@@ -131,7 +131,7 @@ fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
 
 #[test]
 fn after_an_outage_the_single_grant_of_a_dead_rival_does_not_cost_the_run() {
-    run_on_old_voters(async |world| {
+    run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         let first = world.network.next_request(links(0, None), "grant").await.voter;
         for voter in (0..3).filter(|&voter| voter != first) {
@@ -165,7 +165,7 @@ fn a_late_start_does_not_hold_the_lease_into_the_next_minute() {
 
 #[test]
 fn a_running_job_outlasts_a_stall_of_almost_six_seconds() {
-    assert_no_loss(&run_on_old_voters(async |world| {
+    assert_no_loss(&run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(SECOND).await;
         world.network.next_request(Links::ALL, "confirm").await;
@@ -177,7 +177,7 @@ fn a_running_job_outlasts_a_stall_of_almost_six_seconds() {
 #[test]
 fn the_oracle_finds_a_second_run() {
     // As pods of one Job, both hosts run it.
-    let history = run_on_old_voters(async |world| {
+    let history = run_on_joined_voters(async |world| {
         let job = Job { uid: Some("east"), ..JOB };
         let first = start(world, 0, job);
         sleep(SECOND).await;
@@ -191,7 +191,7 @@ fn the_oracle_finds_a_second_run() {
 
 #[test]
 fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
-    run_on_old_voters(async |world| {
+    run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         while holders(world).is_empty() {
             sleep(MS).await;
@@ -211,7 +211,7 @@ fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
 
 #[test]
 fn run_is_not_repeated_if_the_voters_lose_its_lease_while_a_host_waits() {
-    run_on_old_voters(async |world| {
+    run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(100 * MS).await;
         Fault::Kill(0).inject(world, MS);

@@ -7,11 +7,11 @@ use quorate_sim::workloads::{config, work};
 use super::*;
 
 const HOUR: Duration = Duration::from_hours(1);
-const REQUESTS: &str = "quorate:memory:notes:wishes";
+const REQUESTS_KEY: &str = "quorate:memory:notes:wishes";
 
 /// Returns how long it took to succeed.
 async fn pause(world: &Arc<World>) -> Duration {
-    let took = command(world, |process| operator::pause(process, HOUR)).await;
+    let took = time_operator_command(world, |process| operator::pause(process, HOUR)).await;
     assert!(world.history().pauses.last().unwrap().guaranteed.is_some());
     took
 }
@@ -29,7 +29,7 @@ fn hosts_that_were_cut_off_during_the_command_start_no_work() {
             );
         }
         pause(world).await;
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         assert_eq!(holders(world), [0]);
     });
 }
@@ -76,13 +76,13 @@ fn a_service_that_only_takes_locks_keeps_a_pause_while_the_voters_restart_in_tur
         });
         for voter in 0..3 {
             restart_empty(world, voter);
-            sleep(JOINED + SECOND).await;
+            sleep(VOTER_JOIN_TIME + SECOND).await;
             assert_ne!(world.redis(voter, &["HMGET", "quorate:memory", ":floor"]), "*1\r\n_\r\n");
         }
         candidate(world, 2);
         sleep(3 * SECOND).await;
         assert_eq!(holders(world), [0]);
-        command(world, operator::resume).await;
+        time_operator_command(world, operator::resume).await;
         sleep(SECOND).await;
         assert_eq!(holders(world), [0, 2]);
     });
@@ -97,7 +97,7 @@ fn emptied_voters_do_not_show_that_the_work_has_stopped() {
             (0..3).for_each(|voter| restart_empty(world, voter));
             sleep(100 * MS).await;
             let options = PauseOptions { all, is_dry_run: false };
-            command(world, async move |process| {
+            time_operator_command(world, async move |process| {
                 pause::pause(&config(&process), options, HOUR, None, |_| Ok(())).await.unwrap();
             })
             .await;
@@ -128,7 +128,7 @@ fn the_command_writes_its_pause_again_if_voters_lose_it_while_it_waits() {
             sleep(SECOND).await;
         };
         tokio::join!(pause(world), losing);
-        assert!(world.redis(0, &["GET", REQUESTS]).contains("pause orders"));
+        assert!(world.redis(0, &["GET", REQUESTS_KEY]).contains("pause orders"));
     });
 }
 
@@ -137,8 +137,8 @@ fn a_voter_that_has_missed_the_resume_does_not_keep_the_work_from_starting() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         pause(world).await;
-        break_links(world, links(OPERATOR, 0), LinkFault::Reset, NEVER);
-        assert!(command(world, operator::resume).await < SECOND / 5);
+        break_links(world, links(OPERATOR_HOST, 0), LinkFault::Reset, NEVER);
+        assert!(time_operator_command(world, operator::resume).await < SECOND / 5);
         sleep(10 * MS).await;
         assert_eq!(holders(world), [0, 0]);
     });
@@ -148,7 +148,7 @@ fn a_voter_that_has_missed_the_resume_does_not_keep_the_work_from_starting() {
 fn resume_does_not_wait_for_an_election_without_candidates() {
     run(async |world| {
         pause(world).await;
-        assert!(command(world, operator::resume).await < SECOND);
+        assert!(time_operator_command(world, operator::resume).await < SECOND);
     });
 }
 
@@ -158,7 +158,10 @@ fn a_silent_voter_costs_a_command_its_timeout_only_once() {
         leader_and_standbys(world, 1).await;
         break_links(world, links(None, 2), LinkFault::RequestsHeld, NEVER);
         sleep(2 * SECOND).await;
-        let took = [command(world, |process| operator::switch_over(process, 1)).await, pause(world).await];
+        let took = [
+            time_operator_command(world, |process| operator::switch_over(process, 1)).await,
+            pause(world).await,
+        ];
         assert_eq!(holders(world), [0, 1]);
         assert!(took.iter().all(|&one| one < 3500 * MS), "{took:?}");
     });
@@ -166,7 +169,7 @@ fn a_silent_voter_costs_a_command_its_timeout_only_once() {
 
 /// Returns how long it took to succeed.
 async fn pause_all(world: &Arc<World>) -> Duration {
-    command(world, async move |process| {
+    time_operator_command(world, async move |process| {
         let options = PauseOptions { all: true, is_dry_run: false };
         pause::pause(&config(&process), options, HOUR, None, |_| Ok(())).await.unwrap();
     })
@@ -196,7 +199,7 @@ fn an_emptied_voter_proves_nothing_within_the_longer_ttl_of_another_election() {
                 }
                 election.end().await;
             });
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
             if !rejoins {
                 other.shutdown.cancel();
             }
@@ -229,9 +232,9 @@ fn an_epoch_reset_keeps_a_pause_that_only_a_slow_voter_has() {
             let _lock = connect(&process).lock("invoice").take().await.unwrap();
             sleep(NEVER).await;
         });
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         for voter in 0..2 {
-            assert!(world.redis(voter, &["GET", REQUESTS]).contains("pause orders"));
+            assert!(world.redis(voter, &["GET", REQUESTS_KEY]).contains("pause orders"));
         }
     });
 }
@@ -247,10 +250,12 @@ fn a_silent_voter_does_not_delay_the_first_attempt_of_a_candidate() {
     });
 }
 
-async fn pause_for(world: &Arc<World>, lasts: Duration, reason: &'static str) -> Result<(), PauseError> {
-    result_of(world, OPERATOR, async move |process| {
+async fn pause_for(world: &Arc<World>, duration: Duration, reason: &'static str) -> Result<(), PauseError> {
+    result_of(world, OPERATOR_HOST, async move |process| {
         let options = PauseOptions { all: false, is_dry_run: false };
-        pause::pause(&config(&process), options, lasts, Some(reason.to_owned()), |_| Ok(())).await.map(drop)
+        pause::pause(&config(&process), options, duration, Some(reason.to_owned()), |_| Ok(()))
+            .await
+            .map(drop)
     })
     .await
 }
@@ -265,7 +270,7 @@ fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
             pause_for(world, 5 * SECOND, reason).await.unwrap();
             sleep(4 * SECOND).await;
             assert_eq!(holders(world).len(), leaders);
-            while world.redis(0, &["EXISTS", REQUESTS]) == ":1\r\n" || holders(world).len() == leaders {
+            while world.redis(0, &["EXISTS", REQUESTS_KEY]) == ":1\r\n" || holders(world).len() == leaders {
                 sleep(SECOND).await;
             }
         }
@@ -278,9 +283,9 @@ fn a_voter_that_was_away_when_a_pause_ended_is_told_and_does_not_bring_it_back()
         leader_and_standbys(world, 0).await;
         pause(world).await;
         break_links(world, links(None, 2), LinkFault::Reset, 3 * SECOND);
-        command(world, operator::resume).await;
+        time_operator_command(world, operator::resume).await;
         sleep(2 * TTL).await;
-        assert!(world.redis(2, &["GET", REQUESTS]).contains(r#"\"wish\":null"#));
+        assert!(world.redis(2, &["GET", REQUESTS_KEY]).contains(r#"\"wish\":null"#));
         assert_eq!(holders(world), [0, 0]);
     });
     assert_eq!(history.tenures[1].span.end, NEVER);
@@ -290,7 +295,7 @@ fn a_voter_that_was_away_when_a_pause_ended_is_told_and_does_not_bring_it_back()
 fn a_pause_that_ends_before_new_voters_can_show_anything_is_not_a_success() {
     run(async |world| {
         let outcome = pause_for(world, 3 * SECOND, "migration").await;
-        assert!(matches!(outcome, Err(PauseError::Unproven)), "{outcome:?}");
+        assert!(matches!(outcome, Err(PauseError::VacancyUnproven)), "{outcome:?}");
     });
 }
 
@@ -324,12 +329,12 @@ fn only_its_author_can_shorten_a_pause_and_only_while_nobody_shares_it() {
     ] {
         run(async |world| {
             leader_and_standbys(world, 0).await;
-            for &(lasts, reason) in pauses {
-                pause_for(world, lasts, reason).await.unwrap();
+            for &(duration, reason) in pauses {
+                pause_for(world, duration, reason).await.unwrap();
             }
             sleep(3 * SECOND).await;
             assert_eq!(holders(world).len(), leases, "{pauses:?}");
-            command(world, operator::resume).await;
+            time_operator_command(world, operator::resume).await;
             sleep(SECOND).await;
             assert_eq!(holders(world), [0, 0], "`resume` ends all of {pauses:?}");
         });
@@ -370,12 +375,12 @@ fn a_pause_that_fails_leaves_the_earlier_one_in_force() {
         leader_and_standbys(world, 0).await;
         pause(world).await;
         let cutting = async {
-            world.network.next_request(links(OPERATOR, None), "pause orders").await;
-            (1..3).for_each(|voter| break_links(world, links(OPERATOR, voter), LinkFault::Reset, NEVER));
+            world.network.next_request(links(OPERATOR_HOST, None), "pause orders").await;
+            (1..3).for_each(|voter| break_links(world, links(OPERATOR_HOST, voter), LinkFault::Reset, NEVER));
         };
         let (outcome, ()) = tokio::join!(pause_for(world, 2 * HOUR, "backup"), cutting);
         assert!(matches!(outcome, Err(PauseError::NoQuorum(_))), "{outcome:?}");
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         assert_eq!(holders(world), [0]);
     });
 }
@@ -388,7 +393,7 @@ fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
         Fault::VoterClockStep(0, 55_000_000).inject(world, NEVER);
         (1..3).for_each(|voter| break_links(world, links(1, voter), LinkFault::Slow(5 * MS), NEVER));
         candidate(world, 1);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         assert_eq!(holders(world), [0]);
     });
 }
@@ -398,7 +403,7 @@ fn crashed_standby_does_not_delay_a_pause() {
     let history = run(async |world| {
         leader_and_standbys(world, 1).await;
         Fault::Kill(1).inject(world, MS);
-        assert!(command(world, |process| operator::pause(process, 10 * SECOND)).await < SECOND);
+        assert!(time_operator_command(world, |process| operator::pause(process, 10 * SECOND)).await < SECOND);
     });
     assert!(history.tenures[0].span.end != NEVER && history.pauses[0].guaranteed.is_some());
     let verdict = Verdict::of(&history);

@@ -9,8 +9,8 @@ use super::*;
 fn a_switchover_whose_first_poll_times_out_does_not_conclude_that_nobody_leads() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
-        break_links(world, links(OPERATOR, None), LinkFault::ResponsesHeld, SECOND * 3 / 2);
-        command(world, |process| operator::switch_over(process, 1)).await;
+        break_links(world, links(OPERATOR_HOST, None), LinkFault::ResponsesHeld, SECOND * 3 / 2);
+        time_operator_command(world, |process| operator::switch_over(process, 1)).await;
         assert_eq!(holders(world), [0, 1]);
     });
 }
@@ -19,7 +19,7 @@ fn a_switchover_whose_first_poll_times_out_does_not_conclude_that_nobody_leads()
 fn a_switchover_survives_a_failed_first_attempt() {
     run(async |world| {
         leader_and_standbys(world, 4).await;
-        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        world.start(OPERATOR_HOST, |process| operator::switch_over(process, 1));
         let route = world.network.next_request(links(1, None), "confirm").await;
         break_links(world, links(1, route.voter), LinkFault::ResponsesHeld, SECOND);
         sleep(3 * SECOND).await;
@@ -33,8 +33,8 @@ fn a_late_copy_of_an_ended_request_does_not_replace_the_next_one() {
     run(async |world| {
         let stored = || world.redis(0, &["GET", "quorate:memory:notes:wishes"]);
         leader_and_standbys(world, 0).await;
-        command(world, |process| operator::pause(process, 6 * TTL)).await;
-        command(world, operator::resume).await;
+        time_operator_command(world, |process| operator::pause(process, 6 * TTL)).await;
+        time_operator_command(world, operator::resume).await;
         sleep(SECOND).await;
         break_links(world, links(0, 2), LinkFault::ResponsesHeld, NEVER);
         world.redis(0, &["DEL", "quorate:memory:notes:wishes"]);
@@ -43,7 +43,7 @@ fn a_late_copy_of_an_ended_request_does_not_replace_the_next_one() {
         sleep(100 * MS).await;
         break_links(world, links(0, 0), LinkFault::RequestsHeld, SECOND);
         sleep(600 * MS).await;
-        world.start(OPERATOR, |process| operator::pause(process, 6 * TTL));
+        world.start(OPERATOR_HOST, |process| operator::pause(process, 6 * TTL));
         sleep(200 * MS).await;
         for _ in 0..1000 {
             assert!(stored().contains(r#"wish\":{"#), "{}", stored());
@@ -61,7 +61,7 @@ fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
             for (host, priority) in [(0, 100), (1, 0)] {
                 world
                     .start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
-                sleep(JOINED).await;
+                sleep(VOTER_JOIN_TIME).await;
             }
             for file in files.iter().rev() {
                 file.send_modify(|names| names.push("new".to_owned()));
@@ -79,7 +79,7 @@ fn a_new_name_goes_to_the_highest_priority_if_the_other_site_has_skipped_a_chang
         let files = [(); 2].map(|()| watch::Sender::new(vec![NAME.to_owned()]));
         for (host, priority) in [(0, 100), (1, 0)] {
             world.start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
         }
         for (host, name) in [(0, "skipped"), (1, "new"), (0, "new")] {
             files[host].send_replace(vec![name.to_owned()]);
@@ -93,7 +93,7 @@ fn a_new_name_goes_to_the_highest_priority_if_the_other_site_has_skipped_a_chang
 fn nobody_waits_again_for_the_target_of_a_switchover_that_has_died_with_its_grants() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
-        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        world.start(OPERATOR_HOST, |process| operator::switch_over(process, 1));
         world.network.next_request(links(1, None), "confirm").await;
         Fault::Kill(1).inject(world, MS);
         sleep(TTL + 2 * SECOND).await;
@@ -110,12 +110,12 @@ fn a_member_that_has_read_other_names_leaves_an_election_to_the_target_of_a_swit
             world.start(host, |process| elections::set_member(process, 0, names.subscribe()))
         };
         start(0, &names);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         start(1, &names);
         start(2, &other_names);
         break_links(world, links(1, None), LinkFault::Slow(10 * MS), NEVER);
         sleep(2 * SECOND).await;
-        command(world, |process| operator::switch_over(process, 1)).await;
+        time_operator_command(world, |process| operator::switch_over(process, 1)).await;
         assert_eq!(holders(world), [0, 2, 1]);
     });
 }
@@ -127,7 +127,7 @@ fn a_lower_priority_hands_over_a_name_that_it_has_won_while_the_names_differed()
         let files = [(); 2].map(|()| watch::Sender::new(both()));
         for (host, priority) in [(0, 100), (1, 0)] {
             world.start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
         }
         files[0].send_replace(vec![NAME.to_owned()]);
         sleep(TTL).await;
@@ -146,7 +146,7 @@ fn a_lower_priority_hands_over_a_name_that_it_has_won_at_a_notification_while_th
         let files = [(); 2].map(|()| watch::Sender::new(names(&[NAME, "other", "old"])));
         for (host, priority) in [(0, 100), (1, 0)] {
             world.start(host, |process| elections::set_member(process, priority, files[host].subscribe()));
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
         }
         files[1].send_replace(names(&[NAME, "other"]));
         sleep(SECOND / 2).await;
@@ -167,7 +167,7 @@ fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_sto
             world.start(host, |process| elections::set_member(process, priority, names.subscribe()))
         };
         let preferred = start(0, 100);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         start(1, 0);
         sleep(3 * SECOND).await;
         preferred.shutdown.cancel();
@@ -206,8 +206,8 @@ fn a_lower_priority_keeps_a_name_with_a_long_ttl_that_it_has_won_after_a_crash()
 fn the_target_of_a_switchover_does_not_wait_for_itself_after_a_restart() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
-        let request = world.network.next_request(links(OPERATOR, 0), "switchover orders");
-        world.start(OPERATOR, |process| operator::switch_over(process, 1));
+        let request = world.network.next_request(links(OPERATOR_HOST, 0), "switchover orders");
+        world.start(OPERATOR_HOST, |process| operator::switch_over(process, 1));
         request.await;
         Fault::Kill(1).inject(world, MS);
         sleep(SECOND).await;

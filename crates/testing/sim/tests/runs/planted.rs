@@ -4,7 +4,7 @@ use quorate_sim::oracles::{Oracle, Verdict};
 use quorate_sim::workloads::rollouts::{Behavior, Strategy};
 use tokio::sync::watch;
 
-use super::rollouts::{CRASHES, GOOD, installed};
+use super::rollouts::{CRASHES, GOOD, install_deployment};
 use super::*;
 
 /// A text in the voters' scripts, and what replaces it.
@@ -17,7 +17,7 @@ const RELEASES_NOTHING: Bug =
     ("local is_held = record.holder == ballot and not record.released", "local is_held = false");
 
 fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(&Arc<World>) + Copy) {
-    assert_told_apart(oracle, |has_bug| {
+    assert_fails_only_with_bug(oracle, |has_bug| {
         run(async |world| {
             if has_bug {
                 world.plant_bug(text, replacement);
@@ -27,7 +27,7 @@ fn assert_caught(oracle: Oracle, (text, replacement): Bug, script: impl AsyncFn(
     });
 }
 
-pub fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
+pub fn assert_fails_only_with_bug(oracle: Oracle, history: impl Fn(bool) -> History) {
     let sound = Verdict::of(&history(false));
     assert!(sound.violations.is_empty() && sound.applied.contains_key(&oracle), "{sound:?}");
     let broken = Verdict::of(&history(true));
@@ -35,7 +35,7 @@ pub fn assert_told_apart(oracle: Oracle, history: impl Fn(bool) -> History) {
 }
 
 /// This fault hits the leader, once the promise of progress applies.
-async fn succession(world: &Arc<World>, end: Fault) {
+async fn replace_leader(world: &Arc<World>, end: Fault) {
     leader_and_standbys(world, 1).await;
     sleep(TTL + SECOND).await;
     end.inject(world, NEVER);
@@ -94,7 +94,7 @@ fn a_command_that_fails_without_a_cause() {
     assert_caught(Oracle::Command, bug, async |world| {
         leader_and_standbys(world, 1).await;
         sleep(2 * SECOND).await;
-        command(world, |process| operator::switch_over(process, 1)).await;
+        time_operator_command(world, |process| operator::switch_over(process, 1)).await;
     });
 }
 
@@ -105,7 +105,7 @@ fn a_crash_that_is_recorded_as_a_handover() {
         r#"given.text = string.gsub(given.text, '"expiredTerm":%d+', '"afterRelease":true') if given.text ~= '' then"#,
     );
     assert_caught(Oracle::Churn, bug, async |world| {
-        succession(world, Fault::Kill(0)).await;
+        replace_leader(world, Fault::Kill(0)).await;
         sleep(2 * TTL).await;
     });
 }
@@ -116,7 +116,7 @@ fn a_handover_that_is_recorded_as_a_loss() {
         "if given.text ~= '' then",
         "given.text = string.gsub(given.text, 'resigned', 'lost') if given.text ~= '' then",
     );
-    assert_caught(Oracle::Churn, bug, async |world| succession(world, Fault::Shutdown(0)).await);
+    assert_caught(Oracle::Churn, bug, async |world| replace_leader(world, Fault::Shutdown(0)).await);
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn a_pause_that_expires_early() {
         ("now + tonumber(argument())", "now + math.min(argument(), 3000)"),
         async |world| {
             leader_and_standbys(world, 0).await;
-            command(world, |process| operator::pause(process, 6 * TTL)).await;
+            time_operator_command(world, |process| operator::pause(process, 6 * TTL)).await;
             sleep(TTL).await;
         },
     );
@@ -146,14 +146,14 @@ fn a_renewal_that_is_refused() {
 #[test]
 fn a_release_that_does_nothing() {
     assert_caught(Oracle::Handover, RELEASES_NOTHING, async |world| {
-        succession(world, Fault::Shutdown(0)).await;
+        replace_leader(world, Fault::Shutdown(0)).await;
     });
 }
 
 #[test]
 fn a_standby_that_cannot_take_over() {
     assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| {
-        succession(world, Fault::Link(links(0, None), LinkFault::Reset)).await;
+        replace_leader(world, Fault::Link(links(0, None), LinkFault::Reset)).await;
     });
 }
 
@@ -170,7 +170,7 @@ fn an_error_without_a_cause() {
 fn a_chosen_candidate_that_is_passed_over() {
     assert_caught(Oracle::Switchover, HOST_1_IS_REFUSED, async |world| {
         leader_and_standbys(world, 1).await;
-        command(world, |process| operator::switch_over(process, 1)).await;
+        time_operator_command(world, |process| operator::switch_over(process, 1)).await;
     });
 }
 
@@ -213,12 +213,12 @@ fn a_queue_that_serves_the_last_first() {
 
 #[test]
 fn a_lock_that_is_leaked() {
-    assert_told_apart(Oracle::NoLeftovers, |has_bug| {
+    assert_fails_only_with_bug(Oracle::NoLeftovers, |has_bug| {
         run(async |world| {
-            command(world, async move |process| {
+            time_operator_command(world, async move |process| {
                 let lock = connect(&process).lock(NAME).identity(process.identity()).take().await.unwrap();
                 let _leaked = has_bug.then_some(lock);
-                locks::count_leftovers(&process).await;
+                locks::count_leaked_tasks(&process).await;
             })
             .await;
         })
@@ -228,9 +228,9 @@ fn a_lock_that_is_leaked() {
 #[test]
 #[ignore = "takes long"]
 fn a_floor_that_cannot_be_raised() {
-    assert_told_apart(Oracle::VoterChange, |has_bug| {
+    assert_fails_only_with_bug(Oracle::VoterChange, |has_bug| {
         World::run(0, 5, async |world| {
-            world.set_lists(0..3, 2..5);
+            world.set_voter_lists(0..3, 2..5);
             if has_bug {
                 world.plant_bug(
                     "or not memory[':floor'] then\n    return 'refused",
@@ -238,16 +238,16 @@ fn a_floor_that_cannot_be_raised() {
                 );
             }
             leader_and_standbys(world, 0).await;
-            world.start(OPERATOR, operator::change_voters);
+            world.start(OPERATOR_HOST, operator::change_voters);
             sleep(4 * TTL).await;
         })
     });
 }
 
-async fn release(world: &Arc<World>, behavior: Behavior, lasts: Duration) {
-    let mut deployment = installed(world, 1, Strategy::Default).await;
+async fn release(world: &Arc<World>, behavior: Behavior, duration: Duration) {
+    let mut deployment = install_deployment(world, 1, Strategy::Default).await;
     deployment.roll_out(behavior);
-    deployment.run(lasts).await;
+    deployment.run(duration).await;
 }
 
 /// The new pod takes the leader for one of another workload, and is Ready without a trial.

@@ -21,14 +21,14 @@ async fn leader_with_failback(world: &Arc<World>, after: Duration) {
             leadership.resign().await;
         }
     });
-    sleep(JOINED).await;
+    sleep(VOTER_JOIN_TIME).await;
 }
 
 #[test]
 fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
     run(async |world| {
         let mut leader = preferred(world, 0);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         candidate(world, 4);
         candidate(world, 5);
         for host in 1..=3 {
@@ -50,7 +50,7 @@ fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
 fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
     run(async |world| {
         preferred(world, 0);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         let low = candidate(world, 1);
         sleep(SECOND).await;
         Fault::Kill(0).inject(world, MS);
@@ -69,9 +69,9 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
 #[ignore = "takes long"]
 fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
     run(async |world| {
-        let stay_away = async |lasts| {
-            break_links(world, links(0, None), LinkFault::Reset, lasts);
-            sleep(lasts).await;
+        let stay_away = async |duration| {
+            break_links(world, links(0, None), LinkFault::Reset, duration);
+            sleep(duration).await;
         };
         leader_with_failback(world, FAILBACK).await;
         candidate(world, 1);
@@ -110,7 +110,7 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
         leader_with_failback(world, SECOND).await;
         let low = candidate(world, 1);
         sleep(SECOND).await;
-        command(world, |process| operator::switch_over(process, 1)).await;
+        time_operator_command(world, |process| operator::switch_over(process, 1)).await;
         sleep(3 * TTL).await;
         assert_eq!(holders(world), [0, 1]);
         low.shutdown.cancel();
@@ -123,16 +123,16 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
 fn a_note_that_reaches_a_voter_late_does_not_outdate_a_later_one() {
     run(async |world| {
         preferred(world, 0);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         candidate(world, 1);
         sleep(SECOND).await;
         // Its note that it is handing over is held, and the later ones are not sent there.
-        world.start(OPERATOR, |process| operator::pause(process, 6 * TTL));
+        world.start(OPERATOR_HOST, |process| operator::pause(process, 6 * TTL));
         world.network.next_request(links(0, None), "release").await;
         break_links(world, links(0, 2), LinkFault::RequestsHeld, 4 * SECOND);
         sleep(4 * SECOND + 10 * MS).await;
         break_links(world, links(0, None), LinkFault::Slow(20 * MS), NEVER);
-        command(world, operator::resume).await;
+        time_operator_command(world, operator::resume).await;
         sleep(SECOND).await;
         assert_eq!(holders(world), [0, 0]);
     });

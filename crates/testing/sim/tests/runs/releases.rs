@@ -13,7 +13,7 @@ fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
             lock.release().await;
             sleep(NEVER).await;
         });
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         candidate(world, 1);
         sleep(SECOND).await;
         assert!(holders(world).is_empty());
@@ -43,7 +43,7 @@ fn the_release_of_a_lock_is_repeated_after_an_outage_of_several_ttls() {
 #[test]
 fn a_voter_that_is_retired_is_owed_no_release() {
     run_with_voters(5, async |world| {
-        world.set_lists(0..3, 2..5);
+        world.set_voter_lists(0..3, 2..5);
         world.start(0, async |process| {
             let voters = connect(&process);
             loop {
@@ -52,10 +52,10 @@ fn a_voter_that_is_retired_is_owed_no_release() {
                 lock.release().await;
             }
         });
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         world.network.next_request(links(0, 0), "release").await;
         break_links(world, links(0, 0), LinkFault::Reset, 3 * TTL);
-        assert!(command(world, operator::change_voters).await < 2 * TTL);
+        assert!(time_operator_command(world, operator::change_voters).await < 2 * TTL);
         let repeat = world.network.next_request(links(0, 0), "release");
         assert!(timeout(4 * TTL, repeat).await.is_err());
     });
@@ -151,7 +151,7 @@ fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
 fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
     run(async |world| {
         let agent = world.start(0, |process| agent::agent(process, true));
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         while world.history().tenures.last().is_none_or(|tenure| tenure.span.end != NEVER) {
             sleep(10 * MS).await;
         }

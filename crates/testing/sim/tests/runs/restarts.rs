@@ -91,7 +91,7 @@ fn pause_stops_a_recovered_lease() {
         restart_empty(world, 0);
         sleep(2 * SECOND).await;
         assert_eq!(world.history().tenures[0].span.end, NEVER);
-        command(world, |process| operator::pause(process, 6 * TTL)).await;
+        time_operator_command(world, |process| operator::pause(process, 6 * TTL)).await;
         assert_ne!(world.history().tenures[0].span.end, NEVER);
         sleep(2 * TTL).await;
         assert_eq!(holders(world), [0]);

@@ -9,7 +9,7 @@ pub const GOOD: Behavior = Behavior::ReadyAfter(SECOND);
 pub const CRASHES: Behavior = Behavior::CrashesAfter(Duration::ZERO);
 
 /// A Deployment whose first revision works.
-pub async fn installed(world: &Arc<World>, replicas: usize, strategy: Strategy) -> Deployment {
+pub async fn install_deployment(world: &Arc<World>, replicas: usize, strategy: Strategy) -> Deployment {
     let mut deployment = Deployment::new(world, replicas, strategy);
     deployment.roll_out(GOOD);
     deployment.run(22 * SECOND).await;
@@ -28,7 +28,7 @@ fn assert_led_by(revisions: &[usize], script: impl AsyncFnOnce(&Arc<World>)) {
 #[test]
 fn with_leader_readiness_a_good_rollout_moves_the_work_once() {
     assert_led_by(&[0, 1], async |world| {
-        let mut deployment = installed(world, 2, Strategy::LeaderOnly).await;
+        let mut deployment = install_deployment(world, 2, Strategy::LeaderOnly).await;
         deployment.roll_out(GOOD);
         deployment.run(2 * TTL).await;
     });
@@ -38,7 +38,7 @@ fn with_leader_readiness_a_good_rollout_moves_the_work_once() {
 #[ignore = "takes long"]
 fn a_revision_that_hangs_gets_one_trial_and_a_rollback_moves_nothing() {
     assert_led_by(&[0, 1, 0], async |world| {
-        let mut deployment = installed(world, 2, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(Behavior::NeverReady);
         deployment.run(7 * TTL).await;
         deployment.roll_back(0);
@@ -50,7 +50,7 @@ fn a_revision_that_hangs_gets_one_trial_and_a_rollback_moves_nothing() {
 #[ignore = "takes long"]
 fn a_trial_counts_if_its_container_is_killed_and_an_operator_gets_another() {
     assert_led_by(&[0, 1, 0, 1], async |world| {
-        let mut deployment = installed(world, 1, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(Behavior::ReadyAfter(TTL));
         deployment.run(8 * SECOND).await;
         Fault::Kill(1).inject(world, MS);
@@ -65,7 +65,7 @@ fn a_trial_counts_if_its_container_is_killed_and_an_operator_gets_another() {
 #[ignore = "takes long"]
 fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
     assert_led_by(&[0, 1, 0, 0], async |world| {
-        let mut deployment = installed(world, 1, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(CRASHES);
         deployment.run(2 * TTL).await;
         (0..2).for_each(|host| Fault::Kill(host).inject(world, MS));
@@ -77,7 +77,7 @@ fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
 #[test]
 fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
     assert_led_by(&[0, 0, 1], async |world| {
-        let mut deployment = installed(world, 2, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         Fault::Kill(holders(world)[0]).inject(world, MS);
         deployment.run(3 * SECOND).await;
         deployment.roll_out(GOOD);
@@ -90,7 +90,7 @@ fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
 #[test]
 fn standbys_do_not_wait_for_a_trial_whose_pod_has_died_with_the_leader() {
     run(async |world| {
-        let mut deployment = installed(world, 2, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(GOOD);
         tokio::select! {
             () = deployment.run(TTL) => panic!("no trial was requested"),
@@ -112,7 +112,7 @@ fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
     for seed in 0..4 {
         World::run(seed, 3, async |world| {
             world.network.set_one_way_ms(1);
-            let mut deployment = installed(world, 3, Strategy::LeaderOnly).await;
+            let mut deployment = install_deployment(world, 3, Strategy::LeaderOnly).await;
             deployment.pull_image(TTL);
             deployment.roll_out(Behavior::NeverReady);
             deployment.run(7 * TTL).await;
@@ -124,7 +124,7 @@ fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
 #[test]
 fn the_proven_revision_leads_again_after_a_trial_that_an_outage_has_hidden() {
     assert_led_by(&[0, 1, 0], async |world| {
-        let mut deployment = installed(world, 1, Strategy::Default).await;
+        let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(Behavior::CrashesAfter(3 * SECOND));
         let outage = async {
             while holders(world).len() < 2 {

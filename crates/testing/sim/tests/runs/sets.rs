@@ -77,7 +77,7 @@ fn without_balance_the_first_program_leads_all() {
     run(async |world| {
         let start = |host| member(world, host, 2, |set| set.balance(Balance::None));
         let first = start(0);
-        sleep(JOINED).await;
+        sleep(VOTER_JOIN_TIME).await;
         start(1);
         sleep(2 * TTL).await;
         assert_eq!(holders(world), [0, 0]);
@@ -97,13 +97,13 @@ fn a_switchover_finds_the_members_although_one_voter_lists_them_under_their_form
             let start =
                 |host| world.start(host, |process| elections::set_member(process, 0, names.subscribe()));
             start(0);
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
             start(1);
             sleep(SECOND).await;
             Fault::VoterError(2, "BUSY with a script").inject(world, SECOND);
             names.send_replace(owned(after));
             sleep(2 * SECOND).await;
-            let took = command(world, |process| operator::switch_over(process, 1)).await;
+            let took = time_operator_command(world, |process| operator::switch_over(process, 1)).await;
             let holder = world.history().tenures.iter().rfind(|tenure| tenure.name == NAME).unwrap().host;
             assert!(holder == 1 && took < 3 * SECOND, "{before:?}, {after:?}: host {holder} after {took:?}");
         });
@@ -121,7 +121,7 @@ fn restart_only_voter_under(shards: usize, restarts: u32) {
         sleep(TTL / 2).await;
         let before = holders(world);
         for restart in 0..restarts {
-            Fault::VoterRestart(0, Data::Lost).inject(world, 3500 * MS);
+            Fault::VoterRestart(0, RestartData::Lost).inject(world, 3500 * MS);
             sleep(2 * TTL + restart * 500 * MS).await;
             assert_eq!(holders(world).len(), before.len(), "restart {restart}");
         }

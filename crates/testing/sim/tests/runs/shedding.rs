@@ -10,9 +10,9 @@ use quorate_steering::{Directory, ElectionSet, Mode, Preference};
 use super::*;
 
 const LEASES: usize = 1000;
-const QUICK_TURN: Duration = Duration::from_micros(20);
+const FAST_POLL_DURATION: Duration = Duration::from_micros(20);
 /// Enough for about two thirds of the leases.
-const SLOW_TURN: Duration = Duration::from_micros(1800);
+const SLOW_POLL_DURATION: Duration = Duration::from_micros(1800);
 
 struct Lease {
     handle: ElectionHandle,
@@ -24,7 +24,7 @@ impl Lease {
     fn may_work(&self) -> bool {
         self.handle
             .claim()
-            .is_some_and(|claim| claim.term == self.term && claim.leads_before_soft(clock::now().at))
+            .is_some_and(|claim| claim.term == self.term && claim.is_before_soft_deadline(clock::now().at))
     }
 
     fn holds(&self) -> bool {
@@ -33,7 +33,7 @@ impl Lease {
 }
 
 async fn join(process: &Process) -> (ElectionSet, Vec<Lease>) {
-    process.set_turn(QUICK_TURN);
+    process.set_poll_duration(FAST_POLL_DURATION);
     let (node, _, settings) = agent::node(process);
     let names = (0..LEASES).map(|number| format!("shard-{number}")).collect();
     let directory =
@@ -59,7 +59,7 @@ async fn overloaded(process: &Process) -> (ElectionSet, Vec<Lease>) {
     for lease in &mut leases {
         lease.term = lease.handle.term(clock::now().at).unwrap();
     }
-    process.set_turn(SLOW_TURN);
+    process.set_poll_duration(SLOW_POLL_DURATION);
     while leases.iter().all(Lease::may_work) {
         sleep(100 * MS).await;
     }
@@ -76,7 +76,7 @@ fn last_shed(leases: &[Lease]) -> Vec<&Lease> {
 
 #[test]
 fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let mut kept: Vec<_> = leases.iter().collect();
         for _ in 0..100 {
@@ -88,7 +88,7 @@ fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
         let won_again = leases.iter().filter(|lease| lease.handle.term(clock::now().at) > Some(lease.term));
         assert_eq!(won_again.count(), 0);
 
-        process.set_turn(QUICK_TURN);
+        process.set_poll_duration(FAST_POLL_DURATION);
         sleep(TTL / 2).await;
         assert!(leases.iter().all(|lease| lease.handle.holds(clock::now().at)));
     });
@@ -96,7 +96,7 @@ fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
 
 #[test]
 fn a_late_watcher_learns_of_the_loss_in_time_and_the_owner_gets_its_release() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let give_up = async |lease: &Lease| {
             lease.control.end(lease.term);
@@ -114,12 +114,12 @@ fn a_late_watcher_learns_of_the_loss_in_time_and_the_owner_gets_its_release() {
 
 #[test]
 fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let watch = |lease: &Lease| lease.handle.watch(clock::now().at).1;
         let watched: Vec<_> = last_shed(&leases).into_iter().map(watch).collect();
         // An alert wakes all, for which the slow process would need as long as the leases last.
-        process.set_turn(SLOW_TURN / 3);
+        process.set_poll_duration(SLOW_POLL_DURATION / 3);
         for voter in 0..3 {
             Fault::VoterClockStep(voter, 5_000_000).inject(&process.world, TTL);
         }
@@ -135,9 +135,9 @@ fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
 
 #[test]
 fn a_member_that_has_taken_over_hands_nothing_back() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let _slow = overloaded(&process).await;
-        process.set_turn(SLOW_TURN * 2);
+        process.set_poll_duration(SLOW_POLL_DURATION * 2);
         result_of(&process.world, 1, async |healthy| {
             let (_set, mut leases) = join(&healthy).await;
             for _ in 0..35 {

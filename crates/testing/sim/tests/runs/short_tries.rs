@@ -8,10 +8,10 @@ use super::*;
 
 const ACCOUNTS: [&str; 5] = ["account-1", "account-2", "account-3", "account-4", "account-5"];
 /// The host of the tries. Holders run on others.
-const TRYING: usize = 0;
+const TRY_HOST: usize = 0;
 
 async fn try_once(world: &Arc<World>, name: &'static str, ttl: Duration) -> Result<(), NotAcquired> {
-    result_of(world, TRYING, async move |process| {
+    result_of(world, TRY_HOST, async move |process| {
         connect(&process).lock(name).ttl(ttl).try_take_explained().await?.release().await;
         Ok(())
     })
@@ -30,7 +30,7 @@ async fn holder_of(world: &Arc<World>, host: usize, accounts: Range<usize>) -> A
     holder
 }
 
-async fn crash_with(world: &Arc<World>, accounts: Range<usize>) {
+async fn crash_while_holding(world: &Arc<World>, accounts: Range<usize>) {
     let_voters_join(world).await;
     holder_of(world, 1, accounts).await;
     Fault::Kill(1).inject(world, MS);
@@ -39,7 +39,7 @@ async fn crash_with(world: &Arc<World>, accounts: Range<usize>) {
 #[test]
 fn after_a_crash_on_another_host_the_first_try_says_when_the_next_one_succeeds() {
     run(async |world| {
-        crash_with(world, 0..1).await;
+        crash_while_holding(world, 0..1).await;
         sleep(TTL + SECOND).await;
         let refused = try_once(world, ACCOUNTS[0], TTL).await.unwrap_err();
         let retry_in = refused.retry_in.unwrap();
@@ -58,10 +58,10 @@ fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
     run(async |world| {
         let try_all =
             async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
-        crash_with(world, 0..5).await;
-        assert!(matches!(result_of(world, TRYING, try_all).await, Err(Error::Locked { .. })));
+        crash_while_holding(world, 0..5).await;
+        assert!(matches!(result_of(world, TRY_HOST, try_all).await, Err(Error::Locked { .. })));
         sleep(TTL + TTL / 20).await;
-        result_of(world, TRYING, try_all).await.unwrap();
+        result_of(world, TRY_HOST, try_all).await.unwrap();
     });
 }
 
@@ -73,7 +73,7 @@ fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only
             let_voters_join(world).await;
             let first = holder_of(world, 1, 0..1).await;
             holder_of(world, 2, 1..5).await;
-            let waiter = world.start(TRYING, async |process| {
+            let waiter = world.start(TRY_HOST, async |process| {
                 assert!(connect(&process).lock_all(ACCOUNTS).take().await.is_ok());
             });
             sleep(TTL + SECOND).await;
@@ -90,8 +90,8 @@ fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only
 #[test]
 fn a_lock_that_is_cancelled_leaves_its_marks() {
     run(async |world| {
-        crash_with(world, 0..1).await;
-        result_of(world, TRYING, async |process| {
+        crash_while_holding(world, 0..1).await;
+        result_of(world, TRY_HOST, async |process| {
             timeout(SECOND, connect(&process).lock(ACCOUNTS[0]).take()).await.unwrap_err();
             sleep(100 * MS).await;
         })
@@ -107,7 +107,7 @@ fn what_a_crashed_holder_left_is_free_after_a_ttl_to_those_that_never_wait_so_lo
         async |voters: &quorate_api::Voters| voters.lock(ACCOUNTS[0]).wait(TTL / 5).take().await.is_ok();
     for is_one_process in [true, false] {
         run(async |world| {
-            crash_with(world, 0..1).await;
+            crash_while_holding(world, 0..1).await;
             let crashed = time::now();
             let program = async move |process: Arc<Process>| {
                 let voters = connect(&process);
@@ -118,14 +118,14 @@ fn what_a_crashed_holder_left_is_free_after_a_ttl_to_those_that_never_wait_so_lo
                 }
                 true
             };
-            while !result_of(world, TRYING, program).await {}
+            while !result_of(world, TRY_HOST, program).await {}
             assert!((TTL..TTL + 2 * SECOND).contains(&since(crashed)), "{:?}", since(crashed));
         });
     }
 }
 
 /// One try is refused for young voters, and the next one, when the first has said, succeeds.
-async fn assert_succeeds_when_it_says(world: &Arc<World>, longest: Duration) {
+async fn assert_retry_in_is_accurate(world: &Arc<World>, longest: Duration) {
     let refused = try_once(world, "first", TTL).await.unwrap_err();
     assert_eq!(refused.error, Error::VotersStarted { lock: "first".to_owned() });
     let retry_in = refused.retry_in.unwrap();
@@ -141,7 +141,7 @@ fn after_a_flush_the_second_try_succeeds_a_ttl_after_the_first() {
         for voter in 0..3 {
             world.redis(voter, &["FLUSHALL"]);
         }
-        assert_succeeds_when_it_says(world, TTL).await;
+        assert_retry_in_is_accurate(world, TTL).await;
     });
 }
 
@@ -152,7 +152,7 @@ fn next_to_a_dead_voter_and_a_restarted_one_the_second_try_succeeds_two_ttls_aft
         break_links(world, links(None, 2), LinkFault::Reset, NEVER);
         restart_empty(world, 0);
         sleep(100 * MS).await;
-        assert_succeeds_when_it_says(world, 2 * TTL).await;
+        assert_retry_in_is_accurate(world, 2 * TTL).await;
     });
 }
 

@@ -8,7 +8,7 @@ use super::*;
 const ONE_SECOND_AWAY: LinkFault = LinkFault::Slow(Duration::from_millis(500));
 
 /// Returns how long it took until there had been so many leases.
-async fn until_leases(world: &World, count: usize) -> Duration {
+async fn wait_for_leases(world: &World, count: usize) -> Duration {
     let begun = time::now();
     while holders(world).len() < count {
         sleep(10 * MS).await;
@@ -24,7 +24,7 @@ fn a_standby_takes_over_from_a_leader_that_ends_or_dies() {
             break_links(world, Links::ALL, ONE_SECOND_AWAY, NEVER);
             sleep(5 * SECOND).await;
             end.inject(world, MS);
-            let took = until_leases(world, 2).await;
+            let took = wait_for_leases(world, 2).await;
             assert!(took < limit, "{took:?} after {end:?}");
             sleep(TTL).await;
         }));
@@ -36,16 +36,16 @@ fn a_new_process_connects_leads_and_obeys_a_pause() {
     assert_no_loss(&run(async |world| {
         break_links(world, Links::ALL, ONE_SECOND_AWAY, NEVER);
         candidate(world, 0);
-        let took = until_leases(world, 1).await;
+        let took = wait_for_leases(world, 1).await;
         assert!(took < 3 * TTL, "{took:?}");
-        command(world, |process| operator::pause(process, 10 * TTL)).await;
+        time_operator_command(world, |process| operator::pause(process, 10 * TTL)).await;
         assert!(world.history().pauses[0].guaranteed.is_some());
     }));
 }
 
 #[test]
 fn a_lock_is_taken() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         break_links(&process.world, Links::ALL, ONE_SECOND_AWAY, NEVER);
         let voters = connect(&process);
         for _ in 0..2 {
@@ -62,7 +62,7 @@ fn a_slow_voter_stands_in_for_a_dead_one() {
         break_links(world, links(None, 1), ONE_SECOND_AWAY, NEVER);
         sleep(5 * SECOND).await;
         leader.shutdown.cancel();
-        assert!(until_leases(world, 2).await < TTL);
+        assert!(wait_for_leases(world, 2).await < TTL);
     });
 }
 
@@ -76,7 +76,7 @@ fn a_voter_that_dies_during_an_attempt_costs_only_the_configured_timeout() {
         leader.shutdown.cancel();
         let voter = world.network.next_request(links(1, None), "confirm").await.voter;
         break_links(world, links(None, voter), LinkFault::Partition, NEVER);
-        let took = until_leases(world, 2).await;
+        let took = wait_for_leases(world, 2).await;
         assert!(took < 700 * MS, "{took:?}");
     });
 }
@@ -91,7 +91,7 @@ fn status_waits_for_far_voters_but_not_for_dead_ones() {
     ] {
         run(async |world| {
             break_links(world, affected, fault, NEVER);
-            let took = command(world, async move |process| {
+            let took = time_operator_command(world, async move |process| {
                 let voters = ElectionPoller::new(&config(&process)).poll_voters().await.voter;
                 let heard = voters.iter().filter(|voter| voter.round_trip_ms.is_some());
                 assert_eq!(heard.count(), responding, "{voters:?}");

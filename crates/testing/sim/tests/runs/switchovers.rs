@@ -13,7 +13,7 @@ fn a_failed_attempt_of_the_chosen_candidate_is_not_taken_for_its_leadership() {
             let voter = world.network.next_request(links(1, None), "confirm").await.voter;
             break_links(world, links(1, voter), LinkFault::RequestsHeld, NEVER);
         };
-        let switching = result_of(world, OPERATOR, async |process| {
+        let switching = result_of(world, OPERATOR_HOST, async |process| {
             let options = SwitchoverOptions { to: "host-1", is_dry_run: false, ready_timeout: TTL };
             switch_over(&config(&process), options, |_| {}).await.unwrap()
         });
@@ -25,7 +25,7 @@ fn a_failed_attempt_of_the_chosen_candidate_is_not_taken_for_its_leadership() {
 
 /// Switches over to the host, and returns the message of success or failure.
 async fn switch_to(world: &Arc<World>, host: usize) -> String {
-    result_of(world, OPERATOR, async move |process| {
+    result_of(world, OPERATOR_HOST, async move |process| {
         let options =
             SwitchoverOptions { to: &format!("host-{host}"), is_dry_run: false, ready_timeout: TTL };
         let result = switch_over(&config(&process), options, |_| {}).await;

@@ -30,7 +30,7 @@ async fn holder_and_waiters(world: &Arc<World>, limit: usize, waiters: usize) ->
         slots.remove(0).release().await;
         take_once(&process, lock(&process, &voters).limit(limit)).await;
     });
-    sleep(JOINED).await;
+    sleep(VOTER_JOIN_TIME).await;
     start_waiters(world, waiters).await;
     holder
 }
@@ -181,7 +181,7 @@ fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
                 held.release().await;
                 sleep(NEVER).await;
             });
-            sleep(JOINED).await;
+            sleep(VOTER_JOIN_TIME).await;
             start_waiters(world, waiters).await;
             Fault::Stall(1).inject(world, NEVER);
             sleep(later * 100 * MS).await;
@@ -194,7 +194,7 @@ fn a_stalled_waiter_is_passed_over_soon_after_the_release() {
 
 #[test]
 fn a_subscription_that_hangs_does_not_keep_a_waiter_from_its_turn() {
-    run_program_on_old_voters(async |process| {
+    run_program_on_joined_voters(async |process| {
         let world = &process.world;
         // At one of these instants the waiter is about to subscribe.
         for delay in 0..8 {

@@ -10,8 +10,8 @@ use nix::unistd::Pid;
 use serde_json::Value;
 
 use super::log_reader::LogReader;
-use super::{body, boot, eventually, lines, send_request, since};
-use crate::process::{Process, said};
+use super::{body, boot_time, eventually, log_lines, send_request, since};
+use crate::process::{Process, stdout_of};
 use crate::{TEST_TIMEOUT, logs, poll_interval, threads};
 
 /// A candidate process, killed when dropped.
@@ -65,7 +65,7 @@ impl Agent {
     }
 
     /// Checks that its term goes on. After a stall of the machine it is in jeopardy for a moment, and `/leaderz` says no.
-    pub fn still_leads(&self, term: Option<u64>) {
+    pub fn assert_still_leads(&self, term: Option<u64>) {
         eventually("it still leads", || {
             let leads = self.leads();
             assert_eq!(self.term(), term, "the term of {}", self.identity);
@@ -73,7 +73,7 @@ impl Agent {
         });
     }
 
-    pub fn sees(&self, leader: &str) -> bool {
+    pub fn sees_leader(&self, leader: &str) -> bool {
         self.status()["leader"]["identity"] == leader
     }
 
@@ -86,21 +86,21 @@ impl Agent {
         let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
         let labels = labels.trim_end_matches('}');
         let text = self.send_request("/metrics").1;
-        let is_it = |line: &&str| {
+        let is_match = |line: &&str| {
             let rest = line.strip_prefix(name).and_then(|rest| rest.strip_prefix('{'));
             rest.is_some_and(|rest| {
                 let own = rest.split('}').next().unwrap_or_default();
                 labels.split(',').all(|label| own.contains(label))
             })
         };
-        let line = text.lines().find(is_it).unwrap_or_else(|| panic!("no {series} in {text}"));
+        let line = text.lines().find(is_match).unwrap_or_else(|| panic!("no {series} in {text}"));
         line.rsplit(' ').next().unwrap().parse().unwrap()
     }
 
     /// Runs `quorate resign` for it, which must succeed, and returns what that prints.
     pub fn resign(&self, more: &[&str]) -> String {
         let address = format!("--address={}", self.address);
-        said(Command::new(crate::program()).env_clear().args(["resign", &address]).args(more))
+        stdout_of(Command::new(crate::program()).env_clear().args(["resign", &address]).args(more))
     }
 
     /// The process that was started.
@@ -114,15 +114,15 @@ impl Agent {
 
     /// Its log, once it has finished its present step. So a state that it has shown has its line here.
     ///
-    /// Use [`Self::logged`] for an event that it has yet to notice, such as a voter's response or the end of a command.
+    /// Use [`Self::wait_for_log`] for an event that it has yet to notice, such as a voter's response or the end of a command.
     pub fn log(&self) -> String {
         self.log.current()
     }
 
     /// Waits for a message that begins like this, and returns all such lines.
     #[track_caller]
-    pub fn logged(&self, message: &str) -> Vec<Value> {
-        let found = || lines(&self.log(), message);
+    pub fn wait_for_log(&self, message: &str) -> Vec<Value> {
+        let found = || log_lines(&self.log(), message);
         eventually(&format!("{} logs: {message}", self.identity), || !found().is_empty());
         found()
     }
@@ -138,8 +138,8 @@ impl Agent {
     }
 
     /// Waits for its end, and returns the exit code and its log.
-    pub fn ended(mut self) -> (Option<i32>, String) {
-        let begun = boot();
+    pub fn wait_for_exit(mut self) -> (Option<i32>, String) {
+        let begun = boot_time();
         let status = loop {
             if let Some(status) = self.child.try_wait().unwrap() {
                 break status;
@@ -150,9 +150,9 @@ impl Agent {
         (status.code(), self.log.complete())
     }
 
-    pub fn end(self) -> (Option<i32>, String) {
+    pub fn terminate(self) -> (Option<i32>, String) {
         self.signal(Signal::SIGTERM);
-        self.ended()
+        self.wait_for_exit()
     }
 }
 
@@ -172,7 +172,7 @@ impl Drop for Agent {
         }
         if !children.is_empty() {
             let _ = kill(self.pid(), Signal::SIGCONT);
-            let begun = boot();
+            let begun = boot_time();
             while matches!(self.child.try_wait(), Ok(None)) && since(begun) < TEST_TIMEOUT {
                 std::thread::sleep(Duration::from_millis(2));
             }

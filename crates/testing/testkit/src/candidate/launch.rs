@@ -50,13 +50,13 @@ impl Launch {
     }
 
     fn of<N: Display, U: Display>(
-        how: &str,
+        subcommand: &str,
         identity: &str,
         voters: impl IntoIterator<Item = (N, U)>,
         ttl: Duration,
     ) -> Self {
         let mut command = Command::new(crate::program());
-        command.args([how, "--election=orders", "--identity", identity]);
+        command.args([subcommand, "--election=orders", "--identity", identity]);
         command.arg("--ttl").arg(format!("{}ms", ttl.as_millis()));
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", format!("{}ms", voter_timeout(ttl).as_millis()));
         command.args(["--listen", "127.0.0.1:0", "--log-format", "json", "--log-level", "info"]);
@@ -72,7 +72,7 @@ impl Launch {
     }
 
     /// Runs it by another program, for instance as PID 1 of a namespace. The command line follows the given arguments.
-    pub fn under(mut self, program: &str, arguments: &[&str]) -> Self {
+    pub fn wrapped_in(mut self, program: &str, arguments: &[&str]) -> Self {
         let mut command = Command::new(program);
         command.args(arguments).arg(self.command.get_program()).args(self.command.get_args());
         command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
@@ -81,7 +81,7 @@ impl Launch {
     }
 
     /// The same command line with another program, such as a released one.
-    pub fn by(mut self, program: &Path) -> Self {
+    pub fn with_program(mut self, program: &Path) -> Self {
         let mut command = Command::new(program);
         command.args(self.command.get_args());
         command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
@@ -91,11 +91,11 @@ impl Launch {
 
     /// Listens on this address, and not on loopback.
     pub fn listen(self, address: &str) -> Self {
-        self.instead_of("127.0.0.1:0", address)
+        self.replace_argument("127.0.0.1:0", address)
     }
 
     pub fn election(self, name: &str) -> Self {
-        self.instead_of("--election=orders", &format!("--election={name}"))
+        self.replace_argument("--election=orders", &format!("--election={name}"))
     }
 
     pub fn without(self, argument: &str) -> Self {
@@ -103,7 +103,7 @@ impl Launch {
     }
 
     /// With one argument replaced.
-    fn instead_of(self, before: &str, after: &str) -> Self {
+    fn replace_argument(self, before: &str, after: &str) -> Self {
         self.replaced(before, Some(after))
     }
 
@@ -124,24 +124,24 @@ impl Launch {
     }
 
     /// Checks that it ends with this code before it does anything, and returns its error output.
-    pub fn refused(mut self, code: i32) -> String {
-        let output = self.isolated().output().unwrap();
+    pub fn assert_refused(mut self, code: i32) -> String {
+        let output = self.without_inherited_env().output().unwrap();
         assert_eq!(output.status.code(), Some(code));
         String::from_utf8(output.stderr).unwrap()
     }
 
     /// Starts it without waiting until it listens.
     pub fn spawn(mut self) -> Child {
-        self.isolated().stderr(Stdio::null()).spawn().unwrap()
+        self.without_inherited_env().stderr(Stdio::null()).spawn().unwrap()
     }
 
     pub fn start(mut self) -> Agent {
-        let child = self.isolated().stderr(Stdio::piped()).spawn().unwrap();
+        let child = self.without_inherited_env().stderr(Stdio::piped()).spawn().unwrap();
         Agent::listening(self.identity, child)
     }
 
     /// Without the `QUORATE_*` variables of the shell that runs the tests.
-    fn isolated(&mut self) -> &mut Command {
+    fn without_inherited_env(&mut self) -> &mut Command {
         for (name, _) in std::env::vars_os() {
             let is_inherited = self.command.get_envs().all(|(given, _)| given != name);
             if is_inherited && name.as_encoded_bytes().starts_with(b"QUORATE_") {
@@ -160,6 +160,6 @@ pub fn leader_and_standby(launch: impl Fn(&str) -> Launch) -> [Agent; 2] {
         status["votersHeld"] == status["voter"].as_array().unwrap().len()
     });
     let standby = launch("standby").start();
-    eventually("the standby sees it", || standby.sees("leader"));
+    eventually("the standby sees it", || standby.sees_leader("leader"));
     [leader, standby]
 }

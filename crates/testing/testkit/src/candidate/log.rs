@@ -8,12 +8,12 @@ pub fn logged_us(line: &Value) -> i64 {
 }
 
 /// The lines whose message begins like this.
-pub fn lines(log: &str, message: &str) -> Vec<Value> {
+pub fn log_lines(log: &str, message: &str) -> Vec<Value> {
     let lines = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     lines.filter(|line| line["message"].as_str().is_some_and(|said| said.starts_with(message))).collect()
 }
 
 /// How many messages begin like this.
 pub fn count(log: &str, message: &str) -> usize {
-    lines(log, message).len()
+    log_lines(log, message).len()
 }

@@ -7,19 +7,19 @@ use quorate_local_redis::LocalServer;
 use quorate_proto::{Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter};
 
-use crate::{TEST_TIMEOUT, Version, WHO, settings};
+use crate::{HOLDER_JSON, TEST_TIMEOUT, Version, settings};
 
 /// The names of voters, in order.
-pub const LETTERS: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
+pub const VOTER_NAMES: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
 /// Voters that cannot be reached.
-pub const NOWHERE: [(&str, &str); 3] =
+pub const UNREACHABLE_VOTERS: [(&str, &str); 3] =
     [("a", "redis://127.0.0.1:1"), ("b", "redis://127.0.0.1:2"), ("c", "redis://127.0.0.1:3")];
-/// The term that [`Voters::experienced`] store.
-pub const FORMER_TERM: u64 = 1_000;
-const MEMORY: &str = "quorate:memory";
-const LEASE: &str = "quorate:{orders}:lease";
+/// The term that [`Voters::warmed_up`] store.
+pub const SEEDED_TERM: u64 = 1_000;
+const MEMORY_KEY: &str = "quorate:memory";
+const LEASE_KEY: &str = "quorate:{orders}:lease";
 
-/// The voters of one election: real servers, named by [`LETTERS`].
+/// The voters of one election: real servers, named by [`VOTER_NAMES`].
 pub struct Voters {
     pub servers: Vec<LocalServer>,
 }
@@ -31,27 +31,27 @@ impl Voters {
     }
 
     /// Servers whose memory is older than any ttl, so that the first candidate need not wait.
-    pub fn experienced(count: usize, ttl: Duration) -> Self {
+    pub fn warmed_up(count: usize, ttl: Duration) -> Self {
         let voters = Self::new(count);
-        voters.educate(ttl);
+        voters.warm_up(ttl);
         voters
     }
 
     /// Makes the memories of new servers count as old ones. It leaves the other servers alone.
-    pub fn educate(&self, ttl: Duration) {
+    pub fn warm_up(&self, ttl: Duration) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let names = &LETTERS[..self.servers.len()];
+        let names = &VOTER_NAMES[..self.servers.len()];
         for (name, server) in names.iter().zip(&self.servers) {
             let voter = Voter::new(settings(&server.url()));
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let send_request = |operation| {
                 let request = VoterRequest::from(operation);
-                runtime.block_on(voter.send_request(&scope, &request, WHO, TEST_TIMEOUT)).response
+                runtime.block_on(voter.send_request(&scope, &request, HOLDER_JSON, TEST_TIMEOUT)).response
             };
             let memory = crate::observation(send_request(Operation::observe(Some(1)))).memory;
             if !memory.has_floor {
                 assert_eq!(
-                    send_request(crate::ripen(memory.instance, FORMER_TERM, ttl)),
+                    send_request(crate::join_as_aged(memory.instance, SEEDED_TERM, ttl)),
                     VoterResponse::Joined
                 );
             }
@@ -59,7 +59,7 @@ impl Voters {
     }
 
     pub fn urls(&self) -> Vec<(&'static str, String)> {
-        LETTERS.into_iter().zip(self.servers.iter().map(LocalServer::url)).collect()
+        VOTER_NAMES.into_iter().zip(self.servers.iter().map(LocalServer::url)).collect()
     }
 
     pub fn stop(&self, which: Range<usize>) {
@@ -72,13 +72,13 @@ impl Voters {
 }
 
 /// A field of a server's memory.
-pub fn field(server: &LocalServer, name: &str) -> String {
-    server.command(&["HGET", MEMORY, name]).unwrap()
+pub fn memory_field(server: &LocalServer, name: &str) -> String {
+    server.command(&["HGET", MEMORY_KEY, name]).unwrap()
 }
 
 /// The version and the term of a server's record of the election, and whether it was released; `None` without a record.
 pub fn record(server: &LocalServer) -> Option<(u64, u64, bool)> {
-    let text = field(server, "=orders");
+    let text = memory_field(server, "=orders");
     let mut words = text.split(' ');
     let version = words.next()?.parse().ok()?;
     let is_released = words.next()? == "1";
@@ -91,5 +91,5 @@ pub fn is_held(server: &LocalServer) -> bool {
 }
 
 pub fn has_lease(server: &LocalServer) -> bool {
-    server.command(&["EXISTS", LEASE]).unwrap() == "1"
+    server.command(&["EXISTS", LEASE_KEY]).unwrap() == "1"
 }

@@ -1,7 +1,7 @@
 //! Decides which voters an attempt asks for a grant, in which order, and how long it waits. The aim is to
 //! send few requests (protocol.md §4.3).
 
-use super::Plan;
+use super::AttemptPlan;
 use crate::candidate::eligibility::grantable_voters;
 use crate::candidate::voters::Voters;
 use crate::decision::AttemptFailure;
@@ -16,13 +16,13 @@ use crate::voter_set::VoterSet;
 const HEDGE_ROUND_TRIPS: u32 = 2;
 /// After a release notification, an attempt waits this many round trips before it asks all voters. The wait
 /// is longer than usual, because the first voter has to respond to all standbys.
-const CONTEST_ROUND_TRIPS: u32 = 8;
+const CONTENDED_HEDGE_ROUND_TRIPS: u32 = 8;
 /// After a refusal an attempt waits no longer than this many round trips for silent voters: otherwise two candidates
 /// with one voter each would wait together for a third voter that may be dead.
-const RIVALRY_ROUND_TRIPS: u32 = 16;
+const WAIT_AFTER_REFUSAL_ROUND_TRIPS: u32 = 16;
 /// For how many round trips the winner of a split vote waits for the losers to release their voters. The value
-/// exceeds `RIVALRY_ROUND_TRIPS`, the losers' wait, by a margin, because each candidate measures its own round trips.
-const OUTLASTING_ROUND_TRIPS: u32 = 32;
+/// exceeds `WAIT_AFTER_REFUSAL_ROUND_TRIPS`, the losers' wait, by a margin, because each candidate measures its own round trips.
+const SPLIT_VOTE_WINNER_ROUND_TRIPS: u32 = 32;
 
 /// A voter that granted.
 #[derive(Clone, Copy, Debug)]
@@ -35,9 +35,8 @@ pub(in crate::candidate) struct Grant {
 /// The grants that one attempt has asked for, and their responses.
 #[derive(Debug)]
 pub(super) struct Grants {
-    plan: Plan,
-    /// Voters that were asked for a grant.
-    asked: VoterSet,
+    plan: AttemptPlan,
+    requested_voters: VoterSet,
     /// Voters that refused or did not respond.
     not_granted: VoterSet,
     /// Voters that refused and have not been asked again: they do not hold the ballot, and need no release.
@@ -49,10 +48,10 @@ pub(super) struct Grants {
 }
 
 impl Grants {
-    pub(super) fn new(plan: Plan, voters: usize) -> Self {
+    pub(super) fn new(plan: AttemptPlan, voters: usize) -> Self {
         Self {
             plan,
-            asked: VoterSet::EMPTY,
+            requested_voters: VoterSet::EMPTY,
             not_granted: VoterSet::EMPTY,
             denied: VoterSet::EMPTY,
             has_rivals: false,
@@ -60,12 +59,12 @@ impl Grants {
         }
     }
 
-    pub(super) fn plan(&self) -> &Plan {
+    pub(super) fn plan(&self) -> &AttemptPlan {
         &self.plan
     }
 
-    pub(super) fn asked(&self) -> VoterSet {
-        self.asked
+    pub(super) fn requested_voters(&self) -> VoterSet {
+        self.requested_voters
     }
 
     pub(super) fn granted(&self) -> &[Grant] {
@@ -78,22 +77,21 @@ impl Grants {
 
     /// Voters that may hold the ballot.
     pub(super) fn not_denied(&self) -> VoterSet {
-        self.asked.without(self.denied)
+        self.requested_voters.without(self.denied)
     }
 
-    /// Voters that have not responded.
-    pub(super) fn unanswered(&self) -> VoterSet {
-        self.open().without(self.granted_voters())
+    pub(super) fn pending_voters(&self) -> VoterSet {
+        self.granted_or_pending().without(self.granted_voters())
     }
 
     /// Whether only voters that were asked have responded.
     pub(super) fn is_consistent(&self) -> bool {
-        self.granted_voters().with(self.not_granted).without(self.asked).is_empty()
+        self.granted_voters().with(self.not_granted).without(self.requested_voters).is_empty()
             && self.denied.without(self.not_granted).is_empty()
     }
 
-    pub(super) fn record_asked(&mut self, voter: VoterIndex) {
-        self.asked.insert(voter);
+    pub(super) fn record_requested(&mut self, voter: VoterIndex) {
+        self.requested_voters.insert(voter);
         self.not_granted.remove(voter);
         self.denied.remove(voter);
     }
@@ -102,7 +100,7 @@ impl Grants {
     /// other voters.
     pub(super) fn record_granted(&mut self, grant: Grant) -> bool {
         self.granted.push(grant);
-        self.asks_first_voter_alone() && self.granted.len() == 1
+        self.requests_first_voter_alone() && self.granted.len() == 1
     }
 
     /// Records that the voter has not granted. A late duplicate of the request may still succeed.
@@ -119,60 +117,66 @@ impl Grants {
 
     /// When the attempt asks all voters instead of a bare quorum. The delay is at most half the timeout, so that
     /// responses can arrive in time even if the round trip was overestimated.
-    pub(super) fn hedge_at(&self, voters: &Voters, begun: Moment) -> Moment {
-        let round_trips = if self.is_contested() { CONTEST_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
+    pub(super) fn hedge_at(&self, voters: &Voters, started_at: Moment) -> Moment {
+        let round_trips = if self.is_contested() { CONTENDED_HEDGE_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
         let delay = voters.round_trip() * round_trips;
-        begun.plus(delay.min(voters.timeout() / 2))
+        started_at.plus(delay.min(voters.timeout() / 2))
     }
 
     /// Until when to wait for silent voters after a refusal; `None`: until the phase ends.
-    pub(super) fn waits_until(&self, voters: &Voters, begun: Moment) -> Option<Moment> {
-        let goes_on = self.is_contested() && !self.is_beaten();
-        let round_trips = if goes_on { OUTLASTING_ROUND_TRIPS } else { RIVALRY_ROUND_TRIPS };
-        self.has_rivals.then(|| begun.plus(voters.round_trip() * round_trips))
+    pub(super) fn deadline_after_refusal(&self, voters: &Voters, started_at: Moment) -> Option<Moment> {
+        let wins_tie_break = self.is_contested() && !self.loses_tie_break();
+        let round_trips =
+            if wins_tie_break { SPLIT_VOTE_WINNER_ROUND_TRIPS } else { WAIT_AFTER_REFUSAL_ROUND_TRIPS };
+        self.has_rivals.then(|| started_at.plus(voters.round_trip() * round_trips))
     }
 
-    /// Which voters to ask now, in a phase that began at `begun`. Fails if too few voters are left.
+    /// Which voters to ask now, in a phase that began at `started_at`. Fails if too few voters are left.
     ///
     /// The attempt first asks a bare quorum, then replaces the voters that did not grant, and asks all voters
     /// if the phase takes long. After a release notification it asks the first voter alone. The other voters
     /// follow once the first has granted and they are known to be released. A waiter whose turn has come does
     /// not wait for the first grant.
-    pub(super) fn next_to_ask(
+    pub(super) fn next_voters_to_request(
         &self,
         voters: &Voters,
-        begun: Moment,
+        started_at: Moment,
         now: Moment,
     ) -> Result<VoterSet, AttemptFailure> {
         let list = voters.list().for_leases();
         // A voter that refused is asked again once it is known to be free.
-        let tried = self.not_denied().with(self.plan.spared);
-        let fresh = grantable_voters(voters, now).among(list.deciding()).without(tried);
-        let has_waited = self.waits_until(voters, begun).is_some_and(|end| end.is_at_or_before(now));
-        let hoped_for = if has_waited { self.granted_voters() } else { self.open().with(self.awaited()) };
-        if !list.is_quorum(hoped_for.with(fresh)) || self.has_lost_the_contest() {
+        let tried = self.not_denied().with(self.plan.skipped_voters);
+        let available = grantable_voters(voters, now).intersection(list.deciding()).without(tried);
+        let has_waited =
+            self.deadline_after_refusal(voters, started_at).is_some_and(|end| end.is_at_or_before(now));
+        let possible_grants = if has_waited {
+            self.granted_voters()
+        } else {
+            self.granted_or_pending().with(self.expected_to_be_released())
+        };
+        if !list.is_quorum(possible_grants.with(available)) || self.has_lost_race() {
             return Err(AttemptFailure::NoQuorum { granted: self.granted_voters(), refused: self.denied });
         }
         let is_released = |&voter: &VoterIndex| {
             self.plan.release.is_none_or(|release| release.has_reached(voters, voter, now))
         };
-        let fresh = fresh.iter().filter(is_released).collect();
-        let is_late = self.hedge_at(voters, begun).is_at_or_before(now);
-        Ok(if is_late { fresh } else { self.wanted(list, voters.quick_ones_first(fresh)) })
+        let available = available.iter().filter(is_released).collect();
+        let is_late = self.hedge_at(voters, started_at).is_at_or_before(now);
+        Ok(if is_late { available } else { self.select_voters(list, voters.slow_voters_last(available)) })
     }
 
-    /// Which of the `fresh` voters, which can grant and have no open request, to ask now. Applies until the attempt
+    /// Which of the `available` voters, which can grant and have no open request, to ask now. Applies until the attempt
     /// falls back to asking all voters.
-    fn wanted(&self, list: VoterList, fresh: impl Iterator<Item = VoterIndex>) -> VoterSet {
-        let open = self.open();
-        if self.asks_first_voter_alone() && self.granted.is_empty() {
-            fresh.take(usize::from(open.is_empty())).collect()
-        } else if !self.is_contested() && open.len() > self.granted.len() {
+    fn select_voters(&self, list: VoterList, available: impl Iterator<Item = VoterIndex>) -> VoterSet {
+        let granted_or_pending = self.granted_or_pending();
+        if self.requests_first_voter_alone() && self.granted.is_empty() {
+            available.take(usize::from(granted_or_pending.is_empty())).collect()
+        } else if !self.is_contested() && granted_or_pending.len() > self.granted.len() {
             // Wait for the responses in flight: the candidate that reached one voter first usually reached
             // the other voters first, too.
             VoterSet::EMPTY
         } else {
-            list.needed(open, fresh)
+            list.needed(granted_or_pending, available)
         }
     }
 
@@ -180,34 +184,33 @@ impl Grants {
         self.plan.release.is_some()
     }
 
-    fn asks_first_voter_alone(&self) -> bool {
-        self.is_contested() && !self.plan.is_in_turn
+    fn requests_first_voter_alone(&self) -> bool {
+        self.is_contested() && !self.plan.is_queue_turn
     }
 
     /// Whether this candidate loses the tie-break: a refusing voter precedes all granting voters in the list. If the
     /// vote is split, this is true for all candidates but one, which waits for the voters that the others release.
-    fn is_beaten(&self) -> bool {
+    fn loses_tie_break(&self) -> bool {
         let first_granted = self.granted_voters().iter().next();
         let first_denied = self.denied.iter().next();
         first_denied.is_some_and(|denied| first_granted.is_none_or(|granted| denied < granted))
     }
 
-    fn has_lost_the_contest(&self) -> bool {
-        self.is_contested() && self.is_beaten() && self.open().is_empty()
+    fn has_lost_race(&self) -> bool {
+        self.is_contested() && self.loses_tie_break() && self.granted_or_pending().is_empty()
     }
 
     /// The voters that are expected to become free, because the last holder or a losing rival is releasing
     /// them.
-    fn awaited(&self) -> VoterSet {
-        if self.is_beaten() {
+    fn expected_to_be_released(&self) -> VoterSet {
+        if self.loses_tie_break() {
             return VoterSet::EMPTY;
         }
         let silent = self.not_granted.without(self.denied);
         self.plan.release.map_or(VoterSet::EMPTY, |release| release.voters().without(silent))
     }
 
-    /// Voters that have granted or may still respond.
-    fn open(&self) -> VoterSet {
-        self.asked.without(self.not_granted)
+    fn granted_or_pending(&self) -> VoterSet {
+        self.requested_voters.without(self.not_granted)
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::own_lease::OwnLease;
 use crate::candidate::attempt::Attempt;
 use crate::candidate::context::Context;
-use crate::candidate::eligibility::{GrantBasis, grantable, grantable_voters};
+use crate::candidate::eligibility::{GrantPrecondition, grantable, grantable_voters};
 use crate::event::VoterIndex;
 use crate::record::GrantTerm;
 use crate::time::Moment;
@@ -17,19 +17,20 @@ use crate::voter_set::VoterSet;
 /// How long a lock holds only a bare quorum before it asks the other voters. Shorter work causes no requests to those
 /// voters. A longer delay makes refusals more likely, because a voter refuses if a name in the same hash bucket was
 /// released meanwhile.
-const POSTPONED_BY: Duration = Duration::from_millis(20);
+const LATE_GRANT_DELAY: Duration = Duration::from_millis(20);
 
 /// Grant requests for the voters outside the electing quorum, which a lock that was taken without polling sends later.
 #[derive(Debug)]
 pub(super) struct PostponedGrants {
     due: Moment,
-    grants: Vec<(VoterIndex, GrantBasis)>,
+    grants: Vec<(VoterIndex, GrantPrecondition)>,
 }
 
 impl PostponedGrants {
-    pub(super) fn new(cx: &Context<'_>, rest: VoterSet) -> Self {
-        let grants = rest.iter().filter_map(|voter| Some((voter, grantable(cx.voters, voter, cx.now())?)));
-        Self { due: cx.now().plus(POSTPONED_BY), grants: grants.collect() }
+    pub(super) fn new(cx: &Context<'_>, remaining_voters: VoterSet) -> Self {
+        let grants =
+            remaining_voters.iter().filter_map(|voter| Some((voter, grantable(cx.voters, voter, cx.now())?)));
+        Self { due: cx.now().plus(LATE_GRANT_DELAY), grants: grants.collect() }
     }
 
     pub(super) fn due(&self) -> Moment {
@@ -37,10 +38,10 @@ impl PostponedGrants {
     }
 
     pub(super) fn send(self, cx: &mut Context<'_>, lease: &mut OwnLease) {
-        for (voter, basis) in self.grants {
+        for (voter, precondition) in self.grants {
             // Skip a voter that the leader has meanwhile asked to store its lease.
             if !lease.may_hold().contains(voter) {
-                lease.grant(cx, voter, basis, GrantTerm::Free(lease.term()));
+                lease.grant(cx, voter, precondition, GrantTerm::Free(lease.term()));
             }
         }
     }
@@ -49,17 +50,19 @@ impl PostponedGrants {
 /// The voters outside the electing quorum that the new leader asks for a grant. A voter qualifies only if its record
 /// was known at `verified`. The whole granting quorum acknowledged a request sent at that instant, so no newer
 /// leadership was complete when the record was read (the condition for adopting, protocol.md §4.7).
-pub(super) fn rest(cx: &Context<'_>, attempt: &Attempt, verified: Moment) -> VoterSet {
+pub(super) fn remaining_voters(cx: &Context<'_>, attempt: &Attempt, verified: Moment) -> VoterSet {
     let known = cx
         .voters
         .matching(|tracked| tracked.known_since().is_some_and(|since| since.is_at_or_before(verified)));
-    grantable_voters(cx.voters, cx.now()).among(known).without(attempt.asked().with(attempt.plan().spared))
+    grantable_voters(cx.voters, cx.now())
+        .intersection(known)
+        .without(attempt.requested_voters().with(attempt.plan().skipped_voters))
 }
 
-pub(super) fn send(cx: &mut Context<'_>, lease: &mut OwnLease, rest: VoterSet) {
-    for voter in rest.iter() {
-        if let Some(basis) = cx.take_grant_basis(voter) {
-            lease.grant(cx, voter, basis, GrantTerm::Proposed(lease.term()));
+pub(super) fn send(cx: &mut Context<'_>, lease: &mut OwnLease, remaining_voters: VoterSet) {
+    for voter in remaining_voters.iter() {
+        if let Some(precondition) = cx.take_grant_precondition(voter) {
+            lease.grant(cx, voter, precondition, GrantTerm::Proposed(lease.term()));
         }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::candidate::attempt::Attempt;
 use crate::candidate::context::Context;
-use crate::candidate::eligibility::GrantBasis;
+use crate::candidate::eligibility::GrantPrecondition;
 use crate::event::VoterIndex;
 use crate::ledger::Ledger;
 use crate::planted::{Bug, Mutation};
@@ -15,7 +15,7 @@ use crate::voter_set::VoterSet;
 
 /// Whether a voter's latest response said that this ballot does not hold its lease, and when the request was sent.
 #[derive(Clone, Copy, Debug)]
-struct Verdict {
+struct HoldStatus {
     is_lost: bool,
     sent: Moment,
 }
@@ -24,7 +24,7 @@ struct Verdict {
 #[derive(Clone, Copy, Debug, Default)]
 struct Responses {
     /// Whether the voter last reported the lease as held or as lost. `None` if the ballot has never held the voter.
-    verdict: Option<Verdict>,
+    hold_status: Option<HoldStatus>,
     /// When the latest acknowledged confirm was sent.
     confirmed: Option<Moment>,
 }
@@ -52,16 +52,16 @@ impl OwnLease {
             ledger: Ledger::new(cx.voters.list(), cx.planted()),
             until: verified.plus(cx.validity()),
             responses: cx.voters.indices().map(|_| Responses::default()).collect(),
-            may_hold: attempt.asked(),
+            may_hold: attempt.requested_voters(),
             planted: cx.planted(),
         };
         for grant in attempt.granted() {
-            if attempt.electors().contains(grant.voter) {
+            if attempt.granting_quorum().contains(grant.voter) {
                 // The voter granted before the verifying confirm was sent, and acknowledged that confirm.
-                lease.taken(grant.voter, verified, verified);
+                lease.record_granted(grant.voter, verified, verified);
                 lease.responses[grant.voter].confirmed = Some(verified);
             } else {
-                lease.taken(grant.voter, attempt.begun(), grant.received);
+                lease.record_granted(grant.voter, attempt.started_at(), grant.received);
             }
         }
         lease
@@ -98,23 +98,23 @@ impl OwnLease {
         self.responses[voter].confirmed
     }
 
-    pub(super) fn counts(&self, voter: VoterIndex) -> bool {
+    pub(super) fn counts_for_lease(&self, voter: VoterIndex) -> bool {
         self.ledger.holds(voter)
     }
 
     /// Whether the voter may have granted the lease after `sent`, so that the response to a request from that
     /// time is outdated.
-    pub(super) fn is_taken_after(&self, voter: VoterIndex, sent: Moment) -> bool {
+    pub(super) fn is_granted_after(&self, voter: VoterIndex, sent: Moment) -> bool {
         self.ledger.entry(voter).is_some_and(|entry| !entry.taken.is_at_or_before(sent))
     }
 
     /// The voters that this ballot once held, and whose latest response denies the ballot (protocol.md §4.8).
-    pub(super) fn losses(&self) -> VoterSet {
-        self.voters_with(|responses| responses.verdict.is_some_and(|verdict| verdict.is_lost))
+    pub(super) fn lost_voters(&self) -> VoterSet {
+        self.voters_with(|responses| responses.hold_status.is_some_and(|hold_status| hold_status.is_lost))
     }
 
     /// The voters whose latest acknowledged confirm has a send time that satisfies `is_recent`.
-    pub(super) fn confirmed_if(&self, is_recent: impl Fn(Moment) -> bool) -> VoterSet {
+    pub(super) fn voters_confirmed_when(&self, is_recent: impl Fn(Moment) -> bool) -> VoterSet {
         self.voters_with(|responses| responses.confirmed.is_some_and(&is_recent))
     }
 
@@ -122,20 +122,26 @@ impl OwnLease {
         &mut self,
         cx: &mut Context<'_>,
         voter: VoterIndex,
-        basis: GrantBasis,
+        precondition: GrantPrecondition,
         term: GrantTerm,
     ) {
         self.may_hold.insert(voter);
-        cx.grant(voter, self.ballot, basis, term);
+        cx.grant(voter, self.ballot, precondition, term);
     }
 
     /// Asks a voter that the leader does not hold to store the lease. The voter stops counting for the lease until it
     /// responds, because the time from which the ballot holds the voter is now unknown.
-    pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
+    pub(super) fn adopt(
+        &mut self,
+        cx: &mut Context<'_>,
+        voter: VoterIndex,
+        precondition: GrantPrecondition,
+        term: Term,
+    ) {
         let now = cx.now();
         self.ledger.remove_entry(voter, now);
         cx.voters[voter].record_adopt_sent(now);
-        self.grant(cx, voter, basis, GrantTerm::Adopt(term));
+        self.grant(cx, voter, precondition, GrantTerm::Adopt(term));
     }
 
     pub(super) fn confirm(&self, cx: &mut Context<'_>, voter: VoterIndex) {
@@ -143,34 +149,34 @@ impl OwnLease {
     }
 
     /// Counts quorums by a later version of the list of voters from now on.
-    pub(super) fn follow(&mut self, list: VoterList) {
-        self.ledger.follow(list);
+    pub(super) fn switch_voter_list(&mut self, list: VoterList) {
+        self.ledger.switch_voter_list(list);
     }
 
     /// Records that a voter acknowledged a grant or an adopt.
-    pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
-        self.ledger.taken(voter, sent, received);
-        self.record_verdict(voter, Verdict { is_lost: false, sent });
+    pub(super) fn record_granted(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
+        self.ledger.record_granted(voter, sent, received);
+        self.record_hold_status(voter, HoldStatus { is_lost: false, sent });
     }
 
-    pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
-        self.ledger.confirmed(voter, sent, received);
+    pub(super) fn record_confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
+        self.ledger.record_confirmed(voter, sent, received);
         let confirmed = &mut self.responses[voter].confirmed;
         *confirmed = Some(confirmed.map_or(sent, |before| before.latest(sent)));
-        self.record_verdict(voter, Verdict { is_lost: false, sent });
+        self.record_hold_status(voter, HoldStatus { is_lost: false, sent });
     }
 
     /// Records that a poll has shown the ballot as the voter's holder.
-    pub(super) fn seen_held(&mut self, voter: VoterIndex, sent: Moment) {
-        if self.responses[voter].verdict.is_some() {
-            self.record_verdict(voter, Verdict { is_lost: false, sent });
+    pub(super) fn record_seen_held(&mut self, voter: VoterIndex, sent: Moment) {
+        if self.responses[voter].hold_status.is_some() {
+            self.record_hold_status(voter, HoldStatus { is_lost: false, sent });
         }
     }
 
-    pub(super) fn lost(&mut self, voter: VoterIndex, sent: Moment) {
+    pub(super) fn record_lost(&mut self, voter: VoterIndex, sent: Moment) {
         self.ledger.remove_entry(voter, sent);
-        if self.responses[voter].verdict.is_some() {
-            self.record_verdict(voter, Verdict { is_lost: true, sent });
+        if self.responses[voter].hold_status.is_some() {
+            self.record_hold_status(voter, HoldStatus { is_lost: true, sent });
         }
     }
 
@@ -184,14 +190,14 @@ impl OwnLease {
         is_later
     }
 
-    fn record_verdict(&mut self, voter: VoterIndex, verdict: Verdict) {
-        let latest = &mut self.responses[voter].verdict;
-        if !latest.is_some_and(|latest| verdict.sent.is_before(latest.sent)) {
-            *latest = Some(verdict);
+    fn record_hold_status(&mut self, voter: VoterIndex, hold_status: HoldStatus) {
+        let latest = &mut self.responses[voter].hold_status;
+        if !latest.is_some_and(|latest| hold_status.sent.is_before(latest.sent)) {
+            *latest = Some(hold_status);
         }
     }
 
-    fn voters_with(&self, is_wanted: impl Fn(&Responses) -> bool) -> VoterSet {
-        (0..self.responses.len()).filter(|&voter| is_wanted(&self.responses[voter])).collect()
+    fn voters_with(&self, predicate: impl Fn(&Responses) -> bool) -> VoterSet {
+        (0..self.responses.len()).filter(|&voter| predicate(&self.responses[voter])).collect()
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::own_lease::OwnLease;
 use super::renewals::{Renewals, is_confirming};
 use crate::candidate::context::Context;
-use crate::candidate::eligibility::{GrantBasis, eligible};
+use crate::candidate::eligibility::{GrantPrecondition, eligible};
 use crate::candidate::requests::RequestKind;
 use crate::candidate::voters::{VoterTracker, Voters};
 use crate::candidate::wake::Wake;
@@ -18,11 +18,11 @@ use crate::voter_set::VoterSet;
 
 /// The TTL divided by this number is how long a leader waits for a quorum of renewals before it re-admits a voter
 /// that lost its data. After that it re-admits the voter anyway, with a term as high as in an epoch reset.
-const FLOOR_ADOPTION_OF_TTL: u32 = 3;
+const FORCED_READMISSION_TTL_DIVISOR: u32 = 3;
 
 /// The leader's next step towards adopting a voter that its ballot does not hold.
-enum Remedy {
-    Adopt(GrantBasis, Term),
+enum ReadmissionStep {
+    Adopt(GrantPrecondition, Term),
     /// First renew the lease at a quorum, by requests sent after this instant, at which the voter's record was seen.
     ConfirmAfter(Moment),
 }
@@ -32,7 +32,7 @@ enum Remedy {
 pub(super) struct Readmission {
     /// Voters whose re-admission has already triggered an immediate renewal. Each voter triggers only one, so that a
     /// client that keeps writing to voters cannot cause endless renewals.
-    hurried_for: VoterSet,
+    expedited_for: VoterSet,
 }
 
 impl Readmission {
@@ -41,14 +41,16 @@ impl Readmission {
             return;
         }
         for voter in cx.voters.indices() {
-            match remedy(cx, lease, voter) {
-                Some(Remedy::Adopt(basis, term)) => lease.adopt(cx, voter, basis, term),
+            match next_readmission_step(cx, lease, voter) {
+                Some(ReadmissionStep::Adopt(precondition, term)) => {
+                    lease.adopt(cx, voter, precondition, term);
+                }
                 // If no quorum can be asked now, confirms are already in flight. Each response runs this
                 // check again.
-                Some(Remedy::ConfirmAfter(seen)) if can_confirm_quorum(cx, lease) => {
+                Some(ReadmissionStep::ConfirmAfter(seen)) if can_confirm_quorum(cx, lease) => {
                     self.confirm_soon(cx, renewals, voter, seen);
                 }
-                Some(Remedy::ConfirmAfter(_)) | None => {}
+                Some(ReadmissionStep::ConfirmAfter(_)) | None => {}
             }
         }
     }
@@ -56,10 +58,10 @@ impl Readmission {
     /// Schedules the confirms that must precede a voter's adoption. The first time they are sent at once: a
     /// leader that holds a bare quorum may be about to lose a voter, and could then never adopt another.
     fn confirm_soon(&mut self, cx: &Context<'_>, renewals: &mut Renewals, voter: VoterIndex, seen: Moment) {
-        if self.hurried_for.contains(voter) {
+        if self.expedited_for.contains(voter) {
             renewals.renew_soon(cx);
         } else {
-            self.hurried_for.insert(voter);
+            self.expedited_for.insert(voter);
             // Renew strictly after the voter's record was seen: only then does the renewal prove that no newer leader
             // wrote it.
             renewals.renew_by(seen.plus(Duration::from_nanos(1)).latest(cx.now()));
@@ -67,59 +69,66 @@ impl Readmission {
     }
 }
 
-pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
+pub(super) fn schedule_wakeups(voters: &Voters, wake: &mut Wake) {
     let records = voters.iter().filter_map(VoterTracker::record);
     for watch in records.filter(|watch| watch.observation.standing == Standing::Joining) {
-        wake.at(watch.since.plus(voters.timing().ttl / FLOOR_ADOPTION_OF_TTL));
+        wake.at(watch.since.plus(voters.timing().ttl / FORCED_READMISSION_TTL_DIVISOR));
     }
 }
 
 /// The next step towards adopting the voter. Returns `None` if the leader already holds the voter, has a
 /// grant in flight, or cannot act now.
-fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remedy> {
+fn next_readmission_step(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<ReadmissionStep> {
     let now = cx.now();
     let tracked = &cx.voters[voter];
     if !tracked.is_usable() || tracked.polls.responded().is_none() {
         return None;
     }
     let watch = tracked.record()?;
-    if lease.counts(voter)
+    if lease.counts_for_lease(voter)
         || watch.is_held_by(lease.ballot())
-        || cx.is_asking(voter, |asked| matches!(asked, RequestKind::Adopt(_) | RequestKind::Grant(_)))
+        || cx.has_request_in_flight(voter, |request_kind| {
+            matches!(request_kind, RequestKind::Adopt(_) | RequestKind::Grant(_))
+        })
     {
         return None;
     }
-    let is_confirmed = cx.voters.is_lease_quorum(lease.confirmed_if(|sent| watch.since.is_before(sent)))
-        || cx.planted().has(Bug::AdoptWithoutConfirms);
+    let is_confirmed =
+        cx.voters.is_lease_quorum(lease.voters_confirmed_when(|sent| watch.since.is_before(sent)))
+            || cx.planted().has(Bug::AdoptWithoutConfirms);
     let may_adopt =
         tracked.adopt_sent().is_none_or(|sent| sent.plus(cx.timing().observe_interval).is_at_or_before(now));
-    let basis = match watch.observation.standing {
+    let precondition = match watch.observation.standing {
         Standing::Member => eligible(cx.voters, voter, now)?,
-        Standing::Joining => GrantBasis::of(watch.observation.seen),
+        Standing::Joining => GrantPrecondition::of(watch.observation.seen),
     };
     if is_confirmed || has_no_later_term(cx, lease, &watch.observation) {
-        return may_adopt.then_some(Remedy::Adopt(basis, lease.term()));
+        return may_adopt.then_some(ReadmissionStep::Adopt(precondition, lease.term()));
     }
-    let takes_outside_floor = watch.observation.standing == Standing::Joining
-        && now.leader_elapsed(watch.since) >= cx.timing().ttl / FLOOR_ADOPTION_OF_TTL
-        && !inert::has_odd_voter(cx.voters)
+    let uses_new_epoch_floor = watch.observation.standing == Standing::Joining
+        && now.leader_elapsed(watch.since) >= cx.timing().ttl / FORCED_READMISSION_TTL_DIVISOR
+        && !inert::has_mismatched_voter(cx.voters)
         && list_change::may_begin_epoch(cx.voters, watch.since);
-    Some(if takes_outside_floor && may_adopt {
-        Remedy::Adopt(basis, floor::outside_floor(cx.voters, cx.wall_ms()).max(lease.term()))
+    Some(if uses_new_epoch_floor && may_adopt {
+        ReadmissionStep::Adopt(
+            precondition,
+            floor::new_epoch_term_floor(cx.voters, cx.wall_ms()).max(lease.term()),
+        )
     } else {
-        Remedy::ConfirmAfter(watch.since)
+        ReadmissionStep::ConfirmAfter(watch.since)
     })
 }
 
 /// Whether the voter's term proves that it has elected no newer leader. A newer leader would have left a larger term
 /// in the record, or in the summary that the voter keeps of removed records.
-fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, shown: &Observation) -> bool {
-    shown.standing == Standing::Member
-        && (shown.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))
+fn has_no_later_term(cx: &Context<'_>, lease: &OwnLease, observed: &Observation) -> bool {
+    observed.standing == Standing::Member
+        && (observed.term <= lease.term() || cx.planted().has(Bug::AdoptOverLaterTerm))
 }
 
 /// Whether the leader holds a quorum of voters to which no confirm is under way.
 fn can_confirm_quorum(cx: &Context<'_>, lease: &OwnLease) -> bool {
-    let ready = cx.voters.indices().filter(|&voter| lease.counts(voter) && !is_confirming(cx, voter));
+    let ready =
+        cx.voters.indices().filter(|&voter| lease.counts_for_lease(voter) && !is_confirming(cx, voter));
     cx.voters.is_lease_quorum(ready.collect())
 }

@@ -38,7 +38,7 @@ impl Recovery {
     pub(super) fn applies(voters: &Voters) -> bool {
         let settings = voters.settings();
         let planted = voters.planted();
-        (voters.list().asked().len() == 1 || planted.has(Bug::RecoveryWithSeveralVoters))
+        (voters.list().active_voters().len() == 1 || planted.has(Bug::RecoveryWithSeveralVoters))
             && (settings.trust_servers == TrustServers::None || planted.has(Bug::RecoveryAtTrustedServer))
             && (settings.on_epoch_reset == ResetPolicy::Continue || planted.has(Bug::RecoveryDespiteHalt))
     }
@@ -66,12 +66,12 @@ impl Recovery {
 }
 
 /// Why another candidate may have been elected since the lease's last renewal; `None` if rules R1 to R4 exclude that.
-/// `shown` is this leader's first observation of the voter's new data, and must not have been stored yet.
-pub(super) fn obstacle(
+/// `observed` is this leader's first observation of the voter's new data, and must not have been stored yet.
+pub(super) fn refusal_reason(
     cx: &Context<'_>,
     lease: &OwnLease,
     voter: VoterIndex,
-    shown: &Observation,
+    observed: &Observation,
     reading: &ClockReading,
     shared: Option<&KnownVoter>,
 ) -> Option<&'static str> {
@@ -85,11 +85,11 @@ pub(super) fn obstacle(
     let last_seen = tracked.clock.last_reading().map_or(renewed, |last| renewed.latest(last.sent));
     let unseen = reading.received.leader_elapsed(last_seen);
     let shared_outage =
-        shared.and_then(|known| known.outage_between(before.memory.instance, shown.memory.instance));
+        shared.and_then(|known| known.outage_between(before.memory.instance, observed.memory.instance));
     let outage = shared_outage.map_or(unseen, |outage| outage.min(unseen));
 
-    let is_same_server = shown.run.process == before.run.process
-        || shown.uptime.is_some_and(|uptime| uptime <= unseen + UPTIME_ROUNDING);
+    let is_same_server = observed.run.process == before.run.process
+        || observed.uptime.is_some_and(|uptime| uptime <= unseen + UPTIME_ROUNDING);
     let clocks_agree = tracked.clock.has_agreed_since(renewed, reading);
     // A rival has at least half this TTL, and waits for as long before it uses new data.
     let is_brief = outage < cx.validity() / 2;
@@ -105,7 +105,7 @@ pub(super) fn obstacle(
             "the server's clock and this host's have not advanced alike",
         ),
         (is_brief, Bug::RecoveryAfterLongOutage, "the voter was out of reach for half a TTL"),
-        (shown.seen.version == 0, Bug::RecoveryOverGrant, "the voter may have granted the name since"),
+        (observed.seen.version == 0, Bug::RecoveryOverGrant, "the voter may have granted the name since"),
     ];
     rules.into_iter().find(|&(holds, bug, _)| !holds && !cx.planted().has(bug)).map(|(.., cause)| cause)
 }

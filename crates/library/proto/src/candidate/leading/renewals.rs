@@ -13,8 +13,7 @@ use crate::voter_set::VoterSet;
 pub(super) struct Renewals {
     next: Moment,
     last: Moment,
-    /// The next renewal was brought forward.
-    is_hurried: bool,
+    is_expedited: bool,
     /// Voters whose latest renewal failed. The renewal is retried at each voter as soon as a poll of that
     /// voter succeeds.
     unconfirmed: VoterSet,
@@ -28,7 +27,7 @@ impl Renewals {
         Self {
             next: cx.timing().first_renewal(cx.now(), ballot),
             last: cx.now(),
-            is_hurried: false,
+            is_expedited: false,
             unconfirmed: VoterSet::EMPTY,
             retried: VoterSet::EMPTY,
         }
@@ -49,7 +48,7 @@ impl Renewals {
         if !self.next.is_at_or_before(now) {
             return;
         }
-        self.next = if std::mem::take(&mut self.is_hurried) {
+        self.next = if std::mem::take(&mut self.is_expedited) {
             // All elections of the process may have been brought forward to this instant: spread the next renewals.
             cx.timing().first_renewal(now, lease.ballot())
         } else {
@@ -59,7 +58,7 @@ impl Renewals {
         for voter in cx.voters.indices() {
             let shows_ballot =
                 cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(lease.ballot()));
-            if (lease.counts(voter) || shows_ballot) && !is_confirming(cx, voter) {
+            if (lease.counts_for_lease(voter) || shows_ballot) && !is_confirming(cx, voter) {
                 lease.confirm(cx, voter);
             }
         }
@@ -69,15 +68,15 @@ impl Renewals {
     pub(super) fn renew_soon(&mut self, cx: &Context<'_>) {
         let soon = self.last.plus(cx.timing().observe_interval).latest(cx.now());
         if soon.is_before(self.next) {
-            self.hurry_to(soon);
+            self.expedite_to(soon);
         }
     }
 
     /// Brings the next renewal forward to `due`. Other elections of the process may do the same, so the renewal after
     /// that one is staggered again.
-    pub(super) fn hurry_to(&mut self, due: Moment) {
+    pub(super) fn expedite_to(&mut self, due: Moment) {
         self.next = due;
-        self.is_hurried = true;
+        self.is_expedited = true;
     }
 
     /// Renews at `due` at the latest.
@@ -109,5 +108,5 @@ impl Renewals {
 
 /// Whether a confirm to the voter is under way.
 pub(super) fn is_confirming(cx: &Context<'_>, voter: VoterIndex) -> bool {
-    cx.is_asking(voter, |asked| matches!(asked, RequestKind::Confirm(_)))
+    cx.has_request_in_flight(voter, |request_kind| matches!(request_kind, RequestKind::Confirm(_)))
 }

@@ -8,7 +8,7 @@ use crate::time::Moment;
 use crate::timing::Timing;
 
 /// The most requests for verification that may wait; further ones are answered "unknown" at once.
-const MAX_WAITING: usize = 16;
+const MAX_PENDING_VERIFICATIONS: usize = 16;
 
 /// The pending verification requests, each with its id and start time.
 #[derive(Debug, Default)]
@@ -20,23 +20,29 @@ impl Verifications {
     }
 
     pub(super) fn begin(&mut self, cx: &mut Context<'_>, lease: &OwnLease, request: u64) {
-        if self.0.len() >= MAX_WAITING {
+        if self.0.len() >= MAX_PENDING_VERIFICATIONS {
             return cx.report(Action::Verified { request, term: None });
         }
         self.0.push((request, cx.now()));
-        cx.voters.indices().filter(|&voter| lease.counts(voter)).for_each(|voter| lease.confirm(cx, voter));
+        cx.voters
+            .indices()
+            .filter(|&voter| lease.counts_for_lease(voter))
+            .for_each(|voter| lease.confirm(cx, voter));
     }
 
     /// Reports the result of each verification that has timed out, or for which a quorum has acknowledged
     /// confirms sent after the request.
-    pub(super) fn answer(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
-        for (request, asked) in std::mem::take(&mut self.0) {
-            if cx.voters.is_lease_quorum(lease.confirmed_if(|sent| asked.is_at_or_before(sent))) {
+    pub(super) fn report_finished(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
+        for (request, requested_at) in std::mem::take(&mut self.0) {
+            if cx
+                .voters
+                .is_lease_quorum(lease.voters_confirmed_when(|sent| requested_at.is_at_or_before(sent)))
+            {
                 cx.report(Action::Verified { request, term: Some(lease.term()) });
-            } else if asked.plus(cx.timing().voter_timeout).is_at_or_before(cx.now()) {
+            } else if requested_at.plus(cx.timing().voter_timeout).is_at_or_before(cx.now()) {
                 cx.report(Action::Verified { request, term: None });
             } else {
-                self.0.push((request, asked));
+                self.0.push((request, requested_at));
             }
         }
     }
@@ -45,7 +51,7 @@ impl Verifications {
         self.0.drain(..).for_each(|(request, _)| cx.report(Action::Verified { request, term: None }));
     }
 
-    pub(super) fn wakes(&self, timing: &Timing, wake: &mut Wake) {
-        self.0.iter().for_each(|(_, asked)| wake.at(asked.plus(timing.voter_timeout)));
+    pub(super) fn schedule_wakeups(&self, timing: &Timing, wake: &mut Wake) {
+        self.0.iter().for_each(|(_, requested_at)| wake.at(requested_at.plus(timing.voter_timeout)));
     }
 }

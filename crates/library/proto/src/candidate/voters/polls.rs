@@ -16,19 +16,18 @@ const MAX_ROUND_TRIPS: usize = 4;
 
 /// A series of consecutive polls in which the voter was silent, or had no term floor after losing its data.
 #[derive(Clone, Copy, Debug)]
-struct MemberSilence {
+struct UnavailablePeriod {
     /// When the first poll of the series was sent.
     first: Moment,
     /// When the latest poll of the series was sent.
     last: Moment,
 }
 
-/// How the last poll ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Contact {
+enum LastPollOutcome {
     /// No poll has ended yet.
     #[default]
-    Unheard,
+    NotYetPolled,
     Reachable,
     /// The last poll ended without an observation.
     Failed,
@@ -43,14 +42,14 @@ pub(in crate::candidate) struct Polls {
     last_sent: Option<Moment>,
     /// When the last *answered* poll was sent.
     responded: Option<Moment>,
-    contact: Contact,
-    member_silence: Option<MemberSilence>,
+    last_outcome: LastPollOutcome,
+    unavailable_period: Option<UnavailablePeriod>,
     /// When an attempt failed, or this voter refused a grant; older observations are outdated.
-    outdated: Option<Moment>,
+    invalidated_at: Option<Moment>,
     /// When to poll outside the regular rounds.
     due: Option<Moment>,
     /// Whether the poll at `due` serves only to measure the round trip.
-    is_only_to_measure: bool,
+    is_round_trip_probe: bool,
     /// Whether a poll waits to be sent, because too many polls were in flight when it was due.
     is_queued: bool,
     /// How many polls notifications have caused since the last round.
@@ -62,12 +61,12 @@ pub(in crate::candidate) struct Polls {
 impl Polls {
     /// Whether the last poll that ended was answered.
     pub fn is_reachable(&self) -> bool {
-        self.contact == Contact::Reachable
+        self.last_outcome == LastPollOutcome::Reachable
     }
 
     /// Whether no poll has ended yet.
-    pub fn is_unheard(&self) -> bool {
-        self.contact == Contact::Unheard
+    pub fn awaits_first_poll(&self) -> bool {
+        self.last_outcome == LastPollOutcome::NotYetPolled
     }
 
     pub fn last_sent(&self) -> Option<Moment> {
@@ -80,24 +79,24 @@ impl Polls {
     }
 
     /// Whether the last answered poll was certainly sent after `instant`.
-    pub fn is_answered_after(&self, instant: Moment) -> bool {
+    pub fn has_response_after(&self, instant: Moment) -> bool {
         self.responded.is_some_and(|sent| instant.is_before(sent))
     }
 
     /// Whether the last answered poll may have been sent at or after `instant`.
-    pub fn is_answered_since(&self, instant: Moment) -> bool {
+    pub fn has_response_since(&self, instant: Moment) -> bool {
         self.responded.is_some_and(|sent| !sent.is_before(instant))
     }
 
     /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's
     /// last refusal. An older observation shows the record from before another candidate took the voter.
     pub fn is_up_to_date(&self) -> bool {
-        self.outdated.is_none_or(|outdated| self.is_answered_since(outdated))
+        self.invalidated_at.is_none_or(|invalidated_at| self.has_response_since(invalidated_at))
     }
 
     /// Since when the voter has been silent, or without a term floor after losing its data.
     pub fn silent_since(&self) -> Option<Moment> {
-        self.member_silence.map(|silence| silence.first)
+        self.unavailable_period.map(|silence| silence.first)
     }
 
     pub fn due(&self) -> Option<Moment> {
@@ -130,8 +129,9 @@ impl Polls {
     }
 
     /// Whether the last poll has failed, or one of the last round trips took at least `timeout`.
-    pub(super) fn has_missed(&self, timeout: Duration) -> bool {
-        self.contact == Contact::Failed || self.round_trips.iter().flatten().any(|&took| took >= timeout)
+    pub(super) fn has_failed_or_exceeded(&self, timeout: Duration) -> bool {
+        self.last_outcome == LastPollOutcome::Failed
+            || self.round_trips.iter().flatten().any(|&took| took >= timeout)
     }
 
     /// Schedules a poll at `due` at the latest.
@@ -142,7 +142,7 @@ impl Polls {
     /// Schedules a poll at `due`, replacing any poll that was scheduled before.
     pub fn reschedule(&mut self, due: Moment) {
         self.due = Some(due);
-        self.is_only_to_measure = false;
+        self.is_round_trip_probe = false;
     }
 
     pub fn unschedule(&mut self) {
@@ -150,20 +150,20 @@ impl Polls {
     }
 
     /// Marks the results of all polls sent before `now` as outdated.
-    pub fn outdate(&mut self, now: Moment) {
-        self.outdated = Some(now);
+    pub fn invalidate(&mut self, now: Moment) {
+        self.invalidated_at = Some(now);
     }
 
     /// Treats all earlier polls as unanswered, and schedules a new poll.
     pub(super) fn start_over(&mut self, now: Moment) {
         self.responded = None;
-        self.outdate(now);
+        self.invalidate(now);
         self.schedule(now);
     }
 
     /// Counts a poll that a release notification causes. Returns `false` if the limit for this round has been
     /// reached.
-    pub fn admit_notified(&mut self) -> bool {
+    pub fn try_count_notified_poll(&mut self) -> bool {
         let is_admitted = self.notified < MAX_NOTIFIED_POLLS;
         self.notified += u8::from(is_admitted);
         is_admitted
@@ -179,9 +179,9 @@ impl Polls {
             self.is_queued = true;
             return false;
         }
-        let goes_on = |silence: &MemberSilence| now.observer_elapsed(silence.last) <= max_gap;
-        let first = self.member_silence.filter(goes_on).map_or(now, |silence| silence.first);
-        self.member_silence = Some(MemberSilence { first, last: now });
+        let goes_on = |silence: &UnavailablePeriod| now.observer_elapsed(silence.last) <= max_gap;
+        let first = self.unavailable_period.filter(goes_on).map_or(now, |silence| silence.first);
+        self.unavailable_period = Some(UnavailablePeriod { first, last: now });
         self.last_sent = Some(now);
         self.in_flight.push(now);
         true
@@ -205,41 +205,40 @@ impl Polls {
         let mut has_failed = false;
         while let Some(sent) = self.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue)) {
             self.in_flight.remove(0);
-            has_failed |= !self.is_answered_after(sent);
+            has_failed |= !self.has_response_after(sent);
         }
         has_failed
     }
 
     /// Records that the voter responded to the poll sent at `sent`, with or without an observation.
-    pub(super) fn record_answer(&mut self, sent: Moment) {
+    pub(super) fn record_response(&mut self, sent: Moment) {
         self.responded = Some(sent);
     }
 
     pub(super) fn record_failure(&mut self) {
-        self.contact = Contact::Failed;
+        self.last_outcome = LastPollOutcome::Failed;
     }
 
     pub(super) fn record_reachable(&mut self, round_trip: Duration) {
-        self.contact = Contact::Reachable;
+        self.last_outcome = LastPollOutcome::Reachable;
         self.record_round_trip(round_trip);
     }
 
     /// Records that the voter has responded with a term floor, which resets `silent_since`.
-    pub fn end_silence(&mut self) {
-        self.member_silence = None;
+    pub fn record_available(&mut self) {
+        self.unavailable_period = None;
     }
 
-    /// Schedules a poll that measures the round trip.
-    pub(super) fn schedule_measuring(&mut self, due: Moment) {
-        let is_wanted_anyway = self.due.is_some();
+    pub(super) fn schedule_round_trip_probe(&mut self, due: Moment) {
+        let is_already_scheduled = self.due.is_some();
         self.schedule(due);
-        self.is_only_to_measure = !is_wanted_anyway;
+        self.is_round_trip_probe = !is_already_scheduled;
     }
 
     /// Cancels a poll that would only measure the round trip, and records the round trip of an answered grant
     /// or confirm instead.
-    pub(super) fn skip_measuring(&mut self, round_trip: Duration) {
-        if std::mem::take(&mut self.is_only_to_measure) && self.due.take().is_some() {
+    pub(super) fn cancel_round_trip_probe(&mut self, round_trip: Duration) {
+        if std::mem::take(&mut self.is_round_trip_probe) && self.due.take().is_some() {
             self.record_round_trip(round_trip);
         }
     }

@@ -5,12 +5,13 @@ use std::time::Duration;
 use super::polls::Polls;
 use super::watched::{Incarnation, WatchedRecord};
 use crate::candidate::clock_check::VoterClock;
-use crate::candidate::inert::OddVoter;
-use crate::candidate::marks::LastMark;
+use crate::candidate::inert::MismatchedVoter;
+use crate::candidate::marks::FinalWaitReport;
 use crate::candidate::notifications::NotifiedRelease;
 use crate::event::{CandidateSettings, VoterIndex};
 use crate::record::{
-    ClockReading, HighWater, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
+    ClockReading, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, VersionHighWaterMark,
+    VoterResponse,
 };
 use crate::released::ReleasedRecord;
 use crate::time::Moment;
@@ -21,13 +22,13 @@ use crate::trust::TrustServers;
 pub(in crate::candidate) struct VoterTracker {
     pub polls: Polls,
     pub clock: VoterClock,
-    pub last_mark: LastMark,
+    pub final_wait_report: FinalWaitReport,
     record: Option<WatchedRecord>,
     incarnation: Option<Incarnation>,
-    high_water: Option<HighWater>,
+    high_water: Option<VersionHighWaterMark>,
     notified_release: Option<Box<NotifiedRelease>>,
     /// Set while the voter shows another list of voters or another storage format.
-    odd: Option<OddVoter>,
+    list_mismatch: Option<MismatchedVoter>,
     /// Whether the voter stores the name of another voter of the list.
     is_misnamed: bool,
     /// Another voter that shows the same server process. Neither voter counts for a quorum.
@@ -35,7 +36,7 @@ pub(in crate::candidate) struct VoterTracker {
     /// When the last join request was answered; older observations do not show its effect.
     join_responded_at: Option<Moment>,
     /// When this candidate last added to the age of the voter's data; older observations do not show that.
-    counted: Option<Moment>,
+    age_update_sent: Option<Moment>,
     /// When the leader last asked this voter to store its lease, to re-admit the voter.
     adopt_sent: Option<Moment>,
 }
@@ -54,7 +55,7 @@ impl VoterTracker {
         self.incarnation
     }
 
-    pub fn high_water(&self) -> Option<HighWater> {
+    pub fn high_water(&self) -> Option<VersionHighWaterMark> {
         self.high_water
     }
 
@@ -62,8 +63,8 @@ impl VoterTracker {
         self.notified_release.as_deref().copied()
     }
 
-    pub fn odd(&self) -> Option<OddVoter> {
-        self.odd
+    pub fn list_mismatch(&self) -> Option<MismatchedVoter> {
+        self.list_mismatch
     }
 
     pub fn is_misnamed(&self) -> bool {
@@ -74,8 +75,8 @@ impl VoterTracker {
         self.same_server
     }
 
-    pub fn counted(&self) -> Option<Moment> {
-        self.counted
+    pub fn age_update_sent(&self) -> Option<Moment> {
+        self.age_update_sent
     }
 
     pub fn adopt_sent(&self) -> Option<Moment> {
@@ -89,28 +90,27 @@ impl VoterTracker {
 
     /// Whether the last poll showed that the voter is new or lost its data, and has no bound on earlier terms (floor) yet.
     pub fn lacks_floor(&self) -> bool {
-        self.observation().is_some_and(|shown| !shown.memory.has_floor)
+        self.observation().is_some_and(|observed| !observed.memory.has_floor)
     }
 
     /// Whether the last poll showed that the voter has a term floor: a bound on the terms in any data that it has lost.
     pub fn has_floor(&self) -> bool {
-        self.observation().is_some_and(|shown| shown.memory.has_floor)
+        self.observation().is_some_and(|observed| observed.memory.has_floor)
     }
 
-    /// Whether the voter has a record of the election.
-    pub fn shows_a_record(&self) -> bool {
-        self.observation().is_some_and(|shown| shown.location != RecordLocation::Nowhere)
+    pub fn has_election_record(&self) -> bool {
+        self.observation().is_some_and(|observed| observed.location != RecordLocation::Nowhere)
     }
 
     /// Whether the last observation is recent enough to show the effect of the last join request.
-    pub fn shows_last_join(&self) -> bool {
-        self.join_responded_at.is_none_or(|join| self.polls.is_answered_after(join))
+    pub fn reflects_last_join(&self) -> bool {
+        self.join_responded_at.is_none_or(|join| self.polls.has_response_after(join))
     }
 
     /// Whether the voter could grant as soon as its holder releases it.
     pub fn may_grant_after_release(&self) -> bool {
-        let may_grant = |shown: &Observation| {
-            shown.standing == Standing::Member && !matches!(shown.key, LeaseKey::Foreign { .. })
+        let may_grant = |observed: &Observation| {
+            observed.standing == Standing::Member && !matches!(observed.key, LeaseKey::Foreign { .. })
         };
         self.is_usable() && self.observation().is_some_and(may_grant)
     }
@@ -124,24 +124,25 @@ impl VoterTracker {
 
     /// Whether an observation changes nothing for a candidate that does not lead: a voter that may vote shows
     /// the same record as before, or a new version that is still held.
-    pub fn knows(&self, shown: &Observation) -> bool {
+    pub fn is_redundant_observation(&self, observed: &Observation) -> bool {
         let has_settled = self.polls.is_reachable()
             && !self.lacks_floor()
             && !self.polls.is_queued()
             && self.notified_release.is_none();
         let shows_nothing_new = |known: &Observation| {
-            let is_member = known.standing == Standing::Member && shown.standing == Standing::Member;
-            let is_unchanged = known.seen == shown.seen
-                && std::mem::discriminant(&known.key) == std::mem::discriminant(&shown.key);
-            let is_still_held = !known.seen.released && !shown.seen.released && known.seen != shown.seen;
-            is_member && known.run == shown.run && (is_unchanged || is_still_held)
+            let is_member = known.standing == Standing::Member && observed.standing == Standing::Member;
+            let is_unchanged = known.seen == observed.seen
+                && std::mem::discriminant(&known.key) == std::mem::discriminant(&observed.key);
+            let is_still_held =
+                !known.seen.released && !observed.seen.released && known.seen != observed.seen;
+            is_member && known.run == observed.run && (is_unchanged || is_still_held)
         };
         has_settled && self.polls.is_up_to_date() && self.observation().is_some_and(shows_nothing_new)
     }
 
     /// Whether the observation is the first one, or shows that the voter has lost its data since the last one.
-    pub fn is_new_memory(&self, shown: &Observation) -> bool {
-        self.incarnation.is_none_or(|incarnation| incarnation.instance != shown.memory.instance)
+    pub fn is_new_data_instance(&self, observed: &Observation) -> bool {
+        self.incarnation.is_none_or(|incarnation| incarnation.instance != observed.memory.instance)
     }
 
     /// Begins a round of polls. Unanswered polls that were sent at or before `overdue` count as failed.
@@ -157,10 +158,10 @@ impl VoterTracker {
         now: Moment,
         sent: Moment,
         received: Moment,
-        shown: &Observation,
+        observed: &Observation,
         settings: &CandidateSettings,
     ) {
-        self.polls.record_answer(sent);
+        self.polls.record_response(sent);
         if !self.polls.is_reachable()
             && settings.trust_servers == TrustServers::Data
             && let Some(watch) = &mut self.record
@@ -168,41 +169,41 @@ impl VoterTracker {
             // Restart the wait for the lease to expire. While the server was unreachable, it may have accepted
             // renewals and lost them again, so an unchanged record version proves nothing.
             watch.unchanged_since = received;
-            watch.is_marked = false;
+            watch.has_stored_wait = false;
         }
-        self.odd = None;
+        self.list_mismatch = None;
         self.is_misnamed = false;
         if self.polls.last_round_trip().is_none() {
             // The first poll included connecting, so measure the round trip with a second poll, after an election
             // would have finished. A leader needs that poll only if a voter lost its data, because that voter's term
             // floor requires new polls of the other voters.
-            self.polls.schedule_measuring(now.plus(settings.timing.observe_interval / 10));
+            self.polls.schedule_round_trip_probe(now.plus(settings.timing.observe_interval / 10));
         }
         self.polls.record_reachable(received.leader_elapsed(sent));
-        self.incarnation = Some(Incarnation::seen(self.incarnation, shown, received));
-        if shown.memory.has_floor {
-            self.polls.end_silence();
+        self.incarnation = Some(Incarnation::seen(self.incarnation, observed, received));
+        if observed.memory.has_floor {
+            self.polls.record_available();
         }
-        self.clock.record(&ClockReading { time_us: shown.time_us, sent, received });
-        let RecordVersion { instance, version, .. } = shown.seen;
+        self.clock.record(&ClockReading { time_us: observed.time_us, sent, received });
+        let RecordVersion { instance, version, .. } = observed.seen;
         let before = self.high_water.filter(|water| water.instance == instance);
         let version = before.map_or(version, |water| water.version.max(version));
-        self.high_water = Some(HighWater { instance, version });
-        self.notified_release.take_if(|release| release.is_outdated_by(sent, &shown.seen));
+        self.high_water = Some(VersionHighWaterMark { instance, version });
+        self.notified_release.take_if(|release| release.is_outdated_by(sent, &observed.seen));
     }
 
     /// Called for every poll that ended without an observation.
     pub(super) fn record_failure(&mut self) {
         self.polls.record_failure();
-        self.clock.forget_comparison();
+        self.clock.clear_comparison();
     }
 
     /// Records a poll which showed that the voter lost its data, or stores data of another list of voters or
     /// another voter name.
     pub(super) fn record_unusable_data(&mut self, now: Moment, sent: Moment, response: &VoterResponse) {
         self.record = None;
-        self.odd = OddVoter::of(response, now);
-        self.polls.record_answer(sent);
+        self.list_mismatch = MismatchedVoter::of(response, now);
+        self.polls.record_response(sent);
         let is_misnamed = matches!(response, VoterResponse::Mismatch { electorate_differs: false, .. });
         if is_misnamed && !self.is_misnamed {
             // Request the renaming at once, because a lock may exit before the next regular poll.
@@ -215,7 +216,7 @@ impl VoterTracker {
         self.record = Some(*record);
     }
 
-    pub(super) fn forget_record(&mut self) {
+    pub(super) fn clear_record(&mut self) {
         self.record = None;
     }
 
@@ -226,21 +227,21 @@ impl VoterTracker {
     /// Initialises the tracker with the instance and age of the voter's data that other elections of the process have seen.
     pub fn inherit(&mut self, incarnation: Incarnation) {
         self.incarnation = Some(incarnation);
-        self.high_water = Some(HighWater { instance: incarnation.instance, version: 0 });
+        self.high_water = Some(VersionHighWaterMark { instance: incarnation.instance, version: 0 });
     }
 
     /// Forgets that the voter showed another list of voters or another storage format, if that response is at least
     /// `age` old.
-    pub fn expire_odd(&mut self, now: Moment, age: Duration) {
-        self.odd.take_if(|odd| odd.age(now) >= age);
+    pub fn expire_list_mismatch(&mut self, now: Moment, age: Duration) {
+        self.list_mismatch.take_if(|list_mismatch| list_mismatch.age(now) >= age);
     }
 
-    pub fn record_join_answered(&mut self, received: Moment) {
+    pub fn record_join_response(&mut self, received: Moment) {
         self.join_responded_at = Some(received);
     }
 
-    pub fn record_count_sent(&mut self, now: Moment) {
-        self.counted = Some(now);
+    pub fn record_age_update_sent(&mut self, now: Moment) {
+        self.age_update_sent = Some(now);
     }
 
     pub fn record_adopt_sent(&mut self, now: Moment) {
@@ -250,7 +251,7 @@ impl VoterTracker {
     /// Records a release notification, if it reports a newer version of the record and the voter could then
     /// grant.
     pub fn record_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
-        let Some(known) = self.observation().map(|shown| shown.seen) else { return };
+        let Some(known) = self.observation().map(|observed| observed.seen) else { return };
         if self.may_grant_after_release() && version > known.version {
             let seen = RecordVersion { holder: Some(holder), version, released: true, ..known };
             self.notified_release = Some(Box::new(NotifiedRelease { seen, received: now }));
@@ -265,12 +266,12 @@ impl VoterTracker {
         }
     }
 
-    pub fn forget_release_notified_before(&mut self, limit: Moment) {
+    pub fn clear_release_notified_before(&mut self, limit: Moment) {
         self.notified_release.take_if(|release| release.received.is_before(limit));
     }
 
     /// Drops the notified release, and the poll that would have checked it.
-    pub fn forget_notified_release(&mut self) {
+    pub fn clear_notified_release(&mut self) {
         self.skip_poll_if_notified();
         self.notified_release = None;
     }

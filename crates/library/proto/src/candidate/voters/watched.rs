@@ -16,18 +16,18 @@ pub(in crate::candidate) struct WatchedRecord {
     /// stored at the voter proves that.
     pub unchanged_since: Moment,
     /// Whether the voter stores how long this host has seen this record version unchanged.
-    pub is_marked: bool,
+    pub has_stored_wait: bool,
     /// When the record will have stayed unchanged for just over one and just over two of its TTLs (O and 2·O in
     /// protocol.md). If the servers' clocks are trusted, the first instant is the expiry of the lease key.
     pub waited: [Moment; 2],
 }
 
 impl WatchedRecord {
-    pub fn has_stayed_unchanged(&self, now: Moment) -> bool {
+    pub fn has_lease_expired(&self, now: Moment) -> bool {
         self.waited[0].is_at_or_before(now)
     }
 
-    pub fn has_stayed_unchanged_twice_as_long(&self, now: Moment) -> bool {
+    pub fn is_unchanged_for_two_ttls(&self, now: Moment) -> bool {
         self.waited[1].is_at_or_before(now)
     }
 

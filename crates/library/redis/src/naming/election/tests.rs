@@ -82,8 +82,8 @@ fn what_nobody_sees_is_refused_with_its_number_and_what_to_do() {
         (&"a".repeat(201), "at most 200 bytes long, and has 201", "shorter"),
         (&"я".repeat(101), "at most 200 bytes long, and has 202", "shorter"),
     ] {
-        let unfit = check_election(name).unwrap_err();
-        assert!(unfit.rule.contains(rule) && unfit.remedy.contains(remedy), "{name:?}: {unfit}");
+        let invalid = check_election(name).unwrap_err();
+        assert!(invalid.rule.contains(rule) && invalid.remedy.contains(remedy), "{name:?}: {invalid}");
     }
 }
 
@@ -117,7 +117,7 @@ fn two_elections_never_share_a_key() {
         prop_assert_eq!(one == other, ones.iter().any(|key| others.contains(key)));
         for key in &ones {
             let tag = key.split_once('{').and_then(|(_, rest)| rest.split_once('}')).map(|(tag, _)| tag);
-            prop_assert_eq!(tag, Some(&*in_key(&one)));
+            prop_assert_eq!(tag, Some(&*escape_for_key(&one)));
         }
         Ok(())
     });

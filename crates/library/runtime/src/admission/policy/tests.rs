@@ -13,8 +13,8 @@ fn second(number: u64) -> Moment {
     Moment::default().plus(Duration::from_secs(number))
 }
 
-fn due(at: u64, deadline: u64) -> Due {
-    Due { at: second(at), deadline: second(deadline), renew_interval: Duration::from_secs(2) }
+fn due(at: u64, deadline: u64) -> RenewalSchedule {
+    RenewalSchedule { at: second(at), deadline: second(deadline), renew_interval: Duration::from_secs(2) }
 }
 
 impl Leaders {

@@ -11,12 +11,12 @@ use quorate_redis::{MAX_NOTES, Note, Scope, Selection};
 use quorate_runtime::{ElectionEvent, ElectionEventKind, RunResult, SteeringHandle, Tenure, rfc3339};
 
 use super::WRITE_DELAY;
-use super::tallies::{Tallies, begun};
+use super::tallies::{ChurnTrackers, new_tenure};
 use crate::churn::pods::PodStarts;
 use crate::history::bucket::Bucket;
-use crate::history::query::{READ_DELAY, read_elsewhere};
+use crate::history::query::{READ_DELAY, read_other_buckets};
 use crate::history::retention::{removals, repairs, take_excess};
-use crate::history::{StoredTenure, concluded, gathered, has_end};
+use crate::history::{StoredTenure, has_end, parse_tenures, with_inferred_ends};
 use crate::notes::election_of;
 use crate::notes::store::{NoteStore, Responses};
 
@@ -25,7 +25,7 @@ use crate::notes::store::{NoteStore, Responses};
 const MAX_REREADS: u32 = 6;
 /// Like `MAX_REREADS`, but for the history of sets. Lower, because among so many elections some crashed
 /// leader's entry is nearly always missing.
-const MAX_REREADS_OF_SETS: u32 = 2;
+const MAX_SET_REREADS: u32 = 2;
 /// Interval of attempts to write the history while fewer than a quorum of voters respond.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
@@ -36,7 +36,7 @@ const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
 const MAX_PER_ELECTION: usize = 10;
 /// How many leaderships a process reads for all its single elections. Each gets at least
 /// [`MAX_PER_ELECTION`].
-const MAX_READ_OF_SINGLES: usize = 500;
+const MAX_SINGLE_ELECTION_TENURES: usize = 500;
 
 /// The elections whose history is in one bucket.
 #[derive(Default)]
@@ -44,25 +44,25 @@ pub(super) struct BucketRecorder {
     /// The handles by election name. A process may have several candidates in one election.
     pub(super) elections: BTreeMap<String, Vec<SteeringHandle>>,
     /// The present leaderships of this process.
-    leads: BTreeMap<(String, Term), Tenure>,
+    own_tenures: BTreeMap<(String, Term), Tenure>,
     pub(super) unwritten: Vec<Tenure>,
     /// The history notes of `elections`, kept to repair voters that lose them.
     known: Vec<Note>,
     /// The names of the `known` history entries that no voter had at the last repair.
     restored: BTreeSet<String>,
     /// The history entries about `elections` that other processes have written to another bucket.
-    elsewhere: Vec<Note>,
+    other_bucket_notes: Vec<Note>,
     /// The single elections whose history has not been looked up in other buckets yet.
-    unsearched: BTreeSet<String>,
-    /// Another candidate runs Quorate 0.2.0 or earlier. Leaders then also write [`Bucket::Earlier`], which that
+    pending_lookups: BTreeSet<String>,
+    /// Another candidate runs Quorate 0.2.0 or earlier. Leaders then also write [`Bucket::Legacy`], which that
     /// candidate would otherwise keep rereading.
-    has_earlier_rival: bool,
+    has_legacy_peer: bool,
     /// How often the history has been read since the last election event.
     reads: u32,
     pub(super) due: Option<Moment>,
     /// The extra delay before a read, which grows with the number of members in the set.
-    pub(super) further_delay: Duration,
-    pub(super) tallies: Tallies,
+    pub(super) extra_read_delay: Duration,
+    pub(super) churn_trackers: ChurnTrackers,
 }
 
 impl BucketRecorder {
@@ -73,11 +73,11 @@ impl BucketRecorder {
     pub(super) fn add(&mut self, bucket: Bucket, handle: SteeringHandle) {
         let election = handle.candidate_info().election.clone();
         if bucket == Bucket::Singles {
-            self.unsearched.insert(election.clone());
+            self.pending_lookups.insert(election.clone());
         }
-        self.tallies.of(&election);
+        self.churn_trackers.for_election(&election);
         self.elections.entry(election).or_default().push(handle);
-        self.changed();
+        self.schedule_sync();
     }
 
     pub(super) fn remove(&mut self, handle: &SteeringHandle) {
@@ -86,19 +86,19 @@ impl BucketRecorder {
         handles.retain(|other| !other.is(handle));
         if handles.is_empty() {
             self.elections.remove(election);
-            self.tallies.remove(election);
-            self.unsearched.remove(election);
+            self.churn_trackers.remove(election);
+            self.pending_lookups.remove(election);
             // The cached entries go stale. If the election returns, an open entry would pass for a crash.
             self.known.retain(|note| election_of(note) != Some(election));
             // Forget the election's open leaderships: if its task was dropped, no event has ended them.
-            self.leads.retain(|(led, _), _| led != election);
+            self.own_tenures.retain(|(led, _), _| led != election);
         }
     }
 
-    pub(super) fn meet_earlier_rival(&mut self) {
-        if !std::mem::replace(&mut self.has_earlier_rival, true) {
-            self.leads.clone().into_values().for_each(|tenure| self.queue(tenure));
-            self.changed();
+    pub(super) fn record_legacy_peer(&mut self) {
+        if !std::mem::replace(&mut self.has_legacy_peer, true) {
+            self.own_tenures.clone().into_values().for_each(|tenure| self.queue(tenure));
+            self.schedule_sync();
         }
     }
 
@@ -107,16 +107,17 @@ impl BucketRecorder {
         let info = handle.candidate_info();
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
-                let mut tenure = begun(handle, &info.leading(term), handle.start_of(term).unwrap_or(wall_us));
+                let mut tenure =
+                    new_tenure(handle, &info.leading(term), handle.start_of(term).unwrap_or(wall_us));
                 tenure.revision.clone_from(&info.revision);
                 tenure.nobody_led_ms =
                     handle.gap_before(term).map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0);
-                self.leads.insert((info.election.clone(), term), tenure.clone());
-                self.tallies.of(&info.election).witness(tenure.clone());
+                self.own_tenures.insert((info.election.clone(), term), tenure.clone());
+                self.churn_trackers.for_election(&info.election).record_observed(tenure.clone());
                 self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
-                let Some(mut led) = self.leads.remove(&(info.election.clone(), term)) else { return };
+                let Some(mut led) = self.own_tenures.remove(&(info.election.clone(), term)) else { return };
                 let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by, end.run));
                 let (to_us, why, by, run) =
                     end.unwrap_or((wall_us, event.reason, None, RunResult::default()));
@@ -125,38 +126,38 @@ impl BucketRecorder {
                 led.by = by;
                 led.exit_code = run.exit_code;
                 led.cut_off = run.cut_off.map(|how| how.word().to_owned());
-                self.tallies.of(&info.election).witness(led.clone());
+                self.churn_trackers.for_election(&info.election).record_observed(led.clone());
                 self.queue(led);
             }
             (ElectionEventKind::LeaderChanged, _) => {
                 if let Some(leader) = &event.leader {
-                    self.tallies.on_leader(handle, leader);
+                    self.churn_trackers.on_leader(handle, leader);
                 }
             }
             _ => {}
         }
-        self.changed();
+        self.schedule_sync();
     }
 
     /// Updates the metrics of churn, and queues what this leader has found out about rollouts.
     pub(super) fn count_churn(&mut self, pods: &PodStarts) {
-        let amendments = self.tallies.count(&self.elections, pods);
+        let amendments = self.churn_trackers.count(&self.elections, pods);
         // An amendment must not push a leadership out of the queue.
-        let room = MAX_NOTES.saturating_sub(self.unwritten.len());
-        for tenure in amendments.into_iter().take(room) {
+        let capacity = MAX_NOTES.saturating_sub(self.unwritten.len());
+        for tenure in amendments.into_iter().take(capacity) {
             tracing::debug!(election = %tenure.election, term = tenure.term, rollout = tenure.rollout,
                 "history: recording whether a rollout stopped this leader");
             self.queue(tenure);
-            self.changed();
+            self.schedule_sync();
         }
     }
 
     /// Schedules the next read or write of the history after an election event. An earlier schedule stays, or
     /// nothing would be written while leaders churn. Only a read for a bucket with one election is postponed.
-    fn changed(&mut self) {
+    fn schedule_sync(&mut self) {
         let only_reads = self.unwritten.is_empty();
         let due =
-            clock::now().at.plus(if only_reads { READ_DELAY + self.further_delay } else { WRITE_DELAY });
+            clock::now().at.plus(if only_reads { READ_DELAY + self.extra_read_delay } else { WRITE_DELAY });
         let before = if only_reads && self.elections.len() <= 1 { None } else { self.due };
         self.due = Some(before.map_or(due, |before| before.earliest(due)));
         self.reads = 0;
@@ -175,7 +176,7 @@ impl BucketRecorder {
     pub(super) async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
         let latest = self.latest(bucket);
         let responses = self.exchange(note_store, bucket, grace).await;
-        self.tallies.on_read(note_store.is_quorum(&responses));
+        self.churn_trackers.on_read(note_store.is_quorum(&responses));
         if !note_store.is_quorum(&responses) {
             self.due = Some(clock::now().at.plus(RETRY_INTERVAL));
             return;
@@ -185,49 +186,52 @@ impl BucketRecorder {
         elected.retain(|tenure| tenure.to.is_none());
         let stored: BTreeSet<_> = responses.notes().map(|note| &note.name).collect();
         if bucket == Bucket::Singles {
-            self.forget_settled(&stored, &written);
+            self.prune_cache(&stored, &written);
         }
         let all = responses.notes().chain(&self.known);
-        let mut history = gathered(
+        let mut history = parse_tenures(
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
-        let surplus = take_excess(&mut history, latest, bucket.room());
+        let surplus = take_excess(&mut history, latest, bucket.capacity());
         self.known = history.iter().map(Tenure::note).collect();
-        let split = self.maybe_split(&history);
+        let split = self.elections_to_look_up(&history);
         if !split.is_empty()
-            && let Some(read) = read_elsewhere(note_store, bucket, split, latest, grace).await
+            && let Some(read) = read_other_buckets(note_store, bucket, split, latest, grace).await
         {
-            self.add_from_elsewhere(bucket, &read);
+            self.add_from_other_buckets(bucket, &read);
         }
-        if !self.elsewhere.is_empty() {
-            history = gathered(self.known.iter().chain(&self.elsewhere));
+        if !self.other_bucket_notes.is_empty() {
+            history = parse_tenures(self.known.iter().chain(&self.other_bucket_notes));
         }
         // Do not reread a full bucket: a missing leadership may have been evicted, and would never appear.
         let has_room =
             bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
         if !has_room {
-            self.tallies.on_full_bucket();
+            self.churn_trackers.on_full_bucket();
         }
         self.reads += 1;
-        let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
-        let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
+        let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_SET_REREADS };
+        let is_late = self.publish_history(history, &elected) && has_room && self.reads <= max_rereads;
         // The leader rewrites history entries that voters have lost. A paused election has no leader, so every
         // candidate does that.
-        let is_keeper =
-            !self.leads.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
-        let review =
-            is_keeper.then_some(if self.leads.is_empty() { PAUSED_RESYNC_INTERVAL } else { RESYNC_INTERVAL });
-        let wait = if is_late || !elected.is_empty() {
-            Some(READ_DELAY * self.reads + self.further_delay)
+        let should_repair =
+            !self.own_tenures.is_empty() || self.elections.values().flatten().any(SteeringHandle::is_paused);
+        let resync_interval = should_repair.then_some(if self.own_tenures.is_empty() {
+            PAUSED_RESYNC_INTERVAL
         } else {
-            review
+            RESYNC_INTERVAL
+        });
+        let wait = if is_late || !elected.is_empty() {
+            Some(READ_DELAY * self.reads + self.extra_read_delay)
+        } else {
+            resync_interval
         };
         let key = |scope: &Scope| bucket.key(scope, &Selection::All);
         // Right after an election, a repair could overwrite the end that the previous leader is recording.
         // The next call follows soon.
-        if is_keeper && elected.is_empty() {
+        if should_repair && elected.is_empty() {
             note_store
-                .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.room()))
+                .repair(key, &responses, |notes| repairs(&self.known, &surplus, notes, bucket.capacity()))
                 .await;
             let missing = self.known.iter().filter(|note| !stored.contains(&note.name));
             self.restored = missing.map(|note| note.name.clone()).collect();
@@ -236,15 +240,15 @@ impl BucketRecorder {
         } else if !written.is_empty() {
             // Copy the older history from other buckets now. Once other candidates see this leader's entry,
             // they stop looking there.
-            let past: Vec<_> = self.elsewhere.iter().filter(|note| has_end(note)).cloned().collect();
-            note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.room())).await;
+            let past: Vec<_> = self.other_bucket_notes.iter().filter(|note| has_end(note)).cloned().collect();
+            note_store.repair(key, &responses, |notes| repairs(&past, &[], notes, bucket.capacity())).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
 
     /// How many leaderships of each election the recorder keeps.
     fn latest(&self, bucket: Bucket) -> usize {
-        let share = MAX_READ_OF_SINGLES / self.elections.len().max(1);
+        let share = MAX_SINGLE_ELECTION_TENURES / self.elections.len().max(1);
         if bucket == Bucket::Singles { share.clamp(MAX_PER_ELECTION, MAX_NOTES) } else { MAX_PER_ELECTION }
     }
 
@@ -259,13 +263,13 @@ impl BucketRecorder {
         let names = self.elections.keys().cloned().collect();
         let own = &Selection::Elections { names, latest: self.latest(bucket) };
         let write = |to: Bucket| note_store.exchange_within(move |scope| to.key(scope, own), &notes, grace);
-        let for_rival = (self.has_earlier_rival && !notes.is_empty()).then(|| write(Bucket::Earlier));
+        let for_rival = (self.has_legacy_peer && !notes.is_empty()).then(|| write(Bucket::Legacy));
         join(write(bucket), OptionFuture::from(for_rival)).await.0
     }
 
     /// Forgets evicted history entries, and cancels lookups in other buckets that are no longer needed.
     /// `stored` names the entries in [`Bucket::Singles`].
-    fn forget_settled(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
+    fn prune_cache(&mut self, stored: &BTreeSet<&String>, written: &[Note]) {
         // Forget an entry that is still missing after a repair, because the voters have evicted it. But if its
         // election has fewer entries than voters always keep, the repair has failed and is retried.
         let restored = std::mem::take(&mut self.restored);
@@ -279,48 +283,48 @@ impl BucketRecorder {
                 || election_of(note).and_then(|election| counts.get(election)) < Some(&MAX_PER_ELECTION)
         };
         self.known.retain(has_room);
-        self.elsewhere.retain(has_room);
-        if self.has_earlier_rival {
+        self.other_bucket_notes.retain(has_room);
+        if self.has_legacy_peer {
             return;
         }
-        self.elsewhere.retain(|note| !stored.contains(&note.name));
+        self.other_bucket_notes.retain(|note| !stored.contains(&note.name));
         // An entry by another leader proves that the election's older history has been copied to this bucket.
-        let own = self.leads.values().map(Tenure::note).chain(written.iter().cloned());
+        let own = self.own_tenures.values().map(Tenure::note).chain(written.iter().cloned());
         let own: BTreeSet<_> = own.map(|note| note.name).collect();
         for (_, election) in
             stored.iter().filter(|name| !own.contains(**name)).filter_map(|name| name.split_once(' '))
         {
-            self.unsearched.remove(election);
+            self.pending_lookups.remove(election);
         }
     }
 
-    fn add_from_elsewhere(&mut self, bucket: Bucket, read: &[Note]) {
+    fn add_from_other_buckets(&mut self, bucket: Bucket, read: &[Note]) {
         let latest_of = |one: &[Note], other: &[Note]| -> Vec<Note> {
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
-            let mut tenures = gathered(one.iter().chain(other).filter(ours));
-            take_excess(&mut tenures, self.latest(bucket), bucket.room());
+            let mut tenures = parse_tenures(one.iter().chain(other).filter(ours));
+            take_excess(&mut tenures, self.latest(bucket), bucket.capacity());
             tenures.iter().map(Tenure::note).collect()
         };
-        let mut elsewhere = latest_of(read, &self.elsewhere);
+        let mut other_bucket_notes = latest_of(read, &self.other_bucket_notes);
         if bucket == Bucket::Singles {
             // Include the entries from other buckets in future repairs. An older Quorate may have written them,
             // and no other process would restore them.
-            self.known = latest_of(&self.known, &elsewhere);
-            elsewhere.retain(|note| self.known.iter().any(|known| known.name == note.name));
+            self.known = latest_of(&self.known, &other_bucket_notes);
+            other_bucket_notes.retain(|note| self.known.iter().any(|known| known.name == note.name));
         }
-        self.elsewhere = elsewhere;
-        self.unsearched.clear();
+        self.other_bucket_notes = other_bucket_notes;
+        self.pending_lookups.clear();
     }
 
     /// The elections to look up in other buckets: new ones, recently changed ones that had history entries
     /// there, and those whose leader is missing from `history`.
-    fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
+    fn elections_to_look_up(&self, history: &[Tenure]) -> BTreeSet<String> {
         let now = clock::now().at;
         let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
-        let had_notes: BTreeSet<_> = self.elsewhere.iter().filter_map(election_of).collect();
+        let had_notes: BTreeSet<_> = self.other_bucket_notes.iter().filter_map(election_of).collect();
         let split = self.elections.iter().filter(|(election, handles)| {
             let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
-            self.unsearched.contains(*election)
+            self.pending_lookups.contains(*election)
                 || self.reads <= MAX_REREADS && had_notes.contains(election.as_str())
                 || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
         });
@@ -328,9 +332,9 @@ impl BucketRecorder {
     }
 
     /// Sets the history in each election's status. Returns whether a leader's history entry is still missing.
-    fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
+    fn publish_history(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
         let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
-        for tenure in concluded(history) {
+        for tenure in with_inferred_ends(history) {
             by_election.entry(tenure.election.clone()).or_default().push(tenure);
         }
         let mut is_late = false;
@@ -340,10 +344,10 @@ impl BucketRecorder {
             if let [.., before, _] = &mut history[..]
                 && elected.iter().any(|tenure| tenure.election == *election)
             {
-                before.reopen();
+                before.clear_inferred_end();
             }
             for handle in handles {
-                is_late |= is_behind(handle, &history);
+                is_late |= is_history_incomplete(handle, &history);
                 handle.set_history(history.clone());
             }
         }
@@ -352,7 +356,7 @@ impl BucketRecorder {
 }
 
 /// Whether `history` lacks the start of the current term, or the end of the previous one.
-fn is_behind(handle: &SteeringHandle, history: &[Tenure]) -> bool {
+fn is_history_incomplete(handle: &SteeringHandle, history: &[Tenure]) -> bool {
     let leader = handle.leader(clock::now().at).map(|leader| leader.term);
     let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
     open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)

@@ -8,19 +8,19 @@ use quorate_runtime::{Leader, SteeringHandle, Succession, Tenure, rfc3339};
 
 use crate::churn::pods::PodStarts;
 use crate::churn::revision_in_pod_name;
-use crate::churn::tally::Tally;
+use crate::churn::tally::ChurnTracker;
 
 #[derive(Default)]
-pub(super) struct Tallies {
-    by_election: BTreeMap<String, Tally>,
+pub(super) struct ChurnTrackers {
+    by_election: BTreeMap<String, ChurnTracker>,
     /// The history has been read since the last count.
     has_new_history: bool,
     /// The candidates have been read since the last count.
     has_new_pods: bool,
 }
 
-impl Tallies {
-    pub(super) fn of(&mut self, election: &str) -> &mut Tally {
+impl ChurnTrackers {
+    pub(super) fn for_election(&mut self, election: &str) -> &mut ChurnTracker {
         self.by_election.entry(election.to_owned()).or_default()
     }
 
@@ -30,25 +30,25 @@ impl Tallies {
 
     /// Notes that another candidate leads.
     pub(super) fn on_leader(&mut self, handle: &SteeringHandle, leader: &Leader) {
-        let mut tenure = begun(handle, leader, clock::now().wall_us);
-        let tally = self.of(&tenure.election);
+        let mut tenure = new_tenure(handle, leader, clock::now().wall_us);
+        let tracker = self.for_election(&tenure.election);
         if handle.succession_of(leader.term).is_none() {
-            return tally.raise_term(&tenure.identity, leader.term);
+            return tracker.raise_term(&tenure.identity, leader.term);
         }
         // Without its entry, a handover in a set may be balancing, so the lenient rule of hosts applies.
         tenure.revision = revision_in_pod_name(&tenure.identity).filter(|_| leader.member().is_none());
-        tally.witness(tenure);
+        tracker.record_observed(tenure);
     }
 
     pub(super) fn on_read(&mut self, has_succeeded: bool) {
         let now = Duration::from_micros(clock::now().wall_us);
-        self.by_election.values_mut().for_each(|tally| tally.on_read(has_succeeded, now));
+        self.by_election.values_mut().for_each(|tracker| tracker.on_read(has_succeeded, now));
         self.has_new_history = true;
     }
 
     /// In a full bucket, a missing entry may have been evicted, and so is no sign of a crash.
     pub(super) fn on_full_bucket(&mut self) {
-        self.by_election.values_mut().for_each(Tally::forget_witnessed);
+        self.by_election.values_mut().for_each(ChurnTracker::clear_observed);
     }
 
     pub(super) fn on_pods(&mut self) {
@@ -67,17 +67,17 @@ impl Tallies {
             return amendments;
         }
         let now = clock::now().at;
-        for (election, tally) in
-            self.by_election.iter_mut().filter(|(_, tally)| has_new_history || tally.awaits_pods())
+        for (election, tracker) in
+            self.by_election.iter_mut().filter(|(_, tracker)| has_new_history || tracker.awaits_pods())
         {
             let Some(handles @ [first, ..]) = elections.get(election).map(Vec::as_slice) else { continue };
             let stored = first.with_history(<[Tenure]>::to_vec);
-            tally.count(&stored, pods);
+            tracker.count(&stored, pods);
             for handle in handles {
-                handle.set_changes(tally.changes());
+                handle.set_changes(tracker.changes());
             }
             if handles.iter().any(|handle| handle.holds(now)) {
-                amendments.extend(tally.take_amendments(&stored));
+                amendments.extend(tracker.take_amendments(&stored));
             }
         }
         amendments
@@ -85,7 +85,7 @@ impl Tallies {
 }
 
 /// The entry of a leadership that has just begun, as far as any candidate knows it.
-pub(super) fn begun(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> Tenure {
+pub(super) fn new_tenure(handle: &SteeringHandle, leader: &Leader, from_us: u64) -> Tenure {
     let mut tenure = Tenure::default();
     tenure.election.clone_from(&handle.candidate_info().election);
     tenure.identity = leader.identity.clone().unwrap_or_default();

@@ -17,7 +17,7 @@ pub(super) struct Lease {
     pub(super) term: Term,
     pub(super) since: Moment,
     /// It was won by a switchover to its holder.
-    pub(super) is_chosen: bool,
+    pub(super) is_switchover_target: bool,
     /// When it expires, if its holder was killed.
     pub(super) expires: Option<Moment>,
 }
@@ -29,8 +29,7 @@ pub(super) struct Voters {
     pub(super) lease: Option<Lease>,
     pub(super) free_since: Moment,
     pub(super) last_term: Term,
-    /// When all candidates were last notified.
-    pub(super) called: Moment,
+    pub(super) last_notified: Moment,
 }
 
 impl Voters {
@@ -43,7 +42,7 @@ impl Voters {
     pub(super) fn write_last_note(&mut self, status: CandidateStatus, now: Moment) {
         let status = CandidateStatus { unable: Some("it is being stopped".to_owned()), work: None, ..status };
         self.notes.insert(status.id.clone(), (status, now.plus(Duration::from_secs(1))));
-        self.called = now;
+        self.last_notified = now;
     }
 
     pub(super) fn exchange_notes(&mut self, process: &mut Process, now: Moment) {

@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use quorate_fakes::deployment::{Behavior, ReplicaSet, Strategy, reconcile};
 use quorate_proto::Moment;
-use quorate_proto::balance::Order;
+use quorate_proto::balance::BalanceAction;
 use quorate_runtime::{CandidateInfo, FailureCause, HolderInfo, WorkResults, WorkState};
 
 use super::Rng;
 use super::pod::{Pod, Process, work_state};
 use super::voters::{Lease, Voters};
 use crate::operator_requests::{Switchover, SwitchoverCause};
-use crate::placement::rule::{Contenders, Placement, View, place};
+use crate::placement::rule::{Contenders, Placement, PlacementInputs, decide_placement};
 use crate::readiness::{self, Role, Startup};
 use crate::revision::ledger::Ledger;
 use crate::revision::reports::TrialReports;
 use crate::revision::{RevisionStanding, RevisionStatus};
-use crate::rollout::{Facts, Move, OtherElection, Revision, Rollout, TrialTimeout, WorkPolicy};
+use crate::rollout::{Facts, OtherElection, PlannedSwitchover, Revision, Rollout, TrialTimeout, WorkPolicy};
 use crate::roster::CandidateStatus;
 use crate::roster::work::{OwnWork, WorkNote};
 
@@ -33,14 +33,14 @@ pub(super) struct Options {
     pub(super) publishes_start: bool,
 }
 
-pub(super) struct World {
+pub(super) struct ClusterModel {
     seed: u64,
     rng: Rng,
     now: Moment,
     replicas: usize,
     strategy: Strategy,
     sets: Vec<ReplicaSet>,
-    wanted: usize,
+    desired: usize,
     pods: Vec<Pod>,
     voters: Voters,
     log: Vec<String>,
@@ -59,7 +59,7 @@ pub(super) struct World {
     pub(super) has_disturbed_pods: bool,
 }
 
-impl World {
+impl ClusterModel {
     pub(super) fn new(replicas: usize, strategy: Strategy, seed: u64) -> Self {
         Self {
             seed,
@@ -68,7 +68,7 @@ impl World {
             replicas,
             strategy,
             sets: Vec::new(),
-            wanted: 0,
+            desired: 0,
             pods: Vec::new(),
             voters: Voters::default(),
             log: Vec::new(),
@@ -95,7 +95,7 @@ impl World {
     }
 
     pub(super) fn roll_back(&mut self, revision: usize) {
-        self.wanted = revision;
+        self.desired = revision;
         self.record(&format!("revision {revision} is wanted: {:?}", self.behaviors[revision]));
     }
 
@@ -133,7 +133,7 @@ impl World {
     /// An operator's switchover to a pod of the wanted revision.
     pub(super) fn retry(&mut self) {
         self.record("an operator asks for a trial");
-        let target = self.wanted_candidate().zip(self.voters.lease.as_ref());
+        let target = self.desired_revision_candidate().zip(self.voters.lease.as_ref());
         self.voters.request = target.map(|(to, lease)| Switchover {
             to: to.id.clone(),
             identity: to.identity.clone(),
@@ -141,17 +141,17 @@ impl World {
             by: String::new(),
             cause: None,
         });
-        self.voters.called = self.now;
+        self.voters.last_notified = self.now;
     }
 
-    fn wanted_candidate(&self) -> Option<&CandidateStatus> {
-        let mut pods = self.pods.iter().filter(|pod| pod.revision == self.wanted);
+    fn desired_revision_candidate(&self) -> Option<&CandidateStatus> {
+        let mut pods = self.pods.iter().filter(|pod| pod.revision == self.desired);
         pods.find_map(|pod| Some(&pod.process.as_ref()?.status))
     }
 
     /// Why the wanted revision has failed, by one of its pods.
     pub(super) fn cause(&self) -> Option<FailureCause> {
-        self.wanted_candidate()?.revision_status()?.cause
+        self.desired_revision_candidate()?.revision_status()?.cause
     }
 
     pub(super) fn has_reports(&self) -> bool {
@@ -174,11 +174,11 @@ impl World {
     pub(super) fn is_rolled_out(&self) -> bool {
         let ready = self.pods.iter().filter(|pod| pod.is_ready).count();
         let needed = if self.strategy == Strategy::LeaderOnly { 1 } else { self.replicas };
-        self.pods.iter().all(|pod| pod.revision == self.wanted) && ready == needed
+        self.pods.iter().all(|pod| pod.revision == self.desired) && ready == needed
     }
 
-    pub(super) fn wanted_works(&self) -> bool {
-        self.behaviors[self.wanted].works()
+    pub(super) fn desired_revision_works(&self) -> bool {
+        self.behaviors[self.desired].works()
     }
 
     pub(super) fn has_good_pod(&self) -> bool {
@@ -211,7 +211,7 @@ impl World {
                 set.available =
                     self.pods.iter().filter(|pod| pod.revision == revision && pod.is_ready).count();
             }
-            reconcile(&mut self.sets, self.wanted, self.replicas, self.strategy);
+            reconcile(&mut self.sets, self.desired, self.replicas, self.strategy);
             self.scale();
             let first = self.rng.below(self.pods.len().max(1));
             for offset in 0..self.pods.len() {
@@ -228,14 +228,15 @@ impl World {
     /// Gives each revision its number of pods. Pods that are not Ready are deleted first.
     fn scale(&mut self) {
         for revision in 0..self.sets.len() {
-            let of_it = |pods: &[Pod]| {
+            let pods_of_revision = |pods: &[Pod]| {
                 (0..pods.len()).filter(|&index| pods[index].revision == revision).collect::<Vec<_>>()
             };
-            while of_it(&self.pods).len() > self.sets[revision].wanted {
-                let victim = of_it(&self.pods).into_iter().min_by_key(|&index| self.pods[index].is_ready);
+            while pods_of_revision(&self.pods).len() > self.sets[revision].desired {
+                let victim =
+                    pods_of_revision(&self.pods).into_iter().min_by_key(|&index| self.pods[index].is_ready);
                 self.remove_pod(victim.unwrap_or_default());
             }
-            while of_it(&self.pods).len() < self.sets[revision].wanted {
+            while pods_of_revision(&self.pods).len() < self.sets[revision].desired {
                 let name = format!("billing-{revision}-{}", self.rng.below(100_000));
                 let next_start = self.now.plus(self.rng.seconds_below(4));
                 let ledger = Ledger::default();
@@ -312,11 +313,11 @@ impl World {
             let leader = process.others.iter().find(|one| one.id == lease.id)?;
             leader.work_state(ELECTION, lease.term).filter(|_| now.observer_elapsed(lease.since) < TTL)
         });
-        let awaits = self.voters.lease.is_none() && process.rollout.holds_back()
+        let awaits = self.voters.lease.is_none() && process.rollout.yields_to_proven()
             || leader_work == Some(WorkState::Starting);
         if awaits
             || process.next_read.is_at_or_before(now)
-            || now.observer_elapsed(self.voters.called) <= TICK
+            || now.observer_elapsed(self.voters.last_notified) <= TICK
         {
             self.voters.exchange_notes(&mut process, now);
         }
@@ -367,7 +368,7 @@ impl World {
                 state: Some(state),
                 state_for,
                 ready_after: (state == WorkState::Ready).then(|| led_for.saturating_sub(state_for)),
-                is_chosen: lease.is_chosen,
+                is_switchover_target: lease.is_switchover_target,
                 has_request,
             }
         });
@@ -408,7 +409,7 @@ impl World {
             self.voters.exchange_notes(process, now);
         }
         if own_work.is_some() && process.rollout.ledger() != ledger.as_ref() {
-            self.voters.called = now;
+            self.voters.last_notified = now;
         }
         if let Some(wanted) = wanted.filter(|_| !has_request) {
             self.request(&process.status.identity, wanted);
@@ -416,7 +417,7 @@ impl World {
         state
     }
 
-    fn request(&mut self, by: &str, wanted: Move) {
+    fn request(&mut self, by: &str, wanted: PlannedSwitchover) {
         if wanted.cause == SwitchoverCause::Trial && self.lost_requests > 0 {
             self.lost_requests -= 1;
             self.record(&format!("the request of {by} is lost"));
@@ -427,7 +428,7 @@ impl World {
         let CandidateStatus { id: to, identity, .. } = wanted.to;
         let cause = Some(wanted.cause);
         self.voters.request = Some(Switchover { to, identity, term: wanted.term, by: String::new(), cause });
-        self.voters.called = self.now;
+        self.voters.last_notified = self.now;
     }
 
     /// Hands over or takes the lease, as the rule of who should lead says.
@@ -435,21 +436,21 @@ impl World {
         let me = &process.status;
         let now = self.now;
         let leads = self.voters.lease.as_ref().filter(|lease| lease.id == me.id).map(|lease| lease.term);
-        let Placement { defer, hand_over, .. } = place(&View {
+        let Placement { defer, hand_over, .. } = decide_placement(&PlacementInputs {
             is_election_set: false,
-            stands_in: false,
+            is_reserved_for_preferred: false,
             has_handed_over: true,
             ttl: TTL,
             is_paused: false,
             switchover: self.voters.request.as_ref(),
             contenders: &Contenders::new(me, process.others.iter()),
-            order: Order::Campaign,
+            order: BalanceAction::Campaign,
             leads,
-            is_chosen: false,
+            is_switchover_target: false,
             may_fail_back: false,
-            holds_back: process.rollout.holds_back(),
+            yields_to_proven: process.rollout.yields_to_proven(),
         });
-        let has_read_request = self.voters.called != now;
+        let has_read_request = self.voters.last_notified != now;
         let free_since = self.voters.free_since.latest(process.begun);
         if hand_over.is_some() {
             self.voters.release(self.now);
@@ -466,14 +467,14 @@ impl World {
                 revision,
                 term: self.voters.last_term,
                 since: now,
-                is_chosen: self.voters.request.take().is_some_and(|request| request.to == me.id),
+                is_switchover_target: self.voters.request.take().is_some_and(|request| request.to == me.id),
                 expires: None,
             });
         }
     }
 }
 
-impl fmt::Display for World {
+impl fmt::Display for ClusterModel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { seed, replicas, strategy, handovers, interruptions, .. } = self;
         writeln!(

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate_host::clock;
 use quorate_proto::VoterSet;
-use quorate_redis::{KeyedNames, SurveyedRecord, VoterErrorKind};
+use quorate_redis::{ScannedElections, SurveyedRecord, VoterErrorKind};
 use quorate_runtime::{HolderInfo, Tenure};
 use quorate_steering::{BulkReader, CandidateStatus, ListedSet, OperatorRequests};
 
@@ -18,13 +18,13 @@ use crate::status::Report;
 
 /// The time limit for scanning a server's keys. Each page of 1000 keys takes a round trip, and a shared
 /// server may have millions of keys.
-pub(super) const SCAN_LIMIT: Duration = Duration::from_secs(3);
+pub(super) const SCAN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of locks to poll. Polling more would delay the list of elections by seconds.
 const MAX_LOCKS: usize = 10_000;
 
 /// The elections and locks found at the voters, with their candidates, pauses and last leaders.
 pub(super) struct Inventory {
-    stored: Stored,
+    stored: StoredNames,
     /// The candidates of single elections (not of sets), by election.
     pub(super) candidates: BTreeMap<String, Vec<CandidateStatus>>,
     pub(super) sets: Vec<ListedSet>,
@@ -38,10 +38,10 @@ pub(super) struct Inventory {
 
 /// The election and lock names found in the voters' main hashes and by scanning their keys.
 #[derive(Default)]
-struct Stored {
+struct StoredNames {
     /// Each election or lock with a stored record, and whether its holder campaigns for a set of elections.
     records: BTreeMap<String, bool>,
-    keyed: BTreeSet<String>,
+    scanned_names: BTreeSet<String>,
     /// Whether a quorum of voters could list the stored elections and locks.
     has_records: bool,
     /// Whether the key scan finished at a quorum of voters.
@@ -52,14 +52,15 @@ struct Stored {
 
 impl Inventory {
     /// Asks the voters that have responded to the poll `voters`, and scans their keys for at most
-    /// `scan_limit`.
-    pub(super) async fn read(client: &AdminClient, voters: &Report, scan_limit: Duration) -> Self {
+    /// `scan_timeout`.
+    pub(super) async fn read(client: &AdminClient, voters: &Report, scan_timeout: Duration) -> Self {
         let mut reader = BulkReader::new(&client.note_store, voters.answering);
         let of_prefix = async { (reader.requests().await, reader.last_tenures().await, reader.sets().await) };
         let (stored, (requests, last_tenures, sets)) =
-            tokio::join!(Stored::read(client, voters, scan_limit), of_prefix);
+            tokio::join!(StoredNames::read(client, voters, scan_timeout), of_prefix);
         let paused: BTreeSet<_> = requests.paused_elections(clock::now().at).into_iter().collect();
-        let names = stored.records.keys().chain(&stored.keyed).chain(last_tenures.keys()).chain(&paused);
+        let names =
+            stored.records.keys().chain(&stored.scanned_names).chain(last_tenures.keys()).chain(&paused);
         let names: BTreeSet<&str> = names.map(String::as_str).collect();
         let candidates = reader.candidates(&Vec::from_iter(names)).await;
         Self { stored, candidates, sets, requests, last_tenures, paused, has_notes: reader.has_quorum() }
@@ -72,7 +73,7 @@ impl Inventory {
             .last_tenures
             .keys()
             .filter(|name| self.last_set(name).is_some() || self.ended_by_pause(name));
-        let names = recorded.chain(waiting).chain(&self.stored.keyed).chain(self.candidates.keys());
+        let names = recorded.chain(waiting).chain(&self.stored.scanned_names).chain(self.candidates.keys());
         let names: BTreeSet<&str> = names.chain(&self.paused).map(String::as_str).collect();
         names.into_iter().collect()
     }
@@ -95,7 +96,7 @@ impl Inventory {
     /// candidates, a history or pauses.
     fn is_lock(&self, name: &str) -> bool {
         let is_election = self.stored.records.get(name) == Some(&true)
-            || self.stored.keyed.contains(name)
+            || self.stored.scanned_names.contains(name)
             || self.candidates.contains_key(name)
             || self.last_tenures.contains_key(name)
             || self.paused.contains(name);
@@ -137,28 +138,28 @@ impl Inventory {
             notes.push(format!(
                 "an election may be missing if nobody leads it, or if a program of record format 1 does: the user \
                  lacks +scan, or the voters have too many keys to go through in {} s",
-                SCAN_LIMIT.as_secs()
+                SCAN_TIMEOUT.as_secs()
             ));
         }
         notes
     }
 }
 
-impl Stored {
-    async fn read(client: &AdminClient, voters: &Report, scan_limit: Duration) -> Self {
+impl StoredNames {
+    async fn read(client: &AdminClient, voters: &Report, scan_timeout: Duration) -> Self {
         let timeout = client.voters.timeout;
         let asked = client.voters.all().iter().enumerate();
         let asked = asked.filter(|(number, _)| voters.answering.contains(*number));
         let responses = join_all(asked.map(async |(number, one)| {
             let records = one.voter.admin(&one.scope, timeout).records();
-            let keyed = one.voter.admin(&one.scope, timeout).keyed_names(scan_limit);
-            (number, one.voter.name(), tokio::join!(records, keyed))
+            let scanned_names = one.voter.admin(&one.scope, timeout).scan_election_names(scan_timeout);
+            (number, one.voter.name(), tokio::join!(records, scanned_names))
         }));
         let mut stored = Self::default();
         let mut with_records = VoterSet::EMPTY;
         let mut with_keys = VoterSet::EMPTY;
-        for (number, voter, (records, KeyedNames { elections, is_complete })) in responses.await {
-            stored.keyed.extend(elections);
+        for (number, voter, (records, ScannedElections { elections, is_complete })) in responses.await {
+            stored.scanned_names.extend(elections);
             if is_complete {
                 with_keys.insert(number);
             }

@@ -9,9 +9,9 @@ use quorate_steering::ListedSet;
 use serde::Serialize;
 
 use super::inventory::Inventory;
-use crate::status::poller::work_of;
+use crate::status::poller::leader_work_state;
 use crate::status::{CandidateReport, LeaderReport, Report, State};
-use crate::wording::some_of;
+use crate::wording::abbreviate_names;
 
 /// Everything that `quorate status --all` shows.
 #[derive(Debug, Serialize)]
@@ -94,8 +94,10 @@ impl Listing {
         let has_quorum =
             inventory.has_quorum() && elections.iter().chain(&locks).all(|one| one.state != State::NoQuorum);
         let sets = sets_of(&elections, inventory);
-        let elections =
-            elections.into_iter().zip(sets).map(|(report, set)| with_notes(report, set, inventory));
+        let elections = elections
+            .into_iter()
+            .zip(sets)
+            .map(|(report, set)| add_inventory_details(report, set, inventory));
         let elections: Vec<_> = elections.filter(|election| is_in_use(election, inventory)).collect();
         let is_held =
             |lock: &ElectionSummary| matches!(lock.state, State::Leading | State::Unclear | State::NoQuorum);
@@ -107,7 +109,7 @@ impl Listing {
             sets,
             locks: locks.into_iter().filter(is_held).collect(),
             more_locks: inventory.more_locks(),
-            pause: inventory.requests.pause_of_all(clock::now().at).map(|(pause, _)| pause),
+            pause: inventory.requests.global_pause(clock::now().at).map(|(pause, _)| pause),
             voters,
             has_quorum,
         }
@@ -150,7 +152,7 @@ impl SetSummary {
         format!(
             "the set of {} may have elections that are not listed, because none of its processes leads them; \
              `quorate status` with its configuration shows all",
-            some_of(&names)
+            abbreviate_names(&names)
         )
     }
 }
@@ -178,11 +180,15 @@ fn sets_of<'a>(reports: &[ElectionSummary], inventory: &'a Inventory) -> Vec<Opt
 }
 
 /// Adds the candidates, the work state and the pause to the result of a poll.
-fn with_notes(report: ElectionSummary, set: Option<&ListedSet>, inventory: &Inventory) -> ElectionSummary {
+fn add_inventory_details(
+    report: ElectionSummary,
+    set: Option<&ListedSet>,
+    inventory: &Inventory,
+) -> ElectionSummary {
     let own = inventory.candidates.get(&report.election).map_or(&[][..], Vec::as_slice);
     let all = || own.iter().chain(set.into_iter().flat_map(|set| &set.candidates));
     ElectionSummary {
-        work: work_of(&report.election, report.leader.as_ref(), all()),
+        work: leader_work_state(&report.election, report.leader.as_ref(), all()),
         candidate_count: all().count(),
         candidates: own.iter().cloned().map(CandidateReport::from).collect(),
         set: set.map(|set| set.id.clone()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_proto::{ResetKind, Term};
-use quorate_runtime::reset_word;
+use quorate_runtime::reset_kind_str;
 use quorate_steering::RevisionStanding;
 
 /// An occurrence that is reported as a Kubernetes Event on this pod.
@@ -41,7 +41,7 @@ pub(in crate::kubernetes) enum PodEvent {
 
 impl PodEvent {
     /// The Event's `reason` and `action`, and whether its type is `Normal`.
-    pub(super) fn words(&self) -> (&'static str, &'static str, bool) {
+    pub(super) fn reason_action_and_type(&self) -> (&'static str, &'static str, bool) {
         match self {
             Self::Elected { .. } => ("LeaderElected", "Elect", true),
             Self::Released { .. } => ("LeaderReleased", "Release", true),
@@ -76,7 +76,7 @@ impl PodEvent {
             Self::EpochReset(kind) => {
                 format!(
                     "Began an epoch of {election}: what the voters knew of terms was {}",
-                    reset_word(*kind)
+                    reset_kind_str(*kind)
                 )
             }
             Self::WorkerKilled => {

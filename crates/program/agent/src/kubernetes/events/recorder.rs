@@ -11,18 +11,20 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{ElectionHandle, GateErrorKind, GateName, MetricEvent, MetricsSink, WorkEnd, end_word};
+use quorate_runtime::{
+    ElectionHandle, MetricEvent, MetricsSink, PublisherErrorKind, PublisherName, WorkEnd, end_reason_str,
+};
 use tokio::sync::mpsc;
 
 use super::kinds::PodEvent;
 use crate::kubernetes::object::wall_time;
 
-/// The most Events of one reason in a [`PERIOD`]: more than a single election makes, and about a screen of `kubectl
+/// The most Events of one reason in a [`RATE_LIMIT_PERIOD`]: more than a single election makes, and about a screen of `kubectl
 /// describe`.
 const MAX_PER_REASON: u32 = 30;
-const PERIOD: Duration = Duration::from_mins(1);
+const RATE_LIMIT_PERIOD: Duration = Duration::from_mins(1);
 /// The capacity of the Event queue: enough for four reasons that each reach [`MAX_PER_REASON`] at once.
-const WAITING: usize = 128;
+const QUEUE_CAPACITY: usize = 128;
 
 /// An Event that waits to be written.
 pub(in crate::kubernetes) struct RecordedEvent {
@@ -37,7 +39,7 @@ pub(in crate::kubernetes) struct EventRecorder(Arc<Shared>);
 
 struct Shared {
     metrics_sink: Arc<dyn MetricsSink>,
-    is_on: bool,
+    is_enabled: bool,
     sender: mpsc::Sender<RecordedEvent>,
     limit: Mutex<RateLimit>,
     /// How many elections have no quorum of voters. All elections share the voters, so only the first loss
@@ -48,11 +50,11 @@ struct Shared {
 impl EventRecorder {
     pub(in crate::kubernetes) fn new(
         metrics_sink: Arc<dyn MetricsSink>,
-        is_on: bool,
+        is_enabled: bool,
     ) -> (Self, mpsc::Receiver<RecordedEvent>) {
-        let (sender, receiver) = mpsc::channel(WAITING);
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         let (limit, without_quorum) = Default::default();
-        (Self(Arc::new(Shared { metrics_sink, is_on, sender, limit, without_quorum })), receiver)
+        (Self(Arc::new(Shared { metrics_sink, is_enabled, sender, limit, without_quorum })), receiver)
     }
 
     /// A sink for one election, which records its Events and passes everything on to `next`.
@@ -66,7 +68,8 @@ impl EventRecorder {
     }
 
     pub(in crate::kubernetes) fn record(&self, election: &str, event: PodEvent) {
-        if self.0.is_on && lock(&self.0.limit).admits(event.words().0, clock::now().at) {
+        if self.0.is_enabled && lock(&self.0.limit).admits(event.reason_action_and_type().0, clock::now().at)
+        {
             self.queue(election, event);
         }
     }
@@ -86,9 +89,10 @@ impl EventRecorder {
             .try_send(RecordedEvent { at: wall_time(), election: election.to_owned(), event })
             .is_err()
         {
-            self.0
-                .metrics_sink
-                .record(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+            self.0.metrics_sink.record(MetricEvent::PublisherFailed {
+                publisher: PublisherName::Events,
+                kind: PublisherErrorKind::Dropped,
+            });
         }
     }
 }
@@ -102,9 +106,9 @@ struct RateLimit {
 
 impl RateLimit {
     fn admits(&mut self, reason: &'static str, now: Moment) -> bool {
-        let (begun, count) = self.periods.entry(reason).or_insert((now, 0));
-        if now.observer_elapsed(*begun) >= PERIOD {
-            (*begun, *count) = (now, 0);
+        let (started_at, count) = self.periods.entry(reason).or_insert((now, 0));
+        if now.observer_elapsed(*started_at) >= RATE_LIMIT_PERIOD {
+            (*started_at, *count) = (now, 0);
         }
         let is_admitted = *count < MAX_PER_REASON;
         if is_admitted {
@@ -127,17 +131,17 @@ struct ElectionObserver {
 }
 
 impl MetricsSink for ElectionObserver {
-    fn record(&self, fact: MetricEvent) {
-        self.next.record(fact);
-        if let Some(event) = self.event(fact) {
+    fn record(&self, metric: MetricEvent) {
+        self.next.record(metric);
+        if let Some(event) = self.event(metric) {
             self.recorder.record(&self.election.candidate_info().election, event);
         }
     }
 }
 
 impl ElectionObserver {
-    fn event(&self, fact: MetricEvent) -> Option<PodEvent> {
-        match fact {
+    fn event(&self, metric: MetricEvent) -> Option<PodEvent> {
+        match metric {
             MetricEvent::Elected(reason) => {
                 let term = self.election.claim().map(|claim| claim.term);
                 *lock(&self.term) = term;
@@ -145,7 +149,7 @@ impl ElectionObserver {
             }
             MetricEvent::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *lock(&self.term) }),
             MetricEvent::Ended(reason) => {
-                Some(PodEvent::Lost { term: *lock(&self.term), why: end_word(reason) })
+                Some(PodEvent::Lost { term: *lock(&self.term), why: end_reason_str(reason) })
             }
             MetricEvent::EpochReset(kind) => Some(PodEvent::EpochReset(kind)),
             MetricEvent::WorkFailed { code } => Some(PodEvent::WorkerFailed { code }),
@@ -187,9 +191,9 @@ mod tests {
         let now = clock::now().at;
         let mut admitted = |reason, at| (0..10_000).filter(|_| limit.admits(reason, at)).count();
         assert_eq!(admitted("LeaderElected", now), 30);
-        assert_eq!(admitted("LeaderElected", now.plus(PERIOD / 2)), 0);
-        assert_eq!(admitted("LeaderLost", now.plus(PERIOD / 2)), 30);
-        assert_eq!(admitted("LeaderElected", now.plus(PERIOD)), 30);
+        assert_eq!(admitted("LeaderElected", now.plus(RATE_LIMIT_PERIOD / 2)), 0);
+        assert_eq!(admitted("LeaderLost", now.plus(RATE_LIMIT_PERIOD / 2)), 30);
+        assert_eq!(admitted("LeaderElected", now.plus(RATE_LIMIT_PERIOD)), 30);
         assert_eq!(limit.suppressed["LeaderElected"], 29_940);
     }
 }

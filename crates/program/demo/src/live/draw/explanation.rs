@@ -7,46 +7,46 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::Paragraph;
 
 use super::super::model::{Model, View};
-use super::palette::{Palette, strong};
-use super::{TITLE, padded, spaced};
-use crate::cluster::{NAMES, QUORUM, VOTERS};
-use crate::printer::wrapped;
-use crate::times::{named, shown};
+use super::palette::{Palette, bold};
+use super::{TITLE, padded, with_plain_spaces};
+use crate::cluster::{CANDIDATE_NAMES, QUORUM, VOTERS};
+use crate::printer::wrap_text;
+use crate::times::{format_duration, format_named_limit};
 
 /// The width of the column with the explained words.
 const WORD_WIDTH: usize = 12;
 
 pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palette) {
     let width = usize::from(area.width) - 2 - WORD_WIDTH;
-    let mut lines = vec![Line::styled(format!("Quorate {TITLE}"), strong()), Line::default()];
-    for (word, text) in explained(model) {
-        for (n, line) in wrapped(&text, width).into_iter().enumerate() {
+    let mut lines = vec![Line::styled(format!("Quorate {TITLE}"), bold()), Line::default()];
+    for (word, text) in help_rows(model) {
+        for (n, line) in wrap_text(&text, width).into_iter().enumerate() {
             let word = if n == 0 { word } else { "" };
             lines.push(Line::from(vec![
                 Span::styled(format!("{word:<WORD_WIDTH$}"), palette.key()),
-                Span::styled(spaced(&line), Style::new()),
+                Span::styled(with_plain_spaces(&line), Style::new()),
             ]));
         }
     }
-    let next = if model.view == View::Beginning { " begins, " } else { " goes back, " };
+    let next = if model.view == View::Intro { " begins, " } else { " goes back, " };
     lines.push(Line::default());
     lines.push(Line::from(vec![
         Span::styled("Any key", palette.key()),
-        Span::styled(next, strong()),
+        Span::styled(next, bold()),
         Span::styled("q", palette.key()),
-        Span::styled(" quits.", strong()),
+        Span::styled(" quits.", bold()),
     ]));
     frame.render_widget(Paragraph::new(lines), padded(area));
 }
 
 /// The rows of the help page: the words used on the screen, then the keys.
-fn explained(model: &Model) -> [(&'static str, String); 13] {
+fn help_rows(model: &Model) -> [(&'static str, String); 13] {
     let times = model.times;
-    let watch = named("O", times.watch);
-    let validity = named("D", times.validity);
-    let renew = shown(times.renew);
+    let takeover_wait = format_named_limit("O", times.takeover_wait);
+    let validity = format_named_limit("D", times.validity);
+    let renew = format_duration(times.renew);
     let voters = VOTERS.len();
-    let candidates = NAMES.len();
+    let candidates = CANDIDATE_NAMES.len();
     let server = &model.server;
     [
         ("voters", format!("{voters} independent {server} servers.")),
@@ -69,7 +69,7 @@ fn explained(model: &Model) -> [(&'static str, String); 13] {
             "D and O",
             format!(
                 "a leader leads for {validity} after it sent a renewal; others wait until a record has not \
-                 changed for {watch}. O is longer: a gap, never an overlap."
+                 changed for {takeover_wait}. O is longer: a gap, never an overlap."
             ),
         ),
         ("k", "SIGKILL: it cannot release the lease, another leads after O.".to_owned()),

@@ -10,15 +10,16 @@ use super::super::facts::Actor;
 use super::super::model::Model;
 use super::padded;
 use super::palette::Palette;
-use crate::cluster::NAMES;
+use crate::cluster::CANDIDATE_NAMES;
 
 /// The footer's height: a horizontal rule and two lines of keys.
 pub(super) const HEIGHT: u16 = 3;
 
-const CANDIDATE: &[(&str, &str)] = &[("k", "kill"), ("s", "stop"), ("r", "resume"), ("g", "end gracefully")];
-const VOTER: &[(&str, &str)] =
+const CANDIDATE_KEYS: &[(&str, &str)] =
+    &[("k", "kill"), ("s", "stop"), ("r", "resume"), ("g", "end gracefully")];
+const VOTER_KEYS: &[(&str, &str)] =
     &[("k", "kill"), ("s", "stop"), ("r", "resume"), ("e", "restart empty"), ("d", "restart with its data")];
-const ALWAYS: &[(&str, &str)] = &[
+const GLOBAL_KEYS: &[(&str, &str)] = &[
     ("↑ ↓ a b c 1…5", "choose"),
     ("l", "the leader"),
     ("n", "new candidate"),
@@ -29,7 +30,10 @@ const ALWAYS: &[(&str, &str)] = &[
 pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palette) {
     let verdict = match model.leaderships.violation() {
         None => Line::styled(
-            format!(" answers so far: {}; never two leaders at once ", thousands(model.leaderships.total())),
+            format!(
+                " answers so far: {}; never two leaders at once ",
+                format_thousands(model.leaderships.total())
+            ),
             palette.faint(),
         ),
         Some(violation) => Line::styled(format!(" {violation} "), palette.bad()),
@@ -39,32 +43,32 @@ pub(super) fn draw(frame: &mut Frame, area: Rect, model: &Model, palette: Palett
     let inside = block.inner(area);
     frame.render_widget(block, area);
 
-    let actor = model.chosen();
+    let actor = model.selected();
     let (who, keys) = match actor {
-        Actor::Candidate(n) if model.follows_the_leader() && model.leader().is_some() => {
-            (format!("the leader, {}", NAMES[n]), CANDIDATE)
+        Actor::Candidate(n) if model.selection_follows_leader() && model.leader().is_some() => {
+            (format!("the leader, {}", CANDIDATE_NAMES[n]), CANDIDATE_KEYS)
         }
-        Actor::Candidate(n) => (NAMES[n].to_owned(), CANDIDATE),
-        Actor::Voter(_) => (actor.name().to_owned(), VOTER),
+        Actor::Candidate(n) => (CANDIDATE_NAMES[n].to_owned(), CANDIDATE_KEYS),
+        Actor::Voter(_) => (actor.name().to_owned(), VOTER_KEYS),
     };
-    let mut chosen = vec![Span::styled(format!("▶ {who}: "), palette.chosen())];
-    match &model.why_not {
-        Some(why_not) => chosen.push(Span::styled(why_not.clone(), palette.warning())),
-        None => chosen.extend(named(keys, palette)),
+    let mut selected = vec![Span::styled(format!("▶ {who}: "), palette.selected())];
+    match &model.rejection {
+        Some(rejection) => selected.push(Span::styled(rejection.clone(), palette.warning())),
+        None => selected.extend(key_hints(keys, palette)),
     }
-    let lines = vec![Line::from(chosen), Line::from(named(ALWAYS, palette))];
+    let lines = vec![Line::from(selected), Line::from(key_hints(GLOBAL_KEYS, palette))];
     frame.render_widget(Paragraph::new(lines), padded(inside));
 }
 
-fn named(keys: &[(&'static str, &'static str)], palette: Palette) -> Vec<Span<'static>> {
-    let one = |(key, what): &(&'static str, &'static str)| {
+fn key_hints(keys: &[(&'static str, &'static str)], palette: Palette) -> Vec<Span<'static>> {
+    let key_hint = |(key, what): &(&'static str, &'static str)| {
         [Span::styled(*key, palette.key()), Span::styled(format!(" {what}   "), Style::new())]
     };
-    keys.iter().flat_map(one).collect()
+    keys.iter().flat_map(key_hint).collect()
 }
 
 /// Formats a number with thousands separators, as in `12,345`.
-fn thousands(number: u64) -> String {
+fn format_thousands(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (n, digit) in digits.chars().enumerate() {
@@ -78,10 +82,10 @@ fn thousands(number: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::thousands;
+    use super::format_thousands;
 
     #[test]
     fn thousands_are_set_apart() {
-        assert_eq!([0, 999, 1_000, 1_234_567].map(thousands), ["0", "999", "1,000", "1,234,567"]);
+        assert_eq!([0, 999, 1_000, 1_234_567].map(format_thousands), ["0", "999", "1,000", "1,234,567"]);
     }
 }

@@ -8,7 +8,7 @@ use super::super::model::Tone;
 const GREY: Color = Color::Indexed(245);
 
 /// Bold, also within faint text.
-pub(super) fn strong() -> Style {
+pub(super) fn bold() -> Style {
     Style::new().fg(Color::Reset).add_modifier(Modifier::BOLD)
 }
 
@@ -40,14 +40,14 @@ impl Palette {
     }
 
     /// The style of the selected row.
-    pub(super) fn chosen(self) -> Style {
+    pub(super) fn selected(self) -> Style {
         self.key()
     }
 
     pub(super) fn entry(self, tone: Tone) -> Style {
         match tone {
             Tone::Plain => Style::new(),
-            Tone::Yours => self.coloured(Color::Cyan, Modifier::empty()),
+            Tone::UserAction => self.coloured(Color::Cyan, Modifier::empty()),
             Tone::Good => self.good(),
             Tone::Bad => self.bad(),
         }

@@ -4,127 +4,144 @@ use std::time::Duration;
 
 use ratatui::crossterm::event::{KeyEvent, KeyEventKind};
 
-use super::super::facts::{Act, Actor, ProcessCommand};
-use super::super::keys::{Wish, meaning};
-use super::{Choice, Model, ProcessState, View};
-use crate::cluster::{NAMES, VOTERS};
+use super::super::facts::{Actor, ProcessAction, ProcessCommand};
+use super::super::keys::{KeyCommand, key_binding};
+use super::{Model, ProcessState, Selection, View};
+use crate::cluster::{CANDIDATE_NAMES, VOTERS};
 
 /// What the caller has to do after a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) enum Reaction {
+pub(in super::super) enum KeyOutcome {
     Nothing,
-    Carry(ProcessCommand),
+    Execute(ProcessCommand),
     /// Start all candidates.
-    Begin,
+    StartCandidates,
     Quit,
 }
 
 impl Model {
-    pub(in super::super) fn press(&mut self, key: KeyEvent, now: Duration) -> Reaction {
+    pub(in super::super) fn press(&mut self, key: KeyEvent, now: Duration) -> KeyOutcome {
         if key.kind == KeyEventKind::Release {
-            return Reaction::Nothing;
+            return KeyOutcome::Nothing;
         }
-        let wish = meaning(key);
-        match (wish, self.view) {
-            (Some(Wish::Quit), _) => Reaction::Quit,
-            (_, View::Beginning) => {
+        let key_command = key_binding(key);
+        match (key_command, self.view) {
+            (Some(KeyCommand::Quit), _) => KeyOutcome::Quit,
+            (_, View::Intro) => {
                 self.view = View::Live;
                 self.begun = now;
-                Reaction::Begin
+                KeyOutcome::StartCandidates
             }
             (_, View::Explanation) => {
                 self.view = View::Live;
-                Reaction::Nothing
+                KeyOutcome::Nothing
             }
-            (Some(wish), View::Live) => {
-                self.why_not = None;
-                self.fulfil(wish)
+            (Some(key_command), View::Live) => {
+                self.rejection = None;
+                self.handle_command(key_command)
             }
-            (None, View::Live) => Reaction::Nothing,
+            (None, View::Live) => KeyOutcome::Nothing,
         }
     }
 
-    fn fulfil(&mut self, wish: Wish) -> Reaction {
-        match wish {
-            Wish::Quit => return Reaction::Quit,
-            Wish::Explain => self.view = View::Explanation,
-            Wish::Choose(actor) => self.choice = Choice::This(actor),
-            Wish::ChooseLeader => self.choice = Choice::Leader,
-            Wish::Up => self.step(ROWS - 1),
-            Wish::Down => self.step(1),
-            Wish::Do(Act::Start) => return self.start(),
-            Wish::Do(act) => return self.wish_for(act),
+    fn handle_command(&mut self, key_command: KeyCommand) -> KeyOutcome {
+        match key_command {
+            KeyCommand::Quit => return KeyOutcome::Quit,
+            KeyCommand::Explain => self.view = View::Explanation,
+            KeyCommand::Select(actor) => self.selection = Selection::Process(actor),
+            KeyCommand::SelectLeader => self.selection = Selection::Leader,
+            KeyCommand::Up => self.move_selection(ROWS - 1),
+            KeyCommand::Down => self.move_selection(1),
+            KeyCommand::Apply(ProcessAction::Start) => return self.start(),
+            KeyCommand::Apply(action) => return self.request_action(action),
         }
-        Reaction::Nothing
+        KeyOutcome::Nothing
     }
 
     /// Moves the selection by `down` rows, wrapping from the last row to the first.
-    fn step(&mut self, down: usize) {
-        let row = match self.chosen() {
+    fn move_selection(&mut self, down: usize) {
+        let row = match self.selected() {
             Actor::Candidate(n) => n,
-            Actor::Voter(n) => NAMES.len() + n,
+            Actor::Voter(n) => CANDIDATE_NAMES.len() + n,
         };
         let row = (row + down) % ROWS;
-        let actor = if row < NAMES.len() { Actor::Candidate(row) } else { Actor::Voter(row - NAMES.len()) };
-        self.choice = Choice::This(actor);
+        let actor = if row < CANDIDATE_NAMES.len() {
+            Actor::Candidate(row)
+        } else {
+            Actor::Voter(row - CANDIDATE_NAMES.len())
+        };
+        self.selection = Selection::Process(actor);
     }
 
     /// Starts the chosen candidate if it is down, or else the first candidate that is down.
-    fn start(&mut self) -> Reaction {
+    fn start(&mut self) -> KeyOutcome {
         let is_down = |n: &usize| self.candidates[*n].state == ProcessState::Down;
-        let chosen = match self.chosen() {
+        let selected = match self.selected() {
             Actor::Candidate(n) => Some(n).filter(is_down),
             Actor::Voter(_) => None,
         };
-        match chosen.or_else(|| (0..NAMES.len()).find(is_down)) {
+        match selected.or_else(|| (0..CANDIDATE_NAMES.len()).find(is_down)) {
             Some(n) => {
                 self.candidates[n].state = ProcessState::Starting;
-                Reaction::Carry(ProcessCommand { actor: Actor::Candidate(n), act: Act::Start })
+                KeyOutcome::Execute(ProcessCommand {
+                    actor: Actor::Candidate(n),
+                    action: ProcessAction::Start,
+                })
             }
-            None => self
-                .no("all three candidates run; e or d restarts a voter that is chosen (1 to 5)".to_owned()),
+            None => self.reject(
+                "all three candidates run; e or d restarts a voter that is chosen (1 to 5)".to_owned(),
+            ),
         }
     }
 
-    fn wish_for(&mut self, act: Act) -> Reaction {
-        let actor = self.chosen();
+    fn request_action(&mut self, action: ProcessAction) -> KeyOutcome {
+        let actor = self.selected();
         let name = actor.name();
         let state = self.state(actor);
         let is_voter = matches!(actor, Actor::Voter(_));
-        let again = if is_voter { "e or d starts it again" } else { "n starts it again" };
-        let why_not = match (act, state) {
+        let restart_hint = if is_voter { "e or d starts it again" } else { "n starts it again" };
+        let rejection = match (action, state) {
             (_, ProcessState::Starting) => Some(format!("{name} is being started")),
-            (Act::End, _) if is_voter => {
+            (ProcessAction::Terminate, _) if is_voter => {
                 Some(format!("{name} is a voter: k kills it, e and d restart it; g is for candidates"))
             }
-            (Act::StartEmpty | Act::StartWithData, _) if !is_voter => {
+            (ProcessAction::StartEmpty | ProcessAction::StartWithData, _) if !is_voter => {
                 Some(format!("{name} is a candidate and has no data; choose a voter first (1 to 5)"))
             }
-            (Act::Kill | Act::Stop | Act::Resume | Act::End, ProcessState::Down) => {
-                Some(format!("{name} is down: {again}"))
+            (
+                ProcessAction::Kill
+                | ProcessAction::Suspend
+                | ProcessAction::Resume
+                | ProcessAction::Terminate,
+                ProcessState::Down,
+            ) => Some(format!("{name} is down: {restart_hint}")),
+            (ProcessAction::Suspend, ProcessState::Suspended) => {
+                Some(format!("{name} is stopped already: r lets it go on"))
             }
-            (Act::Stop, ProcessState::Stopped) => Some(format!("{name} is stopped already: r lets it go on")),
-            (Act::End, ProcessState::Stopped) => {
+            (ProcessAction::Terminate, ProcessState::Suspended) => {
                 Some(format!("{name} is stopped and cannot handle the signal: resume it with r first"))
             }
-            (Act::Resume, ProcessState::Up) => Some(format!("{name} is not stopped; s stops it")),
-            (Act::Stop | Act::Resume | Act::End, ProcessState::Ending) => Some(format!("{name} is ending")),
+            (ProcessAction::Resume, ProcessState::Up) => Some(format!("{name} is not stopped; s stops it")),
+            (
+                ProcessAction::Suspend | ProcessAction::Resume | ProcessAction::Terminate,
+                ProcessState::Terminating,
+            ) => Some(format!("{name} is ending")),
             _ => None,
         };
-        if let Some(why_not) = why_not {
-            return self.no(why_not);
+        if let Some(rejection) = rejection {
+            return self.reject(rejection);
         }
-        if matches!(act, Act::StartEmpty | Act::StartWithData) {
+        if matches!(action, ProcessAction::StartEmpty | ProcessAction::StartWithData) {
             self.set_state(actor, ProcessState::Starting);
         }
-        Reaction::Carry(ProcessCommand { actor, act })
+        KeyOutcome::Execute(ProcessCommand { actor, action })
     }
 
-    fn no(&mut self, why: String) -> Reaction {
-        self.why_not = Some(why);
-        Reaction::Nothing
+    fn reject(&mut self, why: String) -> KeyOutcome {
+        self.rejection = Some(why);
+        KeyOutcome::Nothing
     }
 }
 
 /// The number of selectable rows on the screen: candidates first, then voters.
-const ROWS: usize = NAMES.len() + VOTERS.len();
+const ROWS: usize = CANDIDATE_NAMES.len() + VOTERS.len();

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use super::handler::{Handlers, Verdict};
-use super::health::Check;
+use super::handler::{ProbeResult, ProbeRunner};
+use super::health::HealthCheck;
 use super::prober::Prober;
 use super::schedule::STARTUP_PERIOD;
 
@@ -21,7 +21,7 @@ pub(super) struct EarlyChecks<'a> {
 }
 
 impl<'a> EarlyChecks<'a> {
-    pub(super) fn new(check: &Check, handlers: &'a Handlers) -> Self {
+    pub(super) fn new(check: &HealthCheck, handlers: &'a ProbeRunner) -> Self {
         // A request is cheap, but a command takes CPU time from the starting work.
         let max_delay = if check.shell_line().is_some() { Duration::MAX } else { STARTUP_PERIOD };
         Self { election: &handlers.election, prober: check.prober(handlers), delay: FIRST_DELAY, max_delay }
@@ -35,10 +35,10 @@ impl<'a> EarlyChecks<'a> {
             let verdict = self.prober.attempt().await;
             tracing::debug!(
                 election = self.election,
-                verdict = verdict.word(),
+                verdict = verdict.as_str(),
                 "checked the work's health early"
             );
-            if matches!(verdict, Verdict::Passed) {
+            if matches!(verdict, ProbeResult::Passed) {
                 return;
             }
         }

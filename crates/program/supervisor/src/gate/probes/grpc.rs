@@ -10,7 +10,7 @@ use hyper::header::{CONTENT_TYPE, HeaderMap, TE, USER_AGENT};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use super::http::{PROBE_AGENT, authority, start_tls};
+use super::http::{PROBE_USER_AGENT, authority, start_tls};
 use super::http2;
 use super::manifest::GrpcMode;
 
@@ -33,8 +33,8 @@ pub(super) async fn check(host: &str, port: u16, service: &str, mode: Option<Grp
     } else {
         call(stream, &format!("http://{authority}"), request(service)).await
     };
-    let (response, end) = called.map_err(io::Error::other)?;
-    let text = |name: &str| end.get(name).and_then(|value| value.to_str().ok());
+    let (response, trailers) = called.map_err(io::Error::other)?;
+    let text = |name: &str| trailers.get(name).and_then(|value| value.to_str().ok());
     match text("grpc-status") {
         Some("0") => {}
         Some("12") => return Err(io::Error::other("the server does not implement grpc.health.v1.Health")),
@@ -78,7 +78,7 @@ async fn call(
     let request = Request::post(format!("{origin}/grpc.health.v1.Health/Check"))
         .header(CONTENT_TYPE, "application/grpc")
         .header(TE, "trailers")
-        .header(USER_AGENT, PROBE_AGENT)
+        .header(USER_AGENT, PROBE_USER_AGENT)
         .body(())?;
     let (head, mut receiving) = http2::send(stream, request, Some(Bytes::from(message))).await?.into_parts();
     let mut body = Vec::new();
@@ -107,19 +107,19 @@ mod tests {
         assert_eq!(call.uri().path(), "/grpc.health.v1.Health/Check");
         assert_eq!(call.headers()[CONTENT_TYPE], "application/grpc");
         assert!(call.body_mut().data().await.unwrap().unwrap().ends_with(b"db"));
-        let end = hyper::Response::builder().header("grpc-status", code).body(()).unwrap();
+        let trailers = hyper::Response::builder().header("grpc-status", code).body(()).unwrap();
         if code == "0" {
             let mut body = respond.send_response(hyper::Response::new(()), false).unwrap();
             body.send_data(Bytes::from(vec![0, 0, 0, 0, 2, 0x08, health]), false).unwrap();
-            body.send_trailers(end.headers().clone()).unwrap();
+            body.send_trailers(trailers.headers().clone()).unwrap();
         } else {
-            respond.send_response(end, true).unwrap();
+            respond.send_response(trailers, true).unwrap();
         }
     }
 
     #[tokio::test]
     async fn only_a_service_that_is_serving_passes() {
-        for (code, health, wanted) in [
+        for (code, health, expected) in [
             ("0", 1, "passed"),
             ("0", 2, "NOT_SERVING"),
             ("0", 3, "UNKNOWN"),
@@ -131,7 +131,7 @@ mod tests {
             let (verdict, ()) =
                 tokio::join!(check("127.0.0.1", port, "db", None), serve(listener, code, health));
             let verdict = verdict.map_or_else(|error| error.to_string(), |()| "passed".to_owned());
-            assert!(verdict.contains(wanted), "{verdict}");
+            assert!(verdict.contains(expected), "{verdict}");
         }
     }
 

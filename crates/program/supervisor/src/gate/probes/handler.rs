@@ -8,16 +8,16 @@ use tokio::net::TcpStream;
 
 use super::manifest::{Action, Hook, HttpGet};
 use super::{grpc, http, unknown};
-use crate::gate::helper::{HelperError, Helpers};
+use crate::gate::helper::{HelperError, HelperRunner};
 
 /// How many times a `postStart` request is retried while its connection is refused. The kubelet sends the
 /// request late enough for a fast server to be listening, and the retries have the same effect.
-const LISTEN_ATTEMPTS: u32 = 20;
-const LISTEN_PAUSE: Duration = Duration::from_millis(100);
+const MAX_CONNECT_ATTEMPTS: u32 = 20;
+const CONNECT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The rules that decide whether a probe or health check has passed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rules {
+pub(super) enum ProbeRules {
     /// The kubelet's rules: the response body must arrive, and the verdict may be unknown.
     Kubelet,
     /// The rules of `--health-*`: the HTTP status decides, and a program that cannot start counts as a
@@ -26,7 +26,7 @@ pub(super) enum Rules {
 }
 
 /// What one attempt of a probe has shown.
-pub(super) enum Verdict {
+pub(super) enum ProbeResult {
     Passed,
     Failed(String),
     /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts this as
@@ -34,9 +34,9 @@ pub(super) enum Verdict {
     Unknown(String),
 }
 
-impl Verdict {
+impl ProbeResult {
     /// The verdict's name in logs.
-    pub(super) fn word(&self) -> &'static str {
+    pub(super) fn as_str(&self) -> &'static str {
         match self {
             Self::Passed => "passed",
             Self::Failed(_) => "failed",
@@ -46,22 +46,24 @@ impl Verdict {
 }
 
 /// Runs probes and hooks for the work of one term, or for the worker of a sidecar.
-pub(in crate::gate) struct Handlers {
+pub(in crate::gate) struct ProbeRunner {
     pub(in crate::gate) election: String,
     /// The default host, for actions that do not specify a host.
     pub(in crate::gate) host: String,
-    pub(in crate::gate) helpers: Helpers,
+    pub(in crate::gate) helpers: HelperRunner,
 }
 
-impl Handlers {
-    pub(super) async fn probe(&self, action: &Action, rules: Rules, timeout: Duration) -> Verdict {
+impl ProbeRunner {
+    pub(super) async fn probe(&self, action: &Action, rules: ProbeRules, timeout: Duration) -> ProbeResult {
         let mut has_head = false;
         let verdict =
             tokio::time::timeout(timeout, Box::pin(self.run_once(action, rules, &mut has_head))).await;
         match verdict {
             Ok(verdict) => verdict,
-            Err(_) if has_head => Verdict::Unknown(format!("the response does not end within {timeout:?}")),
-            Err(_) => Verdict::Failed(format!("no answer within {timeout:?}")),
+            Err(_) if has_head => {
+                ProbeResult::Unknown(format!("the response does not end within {timeout:?}"))
+            }
+            Err(_) => ProbeResult::Failed(format!("no answer within {timeout:?}")),
         }
     }
 
@@ -84,14 +86,14 @@ impl Handlers {
 
     /// Runs a hook like [`Self::hook`], but retries refused connections, because the work has only just
     /// started.
-    pub(super) async fn first_hook(&self, hook: &Hook) -> Result<(), String> {
+    pub(super) async fn post_start_hook(&self, hook: &Hook) -> Result<(), String> {
         if let Action::HttpGet(request) = &hook.action
             && unknown::value(&hook.action).is_none()
         {
-            for _ in 0..LISTEN_ATTEMPTS {
+            for _ in 0..MAX_CONNECT_ATTEMPTS {
                 match self.request_hook(request).await {
                     Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
-                        tokio::time::sleep(LISTEN_PAUSE).await;
+                        tokio::time::sleep(CONNECT_RETRY_DELAY).await;
                     }
                     response => return response.map_err(|error| error.to_string()),
                 }
@@ -108,26 +110,28 @@ impl Handlers {
     }
 
     /// Runs the action, and returns its verdict. Sets `has_head` once an HTTP response has begun.
-    async fn run_once(&self, action: &Action, rules: Rules, has_head: &mut bool) -> Verdict {
+    async fn run_once(&self, action: &Action, rules: ProbeRules, has_head: &mut bool) -> ProbeResult {
         let (host, port, response) = match action {
-            _ if unknown::value(action).is_some() => return Verdict::Passed,
+            _ if unknown::value(action).is_some() => return ProbeResult::Passed,
             Action::Exec(command) => {
                 return match self.helpers.run(command).await {
-                    Ok(()) => Verdict::Passed,
-                    Err(HelperError::NotRun(why)) if rules == Rules::Kubelet => Verdict::Unknown(why),
-                    Err(error) => Verdict::Failed(error.to_string()),
+                    Ok(()) => ProbeResult::Passed,
+                    Err(HelperError::NotRun(why)) if rules == ProbeRules::Kubelet => {
+                        ProbeResult::Unknown(why)
+                    }
+                    Err(error) => ProbeResult::Failed(error.to_string()),
                 };
             }
-            Action::Sleep(_) => return Verdict::Unknown("sleep is not a probe".to_owned()),
+            Action::Sleep(_) => return ProbeResult::Unknown("sleep is not a probe".to_owned()),
             Action::HttpGet(request) => {
                 let host = self.host(request.host.as_deref());
                 let response = match http::probe(request, host).await {
-                    Ok(response) if rules == Rules::HealthCheck => check_status(response.status()),
+                    Ok(response) if rules == ProbeRules::HealthCheck => check_status(response.status()),
                     Ok(response) => {
                         *has_head = true;
                         let status = response.status();
                         if let Err(error) = http::read(response).await {
-                            return Verdict::Unknown(format!("the response breaks off: {error}"));
+                            return ProbeResult::Unknown(format!("the response breaks off: {error}"));
                         }
                         check_status(status)
                     }
@@ -152,9 +156,9 @@ impl Handlers {
             }
         };
         match response {
-            Ok(()) => Verdict::Passed,
-            Err(error) if rules == Rules::HealthCheck => Verdict::Failed(error.to_string()),
-            Err(error) => Verdict::Failed(format!("{}: {error}", http::authority(host, port))),
+            Ok(()) => ProbeResult::Passed,
+            Err(error) if rules == ProbeRules::HealthCheck => ProbeResult::Failed(error.to_string()),
+            Err(error) => ProbeResult::Failed(format!("{}: {error}", http::authority(host, port))),
         }
     }
 

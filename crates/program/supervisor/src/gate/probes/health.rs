@@ -7,7 +7,7 @@ use quorate_host::clock;
 use serde::{Deserialize, Serialize};
 
 use super::early_checks::EarlyChecks;
-use super::handler::{Handlers, Rules, Verdict};
+use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
 pub use super::health_target::{BadPort, BadRequest, BadTarget, HealthPort, HealthRequest, HealthTarget};
 use super::http;
 use super::manifest::Action;
@@ -28,7 +28,7 @@ pub enum Probe {
 
 /// A health check, and when its failures count.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Check {
+pub struct HealthCheck {
     /// How the work is checked.
     pub probe: Probe,
     /// Time between health checks.
@@ -59,7 +59,7 @@ impl fmt::Display for Probe {
     }
 }
 
-impl Check {
+impl HealthCheck {
     /// The line for `sh -c`, if the check is a command.
     #[must_use]
     pub fn shell_line(&self) -> Option<&str> {
@@ -77,11 +77,15 @@ impl Check {
     }
 
     /// Returns the reason once too many checks in a row have failed. Calls `on_pass` for each check that passes.
-    pub(in crate::gate) async fn until_unhealthy(&self, handlers: &Handlers, on_pass: impl Fn()) -> String {
+    pub(in crate::gate) async fn until_unhealthy(
+        &self,
+        handlers: &ProbeRunner,
+        on_pass: impl Fn(),
+    ) -> String {
         let election = &handlers.election;
         let mut is_starting = true;
         let mut prober = self.prober(handlers);
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         let mut early_checks = self.has_early_checks.then(|| EarlyChecks::new(self, handlers));
         loop {
             let next_check = tokio::time::sleep(self.interval);
@@ -94,14 +98,14 @@ impl Check {
             }
             next_check.await;
             let failed_before = prober.failed();
-            let Verdict::Failed(why) = prober.attempt().await else {
+            let ProbeResult::Failed(why) = prober.attempt().await else {
                 tracing::debug!(election, failed_before, "health check passed");
                 is_starting = false;
                 early_checks = None;
                 on_pass();
                 continue;
             };
-            is_starting = is_starting && clock::now().at.observer_elapsed(begun) < self.start_period;
+            is_starting = is_starting && clock::now().at.observer_elapsed(started_at) < self.start_period;
             if is_starting {
                 prober.reset_failures();
             }
@@ -119,7 +123,7 @@ impl Check {
         }
     }
 
-    pub(super) fn prober<'a>(&self, handlers: &'a Handlers) -> Prober<'a> {
+    pub(super) fn prober<'a>(&self, handlers: &'a ProbeRunner) -> Prober<'a> {
         let action = match self.probe.clone() {
             Probe::Http(target) => Action::PlainGet(target),
             Probe::Tcp(HealthPort(target)) => {
@@ -130,7 +134,7 @@ impl Check {
         };
         let plan = ProbePlan {
             action,
-            rules: Rules::HealthCheck,
+            rules: ProbeRules::HealthCheck,
             timeout: self.timeout,
             failure_threshold: self.failures,
         };
@@ -148,10 +152,10 @@ impl Check {
     }
 
     /// Replaces a placeholder in [`Self::path`].
-    pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::gate) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
         match &mut self.probe {
-            Probe::Http(target) => target.path = http::fill_in(&target.path, placeholder, value),
-            Probe::Request(HealthRequest(action)) => action.fill_in(placeholder, value),
+            Probe::Http(target) => target.path = http::replace_placeholder(&target.path, placeholder, value),
+            Probe::Request(HealthRequest(action)) => action.replace_placeholder(placeholder, value),
             Probe::Tcp(_) | Probe::Command(_) => {}
         }
     }

@@ -26,8 +26,8 @@ use super::http2;
 use super::manifest::{HttpGet, Protocol, Scheme};
 
 /// The `User-Agent` of probes. Servers recognize a probe by the part before the slash.
-pub(super) const PROBE_AGENT: &str = "kube-probe/quorate";
-const HOOK_AGENT: &str = "kube-lifecycle/quorate";
+pub(super) const PROBE_USER_AGENT: &str = "kube-probe/quorate";
+const HOOK_USER_AGENT: &str = "kube-lifecycle/quorate";
 const MAX_REQUESTS: usize = 10;
 /// How much of a response body is read. These bytes must arrive within the probe's timeout.
 const BODY_LIMIT_BYTES: usize = 10 * 1024;
@@ -52,7 +52,7 @@ enum UseHttp2 {
 pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<ResponseBody>> {
     let is_h2c = request.protocol == Some(Protocol::Http2);
     let use_http2 = if is_h2c { UseHttp2::AlsoWithoutTls } else { UseHttp2::WithTls };
-    follow(url(request, host)?, headers(request, PROBE_AGENT)?, use_http2).await
+    send_with_redirects(url(request, host)?, headers(request, PROBE_USER_AGENT)?, use_http2).await
 }
 
 /// Sends the GET request of `--health-http`, with the path and the authority exactly as the user wrote them.
@@ -64,15 +64,19 @@ pub(super) async fn plain_get(target: &HealthTarget) -> io::Result<StatusCode> {
 /// Sends the request of a hook. If the server does not speak HTTPS, repeats the request over HTTP, without
 /// credentials.
 pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<ResponseBody>> {
-    let mut headers = headers(request, HOOK_AGENT)?;
-    let response = follow(url(request, host)?, headers.clone(), UseHttp2::Never).await;
+    let mut headers = headers(request, HOOK_USER_AGENT)?;
+    let response = send_with_redirects(url(request, host)?, headers.clone(), UseHttp2::Never).await;
     let cause = response.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
     if !matches!(cause, Some(rustls::Error::InvalidMessage(_))) {
         return response;
     }
     headers.remove(AUTHORIZATION);
-    follow(url(&HttpGet { scheme: Some(Scheme::Http), ..request.clone() }, host)?, headers, UseHttp2::Never)
-        .await
+    send_with_redirects(
+        url(&HttpGet { scheme: Some(Scheme::Http), ..request.clone() }, host)?,
+        headers,
+        UseHttp2::Never,
+    )
+    .await
 }
 
 /// Host and port, with brackets around an IPv6 address.
@@ -81,7 +85,7 @@ pub(super) fn authority(host: &str, port: u16) -> String {
 }
 
 /// Replaces a placeholder in a path and its query by a value, which is percent-encoded.
-pub(super) fn fill_in(path: &str, placeholder: &str, value: &str) -> String {
+pub(super) fn replace_placeholder(path: &str, placeholder: &str, value: &str) -> String {
     let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
     // Encode spaces as `%20`, because `+` stands for a space only in a query, and not in a path.
     path.replace(placeholder, &encoded.replace('+', "%20"))
@@ -114,7 +118,7 @@ fn headers(request: &HttpGet, user_agent: &'static str) -> io::Result<HeaderMap>
 
 /// Sends the request, and follows redirects on the same host. A redirect to another host is returned as the
 /// response.
-async fn follow(
+async fn send_with_redirects(
     mut url: Url,
     mut headers: HeaderMap,
     use_http2: UseHttp2,

@@ -66,25 +66,26 @@ impl Lifecycle {
             Some(Hook { action: Action::Sleep(time), .. }) => *time,
             _ => Duration::ZERO,
         };
-        let readiness = self.readiness.as_ref().map(|probe| probe.time_for(probe.success_threshold));
+        let readiness = self.readiness.as_ref().map(|probe| probe.time_for_attempts(probe.success_threshold));
         // Without a startup probe, users allow for a slow start through the initial delay of the liveness
         // probe.
         let start = self
             .startup
             .as_ref()
             .or(self.liveness.as_ref())
-            .map(|probe| probe.time_for(probe.failure_threshold));
-        let others = self.other_containers.iter().map(|probe| probe.time_for(probe.failure_threshold));
+            .map(|probe| probe.time_for_attempts(probe.failure_threshold));
+        let others =
+            self.other_containers.iter().map(|probe| probe.time_for_attempts(probe.failure_threshold));
         (hook + start.unwrap_or_default()).max(others.max().unwrap_or_default())
             + readiness.unwrap_or_default()
     }
 
     /// Replaces a placeholder in the paths of requests.
-    pub(in crate::gate) fn fill_in(&mut self, placeholder: &str, value: &str) {
+    pub(in crate::gate) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
         let probes = [&mut self.startup, &mut self.liveness, &mut self.readiness].into_iter().flatten();
         let hooks = [&mut self.post_start, &mut self.pre_stop].into_iter().flatten();
         for action in probes.map(|probe| &mut probe.action).chain(hooks.map(|hook| &mut hook.action)) {
-            action.fill_in(placeholder, value);
+            action.replace_placeholder(placeholder, value);
         }
     }
 

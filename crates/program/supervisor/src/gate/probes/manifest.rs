@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::expansion::expand;
 use super::health_target::HealthTarget;
 use super::unknown;
-use crate::masking::first_word;
+use crate::masking::mask_after_first_word;
 
 /// A startup, liveness or readiness probe.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,16 +175,16 @@ impl From<serde_json::Error> for ManifestError {
 
 impl Action {
     /// Replaces a placeholder in the path of a request.
-    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+    pub(super) fn replace_placeholder(&mut self, placeholder: &str, value: &str) {
         if let Self::HttpGet(HttpGet { path, .. }) = self {
-            *path = super::http::fill_in(path, placeholder, value);
+            *path = super::http::replace_placeholder(path, placeholder, value);
         }
     }
 }
 
 impl ContainerProbe {
     /// The longest time from the start of the work until the probe has made `attempts` attempts.
-    pub(super) fn time_for(&self, attempts: u32) -> Duration {
+    pub(super) fn time_for_attempts(&self, attempts: u32) -> Duration {
         const MAX_DURATION: Duration = Duration::from_hours(24 * 365);
         self.initial_delay + self.period.max(self.timeout).saturating_mul(attempts).min(MAX_DURATION)
     }
@@ -206,7 +206,7 @@ impl FromStr for ContainerProbe {
         // As in Kubernetes, 0 selects the default.
         let given = |number: Option<u32>| number.filter(|number| *number > 0);
         Ok(Self {
-            action: only(actions, "exec, httpGet, tcpSocket and grpc")?,
+            action: single_action(actions, "exec, httpGet, tcpSocket and grpc")?,
             initial_delay: seconds(fields.initial_delay_seconds.unwrap_or(0)),
             period: seconds(given(fields.period_seconds).unwrap_or(10)),
             timeout: seconds(given(fields.timeout_seconds).unwrap_or(1)),
@@ -233,7 +233,7 @@ impl FromStr for Hook {
             fields.tcp_socket.map(|_| unusable),
         ];
         Ok(Self {
-            action: only(actions, "exec, httpGet and sleep")?,
+            action: single_action(actions, "exec, httpGet and sleep")?,
             unknown_fields: unknown::fields(&serde_json::from_str(text)?, unknown::HOOK_FIELDS),
         })
     }
@@ -244,7 +244,7 @@ fn seconds(number: u32) -> Duration {
 }
 
 /// Checks that exactly one action is given and that it is valid, and returns it.
-fn only(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, ManifestError> {
+fn single_action(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, ManifestError> {
     let mut given = actions.into_iter().flatten();
     let (Some(action), None) = (given.next(), given.next()) else {
         return Err(ManifestError::Actions(kinds));
@@ -254,7 +254,7 @@ fn only(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, Man
         Action::HttpGet(request) => {
             for Header { name, value } in request.http_headers.iter().flatten() {
                 if HeaderName::from_str(name).is_err() || HeaderValue::from_str(value).is_err() {
-                    return Err(ManifestError::Header(first_word(name)));
+                    return Err(ManifestError::Header(mask_after_first_word(name)));
                 }
             }
         }

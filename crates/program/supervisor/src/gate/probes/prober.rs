@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use super::handler::{Handlers, Rules, Verdict};
+use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
 use super::manifest::Action;
 
 /// The action, timeout and failure threshold of one probe or health check.
 pub(super) struct ProbePlan {
     pub(super) action: Action,
-    pub(super) rules: Rules,
+    pub(super) rules: ProbeRules,
     pub(super) timeout: Duration,
     pub(super) failure_threshold: u32,
 }
@@ -17,23 +17,23 @@ pub(super) struct ProbePlan {
 /// One probe or health check, for one start of the work.
 pub(super) struct Prober<'a> {
     plan: ProbePlan,
-    handlers: &'a Handlers,
+    handlers: &'a ProbeRunner,
     /// The numbers of consecutive passed and failed attempts. At least one of the two counters is 0.
     passed: u32,
     failed: u32,
 }
 
 impl<'a> Prober<'a> {
-    pub(super) fn new(plan: ProbePlan, handlers: &'a Handlers) -> Self {
+    pub(super) fn new(plan: ProbePlan, handlers: &'a ProbeRunner) -> Self {
         Self { plan, handlers, passed: 0, failed: 0 }
     }
 
-    pub(super) async fn attempt(&mut self) -> Verdict {
+    pub(super) async fn attempt(&mut self) -> ProbeResult {
         let verdict = self.handlers.probe(&self.plan.action, self.plan.rules, self.plan.timeout).await;
         match verdict {
-            Verdict::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
-            Verdict::Failed(_) => (self.passed, self.failed) = (0, self.failed.saturating_add(1)),
-            Verdict::Unknown(_) => {}
+            ProbeResult::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
+            ProbeResult::Failed(_) => (self.passed, self.failed) = (0, self.failed.saturating_add(1)),
+            ProbeResult::Unknown(_) => {}
         }
         verdict
     }

@@ -13,7 +13,7 @@ use quorate_proto::Moment;
 use quorate_work_contract::{FailureCause, WorkState};
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
-use super::handler::{Handlers, Rules, Verdict};
+use super::handler::{ProbeResult, ProbeRules, ProbeRunner};
 use super::lifecycle::Lifecycle;
 use super::manifest::{Action, ContainerProbe};
 use super::prober::{ProbePlan, Prober};
@@ -23,10 +23,10 @@ use super::unknown;
 pub(super) const STARTUP_PERIOD: Duration = Duration::from_secs(1);
 /// While the work starts, the period of an `exec` probe is this multiple of its run time, but at most the
 /// configured period. That limits the CPU time which the probe takes from the work.
-const COMMAND_SHARE_OF_TIME: u32 = 5;
+const EXEC_PERIOD_FACTOR: u32 = 5;
 
 /// A failed probe or hook, because of which the work is stopped.
-pub(in crate::gate) struct Failure {
+pub(in crate::gate) struct ProbeFailure {
     pub(in crate::gate) cause: FailureCause,
     pub(in crate::gate) why: String,
     /// How long the work may take to stop after it has failed the probe (`terminationGracePeriodSeconds`).
@@ -38,28 +38,33 @@ impl Lifecycle {
     /// first fatal failure.
     pub(in crate::gate) async fn until_failure(
         &self,
-        handlers: &Handlers,
+        handlers: &ProbeRunner,
         report: impl Fn(WorkState),
-    ) -> Failure {
-        let begun = clock::now().at;
+    ) -> ProbeFailure {
+        let started_at = clock::now().at;
         for (action, fields) in self.actions_with_unknown_fields() {
             unknown::warn(&handlers.election, action, fields);
         }
         if let Some(hook) = &self.post_start
-            && let Err(why) = handlers.first_hook(hook).await
+            && let Err(why) = handlers.post_start_hook(hook).await
         {
             let why = format!("the postStart hook failed: {why}");
-            return Failure { cause: FailureCause::PostStartHook, why, grace_period: None };
+            return ProbeFailure { cause: FailureCause::PostStartHook, why, grace_period: None };
         }
         if let Some(probe) = &self.startup
-            && let Err(failure) =
-                Schedule::begin("startup", probe, handlers, begun).await.until_started().await
+            && let Err(failure) = Schedule::after_initial_delay("startup", probe, handlers, started_at)
+                .await
+                .until_started()
+                .await
         {
             return failure;
         }
         let liveness = async {
             let Some(probe) = &self.liveness else { return pending().await };
-            Schedule::begin("liveness", probe, handlers, begun).await.until_dead().await
+            Schedule::after_initial_delay("liveness", probe, handlers, started_at)
+                .await
+                .until_liveness_fails()
+                .await
         };
         let readiness = async {
             // Skip the initial delays of these probes, because their containers did not start with the work.
@@ -70,7 +75,10 @@ impl Lifecycle {
                 report(WorkState::Ready);
                 return pending().await;
             };
-            Schedule::begin("readiness", probe, handlers, begun).await.follow_readiness(&report).await
+            Schedule::after_initial_delay("readiness", probe, handlers, started_at)
+                .await
+                .monitor_readiness(&report)
+                .await
         };
         tokio::select! {
             failure = liveness => failure,
@@ -91,10 +99,10 @@ struct Schedule<'a> {
 }
 
 impl<'a> Schedule<'a> {
-    fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a Handlers) -> Self {
+    fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a ProbeRunner) -> Self {
         let plan = ProbePlan {
             action: probe.action.clone(),
-            rules: Rules::Kubelet,
+            rules: ProbeRules::Kubelet,
             timeout: probe.timeout,
             failure_threshold: probe.failure_threshold,
         };
@@ -110,32 +118,32 @@ impl<'a> Schedule<'a> {
     }
 
     /// Waits for the end of the initial delay.
-    async fn begin(
+    async fn after_initial_delay(
         kind: &'static str,
         probe: &'a ContainerProbe,
-        handlers: &'a Handlers,
-        begun: Moment,
+        handlers: &'a ProbeRunner,
+        started_at: Moment,
     ) -> Self {
-        sleep(begun.plus(probe.initial_delay).observer_elapsed(clock::now().at)).await;
+        sleep(started_at.plus(probe.initial_delay).observer_elapsed(clock::now().at)).await;
         Self::new(kind, probe, handlers)
     }
 
-    async fn until_started(mut self) -> Result<(), Failure> {
+    async fn until_started(mut self) -> Result<(), ProbeFailure> {
         let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         loop {
             let pause = self.early_attempt().await;
             if self.prober.passed() > 0 {
                 return Ok(());
             }
-            if self.prober.has_failed() && clock::now().at.observer_elapsed(begun) >= allowance {
+            if self.prober.has_failed() && clock::now().at.observer_elapsed(started_at) >= allowance {
                 return Err(self.failure(FailureCause::StartupProbe));
             }
             sleep(pause).await;
         }
     }
 
-    async fn until_dead(mut self) -> Failure {
+    async fn until_liveness_fails(mut self) -> ProbeFailure {
         let mut ticks = ticks(self.probe.period);
         // Consume the first tick, which comes at once, so that the first attempt waits for a full period.
         ticks.tick().await;
@@ -158,17 +166,17 @@ impl<'a> Schedule<'a> {
 
     /// Makes one attempt while the work is starting. Returns the delay before the next attempt.
     async fn early_attempt(&mut self) -> Duration {
-        let begun = clock::now().at;
+        let started_at = clock::now().at;
         self.attempt().await;
-        let took = clock::now().at.observer_elapsed(begun);
+        let took = clock::now().at.observer_elapsed(started_at);
         let period = match self.probe.action {
-            Action::Exec(_) => (took * COMMAND_SHARE_OF_TIME).min(self.probe.period).max(STARTUP_PERIOD),
+            Action::Exec(_) => (took * EXEC_PERIOD_FACTOR).min(self.probe.period).max(STARTUP_PERIOD),
             _ => STARTUP_PERIOD,
         };
         period.saturating_sub(took)
     }
 
-    async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
+    async fn monitor_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
         self.until_passed().await;
         let election = self.election;
         let mut ticks = ticks(self.probe.period);
@@ -198,16 +206,16 @@ impl<'a> Schedule<'a> {
         let election = self.election;
         let probe = self.kind;
         let verdict = self.prober.attempt().await;
-        let word = verdict.word();
+        let word = verdict.as_str();
         match verdict {
-            Verdict::Passed => {}
-            Verdict::Failed(why) => {
+            ProbeResult::Passed => {}
+            ProbeResult::Failed(why) => {
                 if self.prober.failed() == 1 || why != self.why {
                     tracing::info!(election, probe, why, "a probe of the work failed");
                 }
                 self.why = why;
             }
-            Verdict::Unknown(why) => {
+            ProbeResult::Unknown(why) => {
                 if !std::mem::replace(&mut self.has_logged_unknown, true) {
                     tracing::warn!(
                         election,
@@ -229,9 +237,9 @@ impl<'a> Schedule<'a> {
         );
     }
 
-    fn failure(self, cause: FailureCause) -> Failure {
+    fn failure(self, cause: FailureCause) -> ProbeFailure {
         let why = format!("the {} probe failed: {}", self.kind, self.why);
-        Failure { cause, why, grace_period: self.probe.grace_period }
+        ProbeFailure { cause, why, grace_period: self.probe.grace_period }
     }
 }
 

@@ -10,13 +10,13 @@ use quorate_host::clock;
 use quorate_proto::{Moment, whole_ms};
 use tokio::sync::oneshot;
 
-use super::handler::{Handlers, Verdict};
-use super::health::Check;
-use crate::gate::children::{Children, Starter};
-use crate::gate::helper::Helpers;
+use super::handler::{ProbeResult, ProbeRunner};
+use super::health::HealthCheck;
+use crate::gate::children::{ChildStarter, Children};
+use crate::gate::helper::HelperRunner;
 use crate::gate::runner::Backoffs;
 use crate::gate::thread;
-use crate::guardian::Task;
+use crate::guardian::CommandSpec;
 
 /// The longest time between two checks of an unhealthy worker. Kept short, because the election may have no
 /// leader meanwhile.
@@ -38,13 +38,13 @@ pub trait WorkerElections: Send + 'static {
 /// How the worker of all elections of a process is checked.
 pub struct WorkerHealth {
     /// The health check, with its interval and failure threshold.
-    pub check: Check,
+    pub check: HealthCheck,
     /// The default host, for a request that does not specify a host.
     pub host: String,
     /// The initial backoff after a handover that an unhealthy worker has caused.
     pub backoff: Duration,
     /// The settings, such as the nice value, with which a health check command is started.
-    pub task: Task,
+    pub task: CommandSpec,
 }
 
 impl WorkerHealth {
@@ -56,7 +56,7 @@ impl WorkerHealth {
     /// The system refuses a thread or a signal handler.
     pub fn start(self, elections: impl WorkerElections) -> io::Result<oneshot::Receiver<()>> {
         elections.set_worker_healthy(false);
-        let (is_running, broken) = oneshot::channel();
+        let (is_running, thread_exit) = oneshot::channel();
         thread::start("quorate-health", Children::new, move |runtime, mut children| {
             let _is_running = is_running;
             let starter = children.starter();
@@ -66,31 +66,31 @@ impl WorkerHealth {
                     children.reap();
                 }
             };
-            runtime.block_on(async { tokio::join!(self.follow(&elections, starter), reaping) });
+            runtime.block_on(async { tokio::join!(self.monitor(&elections, starter), reaping) });
         })?;
-        Ok(broken)
+        Ok(thread_exit)
     }
 
     /// Checks the worker forever, and reports each change of its health to the elections.
-    async fn follow(self, elections: &impl WorkerElections, starter: Starter) {
+    async fn monitor(self, elections: &impl WorkerElections, starter: ChildStarter) {
         let Self { check, host, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // No start period is needed: failures count only after a first success, so the worker may take any time to start.
-        let check = Check { start_period: Duration::ZERO, has_early_checks: false, ..check };
+        let check = HealthCheck { start_period: Duration::ZERO, has_early_checks: false, ..check };
         let election = elections.name();
-        let helpers = Helpers { starter, task, environment: Vec::new() };
-        let handlers = Handlers { election: election.to_owned(), host, helpers };
+        let helpers = HelperRunner { starter, task, environment: Vec::new() };
+        let handlers = ProbeRunner { election: election.to_owned(), host, helpers };
         loop {
             until_healthy(&check, &handlers).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
             elections.set_worker_healthy(true);
-            let begun = clock::now().at;
+            let started_at = clock::now().at;
             let why = check.until_unhealthy(&handlers, || ()).await;
             let now = clock::now().at;
             let leads = elections.leads_any(now);
             elections.set_worker_healthy(false);
             if leads {
-                let pause = backoff.after(now.observer_elapsed(begun));
+                let pause = backoff.after(now.observer_elapsed(started_at));
                 tracing::warn!(%election, why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
                 tokio::time::sleep(pause).await;
             }
@@ -99,11 +99,11 @@ impl WorkerHealth {
 }
 
 /// Returns when a check has passed. Logs the first failure.
-async fn until_healthy(check: &Check, handlers: &Handlers) {
+async fn until_healthy(check: &HealthCheck, handlers: &ProbeRunner) {
     let election = &handlers.election;
     let mut prober = check.prober(handlers);
     let mut is_logged = false;
-    while let Verdict::Failed(why) = prober.attempt().await {
+    while let ProbeResult::Failed(why) = prober.attempt().await {
         if !std::mem::replace(&mut is_logged, true) {
             let why = format!("{}: {why}", check.probe);
             tracing::warn!(%election, why, "the work is unhealthy: not campaigning until it is healthy");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term, end_word};
+use quorate_proto::{EndReason, Moment, Term, end_reason_str};
 use quorate_work_contract::{JobEnd, RunResult, WorkEnd, WorkState};
 
 use super::lease::Lease;
@@ -12,7 +12,7 @@ use super::{CommandPlan, ElectionLink, OnExit, Report};
 use crate::processes::ProcessExit;
 
 /// The exit code of a command that `--hold-at-most` has stopped. timeout(1) uses the same code.
-const OVERDUE: ProcessExit = ProcessExit { code: 124, signal: None };
+const TIMED_OUT_EXIT: ProcessExit = ProcessExit { code: 124, signal: None };
 
 pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
@@ -25,7 +25,7 @@ pub(super) struct CommandExit {
     pub(super) was_killed: bool,
     /// Whether the command exited by itself with an error, or was stopped because of a probe or hook.
     pub(super) has_failed: bool,
-    pub(super) lasted: Duration,
+    pub(super) run_time: Duration,
 }
 
 impl CommandExit {
@@ -38,11 +38,15 @@ impl CommandExit {
         lease: Option<&Lease>,
     ) -> Self {
         let now = clock::now().at;
-        let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
+        let ended = if work.is_past_max_hold {
+            TIMED_OUT_EXIT
+        } else {
+            work.exit_status.unwrap_or_else(ProcessExit::unknown)
+        };
         let was_killed = work.was_killed();
         let how = match (was_killed, reason) {
             (true, _) => WorkEnd::Killed,
-            (false, None) if !work.is_overdue => WorkEnd::Exited,
+            (false, None) if !work.is_past_max_hold => WorkEnd::Exited,
             (false, _) => WorkEnd::Stopped,
         };
         let election = link.name();
@@ -55,10 +59,10 @@ impl CommandExit {
         if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
         }
-        let is_by_itself = reason.is_none() && !was_signalled && !work.is_overdue;
+        let exited_by_itself = reason.is_none() && !was_signalled && !work.is_past_max_hold;
         let result = RunResult {
-            exit_code: is_by_itself.then_some(ended.code),
-            cut_off: work.cut_off(plan, is_by_itself),
+            exit_code: exited_by_itself.then_some(ended.code),
+            cut_off: work.cut_off(plan, exited_by_itself),
         };
         if let Some(term) = term
             && plan.on_exit == OnExit::Hold
@@ -71,23 +75,23 @@ impl CommandExit {
         if let Some(term) = term {
             link.report(Report::Result(term, result));
         }
-        let lasted = now.observer_elapsed(work.begun);
-        let has_failed = has_failed || work.is_given_up;
-        let ending = Self {
+        let run_time = now.observer_elapsed(work.started_at);
+        let has_failed = has_failed || work.has_failed_probe;
+        let command_exit = Self {
             ended,
             reason,
             children_stop_reason: work.children_stop_reason,
             was_signalled,
             was_killed,
             has_failed,
-            lasted,
+            run_time,
         };
-        if !is_by_itself {
-            ending.warn_if_incomplete(plan, &election, work, term);
+        if !exited_by_itself {
+            command_exit.warn_if_incomplete(plan, &election, work, term);
         }
         match term {
             // Without this report, the history would record the exit of `exec` as a normal shutdown.
-            Some(term) if ending.is_fatal_failure(plan) && !work.is_overdue => {
+            Some(term) if command_exit.is_fatal_failure(plan) && !work.is_past_max_hold => {
                 link.report(Report::JobEnded(term, JobEnd::Failed));
             }
             Some(term) if plan.on_exit == OnExit::Exit => {
@@ -97,18 +101,19 @@ impl CommandExit {
             }
             _ => {}
         }
-        ending
+        command_exit
     }
 
     /// Warns that a stopped or killed command may have left its work incomplete. `--hold-at-most` has a
     /// separate warning.
     fn warn_if_incomplete(&self, plan: &CommandPlan, election: &str, work: &ProcessTree, term: Option<Term>) {
-        let reason = self.reason.map_or(if work.is_overdue { "overdue" } else { "signal" }, end_word);
-        if plan.runs_once() && !work.is_overdue {
+        let reason =
+            self.reason.map_or(if work.is_past_max_hold { "overdue" } else { "signal" }, end_reason_str);
+        if plan.runs_once() && !work.is_past_max_hold {
             tracing::warn!(%election, term, code = self.ended.code, reason,
                 "the job was stopped before its end, and may be incomplete");
         }
-        if work.was_hit_by_kill() {
+        if work.was_kill_delivered() {
             tracing::warn!(%election, term, reason,
                 "the work was killed, and may be incomplete: it has to stop within timing.drainTimeout in a handover, and \
                  within timing.stopGrace otherwise");
@@ -130,7 +135,7 @@ fn job_end(plan: &CommandPlan, work: &ProcessTree, result: RunResult) -> Option<
         Some(0) if result.cut_off.is_none() => Some(JobEnd::Completed),
         Some(0) => Some(JobEnd::Interrupted),
         Some(_) => Some(JobEnd::Failed),
-        None if work.is_overdue || plan.is_single_attempt() => Some(JobEnd::Interrupted),
+        None if work.is_past_max_hold || plan.is_single_attempt() => Some(JobEnd::Interrupted),
         None => None,
     }
 }

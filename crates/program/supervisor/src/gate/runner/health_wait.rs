@@ -8,7 +8,7 @@ use quorate_proto::Term;
 use quorate_work_contract::WorkState;
 
 use super::Report;
-use crate::gate::health::Check;
+use crate::gate::health::HealthCheck;
 
 /// Whether the current run of the command waits for its health check.
 #[derive(Default)]
@@ -24,7 +24,7 @@ pub(super) struct HealthWait {
 
 impl HealthWait {
     /// Begins a run of the command.
-    pub(super) fn begin(&mut self, check: &Check, term: Option<Term>) {
+    pub(super) fn start(&mut self, check: &HealthCheck, term: Option<Term>) {
         let is_restart = term.is_some() && term == self.term;
         // A restart waits only if a check can be expected to pass soon. Otherwise work with short runs would hardly
         // ever be ready.

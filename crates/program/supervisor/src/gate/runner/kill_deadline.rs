@@ -5,34 +5,34 @@ use std::time::Duration;
 use quorate_proto::{EndReason, Moment};
 use quorate_work_contract::Claim;
 
-use crate::guardian::Task;
+use crate::guardian::CommandSpec;
 
 /// How long the work may take to stop after its `preStop` hook was aborted for running too long. The kubelet
 /// allows the same time.
-const AFTER_HOOK: Duration = Duration::from_secs(2);
+const GRACE_AFTER_HOOK: Duration = Duration::from_secs(2);
 /// The time that a short drain keeps for its last call: `timing.stopGrace` at the default TTL.
-const MIN_LAST_CALL: Duration = Duration::from_secs(3);
+const MIN_SIGNAL_ALL_GRACE: Duration = Duration::from_secs(3);
 
 /// The latest time at which the work is killed. The lease's hard deadline, which moves with each renewal,
 /// applies if it is earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Limit {
+pub(super) struct KillDeadline {
     pub(super) kill_at: Moment,
     /// Until when parents may let their children finish, if the lease is renewed.
     drains_until: Moment,
 }
 
-impl Limit {
+impl KillDeadline {
     /// A kill deadline `timeout` from now, for work that stops while renewals may continue.
     pub(super) fn after(now: Moment, timeout: Duration) -> Self {
         Self::at(now.plus(timeout))
     }
 
-    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, or its last [`MIN_LAST_CALL`],
+    /// Like [`Self::after`], for an orderly stop. Its last call is in its last tenth, or its last [`MIN_SIGNAL_ALL_GRACE`],
     /// because `timing.stopGrace` grows with the TTL, and may exceed the whole drain.
     pub(super) fn drain(now: Moment, timeout: Duration) -> Self {
         let kill_at = now.plus(timeout);
-        Self { kill_at, drains_until: kill_at.minus(MIN_LAST_CALL.max(timeout / 10)) }
+        Self { kill_at, drains_until: kill_at.minus(MIN_SIGNAL_ALL_GRACE.max(timeout / 10)) }
     }
 
     pub(super) fn at(kill_at: Moment) -> Self {
@@ -46,7 +46,12 @@ impl Limit {
     }
 
     /// When to kill the work after its leadership has ended for `reason`.
-    pub(super) fn of(reason: EndReason, claim: &Claim, now: Moment, drain_timeout: Duration) -> Self {
+    pub(super) fn for_end_reason(
+        reason: EndReason,
+        claim: &Claim,
+        now: Moment,
+        drain_timeout: Duration,
+    ) -> Self {
         match reason {
             EndReason::Resigned => Self::drain(now, drain_timeout),
             // The work may take until the hard deadline to stop, because no new leader starts before the lease expires.
@@ -57,27 +62,27 @@ impl Limit {
     }
 
     /// The earlier of the two kill deadlines.
-    pub(super) fn and(self, other: Self) -> Self {
+    pub(super) fn earliest(self, other: Self) -> Self {
         Self {
             kill_at: self.kill_at.earliest(other.kill_at),
             drains_until: self.drains_until.earliest(other.drains_until),
         }
     }
 
-    pub(super) fn instant(self, claim: &Claim) -> Moment {
+    pub(super) fn effective_kill_time(self, claim: &Claim) -> Moment {
         self.kill_at.earliest(claim.hard)
     }
 
     /// When all remaining processes get the stop signal. Leaves them `stop_grace` if renewals fail.
-    pub(super) fn last_call(self, claim: Option<&Claim>, stop_grace: Duration) -> Moment {
+    pub(super) fn signal_all_at(self, claim: Option<&Claim>, stop_grace: Duration) -> Moment {
         let planned = self.kill_at.minus(stop_grace).latest(self.drains_until);
         claim.map_or(planned, |claim| planned.earliest(claim.hard.minus(stop_grace)))
     }
 
     /// When a running `preStop` hook is aborted and the stop signal is sent. Leaves the work `timing.stopGrace`
     /// to stop, even if renewals fail.
-    pub(super) fn for_hook(self, claim: &Claim, task: &Task) -> Moment {
-        let reserve = AFTER_HOOK.min(task.drain_timeout / 2);
+    pub(super) fn hook_abort_time(self, claim: &Claim, task: &CommandSpec) -> Moment {
+        let reserve = GRACE_AFTER_HOOK.min(task.drain_timeout / 2);
         self.kill_at.minus(reserve).earliest(claim.hard.minus(task.stop_grace))
     }
 }
@@ -97,43 +102,55 @@ mod tests {
     #[test]
     fn a_drain_outlasts_the_ttl_while_renewals_succeed_and_ends_at_hard_when_they_do_not() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS).given_up(at(1_000));
-        let limit = Limit::of(EndReason::Resigned, &claim, at(1_000), Duration::from_secs(30));
-        assert_eq!(limit.instant(&claim), at(9_500));
+        let kill_deadline =
+            KillDeadline::for_end_reason(EndReason::Resigned, &claim, at(1_000), Duration::from_secs(30));
+        assert_eq!(kill_deadline.effective_kill_time(&claim), at(9_500));
         let renewed = claim.extended(at(3_000), at(12_900), MARGINS);
-        assert_eq!(limit.instant(&renewed), at(12_400));
+        assert_eq!(kill_deadline.effective_kill_time(&renewed), at(12_400));
         let much_later = renewed.extended(at(30_000), at(41_000), MARGINS);
-        assert_eq!(limit.instant(&much_later), at(31_000));
+        assert_eq!(kill_deadline.effective_kill_time(&much_later), at(31_000));
     }
 
     #[test]
     fn last_call_is_in_the_last_tenth_of_a_drain_unless_the_lease_ends() {
         let stop_grace = Duration::from_secs(36);
         let claim = Claim::new(7, at(0), 0, at(120_000), Margins { stop_grace, ..MARGINS });
-        let drain = |from| Limit::drain(at(from), Duration::from_secs(30));
-        assert_eq!(drain(0).last_call(Some(&claim), stop_grace), at(27_000));
-        assert_eq!(drain(0).last_call(None, Duration::from_secs(1)), at(29_000));
-        assert_eq!(Limit::drain(at(0), Duration::from_secs(8)).last_call(None, stop_grace), at(5_000));
-        assert_eq!(drain(80_000).last_call(Some(&claim), stop_grace), at(83_500));
-        assert_eq!(Limit::after(at(5_000), stop_grace).last_call(Some(&claim), stop_grace), at(5_000));
+        let drain = |from| KillDeadline::drain(at(from), Duration::from_secs(30));
+        assert_eq!(drain(0).signal_all_at(Some(&claim), stop_grace), at(27_000));
+        assert_eq!(drain(0).signal_all_at(None, Duration::from_secs(1)), at(29_000));
+        assert_eq!(
+            KillDeadline::drain(at(0), Duration::from_secs(8)).signal_all_at(None, stop_grace),
+            at(5_000)
+        );
+        assert_eq!(drain(80_000).signal_all_at(Some(&claim), stop_grace), at(83_500));
+        assert_eq!(
+            KillDeadline::after(at(5_000), stop_grace).signal_all_at(Some(&claim), stop_grace),
+            at(5_000)
+        );
     }
 
     #[test]
     fn past_soft_a_renewal_gives_no_more_than_the_grace() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS);
-        let limit = Limit::hard(&claim);
+        let kill_deadline = KillDeadline::hard(&claim);
         let renewed = claim.given_up(at(6_500)).extended(at(6_600), at(16_000), MARGINS);
-        assert_eq!(limit.instant(&renewed), at(9_500));
-        let also_drained = limit.and(Limit::after(at(6_600), Duration::from_secs(30)));
-        assert_eq!(also_drained.instant(&renewed), at(9_500));
+        assert_eq!(kill_deadline.effective_kill_time(&renewed), at(9_500));
+        let also_drained = kill_deadline.earliest(KillDeadline::after(at(6_600), Duration::from_secs(30)));
+        assert_eq!(also_drained.effective_kill_time(&renewed), at(9_500));
     }
 
     #[test]
     fn a_clock_that_cannot_be_trusted_leaves_no_time() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS);
         for reason in [EndReason::ClockDiverged, EndReason::ClockStood] {
-            let limit = Limit::of(reason, &claim, at(2_000), Duration::from_secs(30));
-            assert_eq!(limit.instant(&claim), at(2_000));
+            let kill_deadline =
+                KillDeadline::for_end_reason(reason, &claim, at(2_000), Duration::from_secs(30));
+            assert_eq!(kill_deadline.effective_kill_time(&claim), at(2_000));
         }
-        assert_eq!(Limit::of(EndReason::Lost, &claim, at(2_000), Duration::ZERO).instant(&claim), at(9_500));
+        assert_eq!(
+            KillDeadline::for_end_reason(EndReason::Lost, &claim, at(2_000), Duration::ZERO)
+                .effective_kill_time(&claim),
+            at(9_500)
+        );
     }
 }

@@ -9,13 +9,13 @@ use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work_contract::{Claim, StopDecision};
 use tokio::sync::{mpsc, oneshot};
 
-use super::kill_deadline::Limit;
+use super::kill_deadline::KillDeadline;
 use super::{ElectionLink, GateCommand, Report};
-use crate::gate::fence::Fence;
+use crate::gate::fence::KillTimer;
 
 /// The time from the hard deadline to the end of the lease, divided by this number, is how long killed processes
 /// may survive before an error is logged. That is early enough to precede the timer that kills this process.
-const EXIT_TIMEOUT_PART: u32 = 4;
+const EXIT_TIMEOUT_DIVISOR: u32 = 4;
 
 pub(super) struct Lease {
     link: Rc<ElectionLink>,
@@ -24,7 +24,7 @@ pub(super) struct Lease {
     /// The latest deadlines seen for this term. They still apply after the election has ended the leadership.
     pub(super) claim: Claim,
     /// The senders that confirm to the election that the work has stopped, once no process acts for the term any more.
-    pub(super) closing: Vec<oneshot::Sender<()>>,
+    pub(super) close_confirmations: Vec<oneshot::Sender<()>>,
 }
 
 impl Lease {
@@ -45,15 +45,15 @@ impl Lease {
             return None;
         };
         log_deadlines(&election, &claim, now.at, "elected");
-        Some(Self { link: Rc::clone(link), drain_timeout, term, claim, closing: Vec::new() })
+        Some(Self { link: Rc::clone(link), drain_timeout, term, claim, close_confirmations: Vec::new() })
     }
 
-    pub(super) fn apply_renewals(&mut self, fence: &mut Fence, now: Moment) {
+    pub(super) fn apply_renewals(&mut self, kill_timer: &mut KillTimer, now: Moment) {
         let before = self.claim.until;
         if let Some(claim) = self.link.leadership().claim().filter(|claim| claim.term == self.term) {
             self.claim = claim;
         }
-        if let Err(error) = fence.arm(&self.claim, now) {
+        if let Err(error) = kill_timer.arm(&self.claim, now) {
             tracing::error!(%error, "cannot set the timer that kills the command in time");
         }
         if self.claim.until != before {
@@ -67,43 +67,46 @@ impl Lease {
         &mut self,
         gate_commands: &mut mpsc::Receiver<GateCommand>,
         now: Now,
-    ) -> Option<(EndReason, Limit)> {
+    ) -> Option<(EndReason, KillDeadline)> {
         match self.link.leadership().seal_past_soft(now) {
             StopDecision::Leads => return None,
             StopDecision::RanOut => self.link.report(Report::RanOut(self.term)),
             // The election has given up the lease. Use the reason from its `Close` if that is queued, but do
             // not wait for it.
             StopDecision::GivenUp => {
-                if let Ok(order) = gate_commands.try_recv() {
-                    return self.apply_command(Some(order));
+                if let Ok(gate_command) = gate_commands.try_recv() {
+                    return self.apply_command(Some(gate_command));
                 }
             }
         }
-        Some((EndReason::Lapsed, Limit::hard(&self.claim)))
+        Some((EndReason::Lapsed, KillDeadline::hard(&self.claim)))
     }
 
     /// Handles an `Open` or `Close` message from the election. If the work must stop, returns the reason and the
     /// kill deadline.
-    pub(super) fn apply_command(&mut self, order: Option<GateCommand>) -> Option<(EndReason, Limit)> {
+    pub(super) fn apply_command(
+        &mut self,
+        gate_command: Option<GateCommand>,
+    ) -> Option<(EndReason, KillDeadline)> {
         let now = clock::now().at;
-        match order {
+        match gate_command {
             Some(GateCommand::Close(reason, done)) => {
-                self.closing.push(done);
-                Some((reason, Limit::of(reason, &self.claim, now, self.drain_timeout)))
+                self.close_confirmations.push(done);
+                Some((reason, KillDeadline::for_end_reason(reason, &self.claim, now, self.drain_timeout)))
             }
             // Cannot happen: the election always sends `Close` before the next `Open`.
             Some(GateCommand::Open(_)) => None,
             // The election has ended without waiting for the work to stop, so kill the work at once.
             None => Some((
                 EndReason::Resigned,
-                Limit::of(EndReason::ClockStood, &self.claim, now, Duration::ZERO),
+                KillDeadline::for_end_reason(EndReason::ClockStood, &self.claim, now, Duration::ZERO),
             )),
         }
     }
 
     /// How long killed processes may take to exit before an error is logged.
     pub(super) fn exit_timeout(&self) -> Duration {
-        self.claim.until.leader_elapsed(self.claim.hard) / EXIT_TIMEOUT_PART
+        self.claim.until.leader_elapsed(self.claim.hard) / EXIT_TIMEOUT_DIVISOR
     }
 }
 
@@ -111,7 +114,7 @@ impl Lease {
 /// leadership for good.
 pub(super) fn usable_claim(link: &ElectionLink, term: Term, now: Now) -> Option<Claim> {
     let leadership = link.leadership();
-    let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
+    let is_current = |claim: &Claim| claim.term == term && claim.is_before_soft_deadline(now.at);
     // Make a missed soft deadline final. Otherwise a late renewal would keep this candidate leading although its
     // work never starts.
     if leadership.claim()?.term == term && leadership.seal_past_soft(now) == StopDecision::RanOut {

@@ -10,7 +10,7 @@ use std::ffi::OsString;
 use quorate_proto::Term;
 
 /// The environment variable that lists `NAME:TERM` for each enclosing `exec`. `NAME` is a DNS label.
-const VARIABLE: &str = "QUORATE_HELD";
+const HELD_VARIABLE: &str = "QUORATE_HELD";
 /// How many leases the variable lists at most. A job that schedules itself with its own environment would
 /// make the variable grow without limit.
 const MAX_LEASES: usize = 32;
@@ -21,11 +21,11 @@ pub struct OuterLeases(Vec<String>);
 /// The `QUORATE_HELD` variable for a command: the inherited leases, followed by the given lease.
 pub(super) fn variable(label: &str, term: Term) -> (String, Option<OsString>) {
     let OuterLeases(mut leases) = OuterLeases::inherited();
-    leases.push(word(label, term));
-    (VARIABLE.to_owned(), Some(leases[leases.len().saturating_sub(MAX_LEASES)..].join(" ").into()))
+    leases.push(format_entry(label, term));
+    (HELD_VARIABLE.to_owned(), Some(leases[leases.len().saturating_sub(MAX_LEASES)..].join(" ").into()))
 }
 
-fn word(label: &str, term: Term) -> String {
+fn format_entry(label: &str, term: Term) -> String {
     format!("{label}:{term}")
 }
 
@@ -33,7 +33,7 @@ impl OuterLeases {
     /// Reads the outer leases from the environment of this process.
     #[must_use]
     pub fn inherited() -> Self {
-        Self(std::env::var(VARIABLE).unwrap_or_default().split_whitespace().map(str::to_owned).collect())
+        Self(std::env::var(HELD_VARIABLE).unwrap_or_default().split_whitespace().map(str::to_owned).collect())
     }
 
     /// Whether an outer lease has this [label](crate::gate::LeaseName::label), with any term.
@@ -45,7 +45,7 @@ impl OuterLeases {
     /// Whether an outer lease has this label and this term.
     #[must_use]
     pub fn contains(&self, label: &str, term: Term) -> bool {
-        self.0.contains(&word(label, term))
+        self.0.contains(&format_entry(label, term))
     }
 
     /// Logs that this process refuses to wait for a lease that an enclosing `exec` holds.
@@ -53,6 +53,6 @@ impl OuterLeases {
         tracing::error!(%election,
             "not elected: this exec runs inside the command of an exec that holds the same name, and would wait for \
              itself; run the inner command without exec, or give it another --election. If the outer command does not \
-             wait for this one, unset {VARIABLE}");
+             wait for this one, unset {HELD_VARIABLE}");
     }
 }

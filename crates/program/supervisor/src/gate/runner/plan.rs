@@ -7,13 +7,13 @@ use std::time::Duration;
 use quorate_work_contract::Watchdog;
 use serde::{Deserialize, Serialize};
 
-use super::{Backoffs, Report, Roles};
-use crate::gate::health::Check;
+use super::{Backoffs, Report, RoleHooks};
+use crate::gate::health::HealthCheck;
 use crate::gate::lifecycle::Lifecycle;
-use crate::guardian::{Isolation, Task};
+use crate::guardian::{CommandSpec, Isolation};
 
 /// The placeholder for the election's name in the command and the health URL of a set.
-pub const ELECTION: &str = "{election}";
+pub const ELECTION_PLACEHOLDER: &str = "{election}";
 
 /// What happens after the command has ended by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ pub type Environment = Vec<(String, Option<OsString>)>;
 #[expect(clippy::struct_excessive_bools, reason = "they are independent options")]
 pub struct CommandPlan {
     /// The command line, with its stop signal and timeouts.
-    pub task: Task,
+    pub task: CommandSpec,
     /// Whether the user has chosen the command's stop signal. If not, the STOPSIGNAL of the container image is passed on.
     pub is_stop_signal_given: bool,
     /// Variables to set or remove in the command's environment, in addition to the election and the term.
@@ -98,7 +98,7 @@ pub struct CommandPlan {
     pub acquire: Acquire,
     /// The promote and demote hooks. If they are set, the command runs on every candidate, and is promoted on
     /// the leader.
-    pub roles: Option<Roles>,
+    pub roles: Option<RoleHooks>,
     /// How the command's descendants are contained: in a process group or in a PID namespace.
     pub isolation: Isolation,
     /// Whether `exec` is PID 1, so that the kernel kills the work when `exec` exits.
@@ -114,7 +114,7 @@ pub struct CommandPlan {
     /// How long the processes that the command leaves behind may run; `None` selects the default.
     pub children_timeout: Option<Duration>,
     /// The health check from the `--health-*` flags, if any.
-    pub health: Option<Check>,
+    pub health: Option<HealthCheck>,
     /// The Kubernetes-style probes and hooks of the command.
     pub lifecycle: Lifecycle,
     /// The initial backoffs after the command has exited or was unhealthy.
@@ -129,20 +129,20 @@ impl CommandPlan {
         let mut plan = self.clone();
         for word in &mut plan.task.command {
             if let Some(text) = word.to_str() {
-                *word = text.replace(ELECTION, election).into();
+                *word = text.replace(ELECTION_PLACEHOLDER, election).into();
             }
         }
         if let Some(check) = &mut plan.health {
-            check.fill_in(ELECTION, election);
+            check.replace_placeholder(ELECTION_PLACEHOLDER, election);
             // The commands of a set start together, and further processes could delay the renewals.
             check.has_early_checks = check.shell_line().is_none();
         }
-        plan.lifecycle.fill_in(ELECTION, election);
+        plan.lifecycle.replace_placeholder(ELECTION_PLACEHOLDER, election);
         plan
     }
 
     /// The reports that the election must receive before its first campaign.
-    pub fn first_reports(&self) -> impl Iterator<Item = Report> {
+    pub fn initial_reports(&self) -> impl Iterator<Item = Report> {
         let Self { first_pause: pause, backoffs, .. } = *self;
         // Hold back the campaign from the start, because the election may begin before the initial `--demote`
         // has been started.

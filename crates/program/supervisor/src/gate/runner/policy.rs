@@ -17,13 +17,13 @@ use super::command_exit::CommandExit;
 use super::work::{KillReason, ProcessTree};
 use super::{CommandPlan, ElectionLink, ExecOutcome, OnExit, OnLost, Report};
 use crate::gate::Backoff;
-use crate::guardian::last_resort::{self, LEASE_LOST};
+use crate::guardian::last_resort::{self, LEASE_LOST_EXIT_CODE};
 
 /// The shortest and longest delay between two runs of a command that ends by itself. With a delay of a second, a
 /// command that fails at once neither spins nor keeps other candidates from trying.
-const PAUSES_AFTER_EXIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
+const EXIT_BACKOFF_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
 /// The backoff after unhealthy work grows up to this multiple of its configured initial value.
-const MAX_HEALTH_PAUSE: u32 = 16;
+const MAX_HEALTH_BACKOFF_FACTOR: u32 = 16;
 
 /// The exponential backoffs of one election's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,13 +35,13 @@ pub struct Backoffs {
 }
 
 impl Backoffs {
-    /// Creates backoffs at their initial values. `health_pause` is the first delay after unhealthy work.
+    /// Creates backoffs at their initial values. `health_backoff` is the first delay after unhealthy work.
     #[must_use]
-    pub fn new(health_pause: Duration) -> Self {
-        let (shortest, longest) = PAUSES_AFTER_EXIT;
+    pub fn new(health_backoff: Duration) -> Self {
+        let (shortest, longest) = EXIT_BACKOFF_RANGE;
         Self {
             exit: Backoff::new(shortest, longest),
-            health: Backoff::new(health_pause, health_pause.saturating_mul(MAX_HEALTH_PAUSE)),
+            health: Backoff::new(health_backoff, health_backoff.saturating_mul(MAX_HEALTH_BACKOFF_FACTOR)),
         }
     }
 }
@@ -56,11 +56,11 @@ pub(super) struct Policy {
     pub(super) backoffs: Backoffs,
     min_hold: Duration,
     /// When the backoff after the last failure ends.
-    failed_until: Moment,
+    backoff_until: Moment,
     /// Why `exec` exits. The first outcome that is set counts.
     outcome: Option<ExecOutcome>,
     /// The channel for `outcome`; `None` once the outcome has been sent.
-    decided: Option<oneshot::Sender<ExecOutcome>>,
+    outcome_sender: Option<oneshot::Sender<ExecOutcome>>,
 }
 
 impl Policy {
@@ -68,14 +68,14 @@ impl Policy {
         plan: Rc<CommandPlan>,
         link: Rc<ElectionLink>,
         shutdown: CancellationToken,
-        decided: oneshot::Sender<ExecOutcome>,
+        outcome_sender: oneshot::Sender<ExecOutcome>,
     ) -> Self {
         Self {
             backoffs: plan.backoffs,
             min_hold: plan.hold_at_least,
-            failed_until: Moment::default(),
+            backoff_until: Moment::default(),
             outcome: None,
-            decided: Some(decided),
+            outcome_sender: Some(outcome_sender),
             plan,
             link,
             shutdown,
@@ -98,12 +98,12 @@ impl Policy {
 
     /// Returns the outcome if this exit of the command also ends `exec`, and `None` if the candidate
     /// continues.
-    pub(super) fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
+    pub(super) fn outcome_of(&self, command_exit: &CommandExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
-        if ending.is_fatal_failure(plan) {
+        if command_exit.is_fatal_failure(plan) {
             // Exit with at least 1. Work that fails a probe may exit with 0 when it is stopped, which a
             // Kubernetes Job would count as success.
-            return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
+            return Some(ExecOutcome::Failed(command_exit.ended.code.max(1)));
         }
         // If the end of the leadership has stopped leftover processes, `exec` exits as if the command itself
         // had been stopped.
@@ -111,38 +111,46 @@ impl Policy {
             EndReason::Resigned => plan.on_lost == OnLost::ExitJob && !self.shutdown.is_cancelled(),
             _ => plan.on_lost != OnLost::Restandby,
         };
-        if ending.children_stop_reason.is_some_and(ends_exec) {
+        if command_exit.children_stop_reason.is_some_and(ends_exec) {
             return Some(ExecOutcome::Lost);
         }
-        let with_its_code = Some(ExecOutcome::Command(ending.ended));
-        let Some(reason) = ending.reason else {
+        let command_outcome = Some(ExecOutcome::Command(command_exit.ended));
+        let Some(reason) = command_exit.reason else {
             // A signal that asked the command to stop is meant for this process, too.
-            return if ending.was_signalled || plan.on_exit == OnExit::Exit { with_its_code } else { None };
+            return if command_exit.was_signalled || plan.on_exit == OnExit::Exit {
+                command_outcome
+            } else {
+                None
+            };
         };
         let is_lost = reason != EndReason::Resigned;
         let is_fatal =
-            plan.on_lost != OnLost::Restandby || plan.watchdog == Watchdog::Exit && ending.was_killed;
+            plan.on_lost != OnLost::Restandby || plan.watchdog == Watchdog::Exit && command_exit.was_killed;
         if is_lost && is_fatal {
             Some(ExecOutcome::Lost)
         } else if self.shutdown.is_cancelled() && (!is_lost || plan.roles.is_some()) {
             // The shutdown has stopped the command. A lost leadership does not stop a command that runs on
             // every candidate.
-            with_its_code
+            command_outcome
         } else {
             (plan.on_lost == OnLost::ExitJob).then_some(ExecOutcome::Lost)
         }
     }
 
     /// Hands over after the command has exited. Returns the delay before the command may run again.
-    pub(super) fn back_off(&mut self, ending: &CommandExit) -> Duration {
-        let pause = self.backoffs.exit.after(ending.lasted);
-        let has_failed = if ending.reason.is_some() { ending.was_killed } else { ending.ended.code != 0 };
+    pub(super) fn back_off(&mut self, command_exit: &CommandExit) -> Duration {
+        let pause = self.backoffs.exit.after(command_exit.run_time);
+        let has_failed = if command_exit.reason.is_some() {
+            command_exit.was_killed
+        } else {
+            command_exit.ended.code != 0
+        };
         self.hand_over(pause, has_failed);
         pause
     }
 
     /// Hands over after a start that failed after `took`. Returns the delay before the next start.
-    pub(super) fn back_off_from_start(&mut self, took: Duration) -> Duration {
+    pub(super) fn back_off_after_failed_start(&mut self, took: Duration) -> Duration {
         let pause = self.backoffs.exit.after(took);
         self.hand_over(pause, true);
         pause
@@ -152,7 +160,7 @@ impl Policy {
     /// during that time.
     pub(super) fn hand_over(&mut self, pause: Duration, has_failed: bool) {
         if has_failed {
-            self.failed_until = clock::now().at.plus(pause);
+            self.backoff_until = clock::now().at.plus(pause);
         }
         self.link.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
         tracing::debug!(
@@ -164,7 +172,7 @@ impl Policy {
     }
 
     pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
-        let pause = self.backoffs.health.after(clock::now().at.observer_elapsed(work.begun));
+        let pause = self.backoffs.health.after(clock::now().at.observer_elapsed(work.started_at));
         tracing::warn!(election = %self.link.name(), term = work.term, why,
             pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.hand_over(pause, true);
@@ -172,7 +180,7 @@ impl Policy {
 
     /// Keeps a standby whose command is unhealthy from campaigning, for the shortest health backoff.
     pub(super) fn suspend_unhealthy(&mut self, why: &str) {
-        if !clock::now().at.is_before(self.failed_until) {
+        if !clock::now().at.is_before(self.backoff_until) {
             tracing::warn!(election = %self.link.name(), why,
                 "the work is unhealthy: not campaigning until it is healthy");
         }
@@ -181,7 +189,7 @@ impl Policy {
 
     /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
     pub(super) fn resign_if_stuck(&mut self, work: &mut ProcessTree, now: Moment) {
-        if work.becomes_stuck(now) {
+        if work.detect_stuck(now) {
             tracing::debug!(
                 election = self.link.name(),
                 term = work.term,
@@ -204,29 +212,30 @@ impl Policy {
             return;
         }
         let plan = &self.plan;
-        let has_left_daemon = work.are_children_cut_off && work.children_stop_reason.is_none();
+        let has_left_daemon = work.were_children_stopped && work.children_stop_reason.is_none();
         // A job that has finished but left a daemon behind keeps its exit code, or it would be retried.
-        let finished_job = if has_left_daemon && plan.on_exit == OnExit::Exit { work.end } else { None };
+        let finished_job =
+            if has_left_daemon && plan.on_exit == OnExit::Exit { work.exit_status } else { None };
         let exits_early = if finished_job.is_some() {
             // A job's `exec` exits once `--hold-at-least` is over. Keeping the lease for the unkillable daemon
             // would block all later runs, on every host.
             (plan.is_single_attempt() || plan.is_process_one)
-                && !now.is_before(work.begun.plus(self.min_hold))
+                && !now.is_before(work.started_at.plus(self.min_hold))
         } else {
             // Exit early only as PID 1, because only then is the exit of `exec` certain to kill the work.
             plan.is_process_one
         };
         if exits_early || reason == KillReason::HardDeadline {
-            last_resort::exit(finished_job.map_or(LEASE_LOST, |ended| ended.code));
+            last_resort::exit(finished_job.map_or(LEASE_LOST_EXIT_CODE, |ended| ended.code));
         }
     }
 
-    pub(super) fn end_without_command(&mut self, signal: Signal) {
+    pub(super) fn shut_down_on_signal(&mut self, signal: Signal) {
         tracing::info!(signal = signal.as_str(), "shutting down");
-        self.end(ExecOutcome::ShutDown);
+        self.exit_with(ExecOutcome::ShutDown);
     }
 
-    pub(super) fn end(&mut self, outcome: ExecOutcome) {
+    pub(super) fn exit_with(&mut self, outcome: ExecOutcome) {
         if self.outcome.is_none() {
             self.outcome = Some(outcome);
             tracing::debug!(election = self.link.name(), ?outcome, "the command is not started again");
@@ -239,9 +248,9 @@ impl Policy {
     }
 
     pub(super) fn send_outcome(&mut self) {
-        if let (Some(decided), Some(outcome)) = (self.decided.take(), self.outcome) {
+        if let (Some(outcome_sender), Some(outcome)) = (self.outcome_sender.take(), self.outcome) {
             // The caller of `start` may have stopped waiting for the outcome.
-            let _ = decided.send(outcome);
+            let _ = outcome_sender.send(outcome);
         }
     }
 }

@@ -49,7 +49,7 @@ impl QuotaScan {
             return self.is_exclusive;
         }
         let members = Quota::of_this_process().and_then(|quota| quota.members());
-        self.is_exclusive = members.is_some_and(|members| processes::are_all_related(&members));
+        self.is_exclusive = members.is_some_and(|members| processes::are_all_in_own_tree(&members));
         self.next_scan = clock::now().at.plus(SCAN_INTERVAL);
         if self.is_exclusive {
             tracing::info!(
@@ -66,20 +66,20 @@ impl WorkPriority {
         Self { source, is_lowered: false }
     }
 
-    /// The nice value of a command that starts now. `given` is the value that `exec` was started with.
-    pub(super) fn for_start(&mut self, given: i32) -> i32 {
+    /// The nice value of a command that starts now. `original_nice` is the value that `exec` was started with.
+    pub(super) fn initial_nice(&mut self, original_nice: i32) -> i32 {
         self.is_lowered = false;
-        if self.becomes_lowered() { given.max(LOW_PRIORITY_NICE) } else { given }
+        if self.should_lower_now() { original_nice.max(LOW_PRIORITY_NICE) } else { original_nice }
     }
 
     /// Lowers the work's priority if a CPU quota is set while the command runs, as when a pod is resized.
-    pub(super) fn follow_quota(&mut self, isolation: Isolation) {
-        if self.becomes_lowered() {
-            processes::renice_descendants(isolation.generation_of_command(), LOW_PRIORITY_NICE);
+    pub(super) fn apply_cpu_quota(&mut self, isolation: Isolation) {
+        if self.should_lower_now() {
+            processes::renice_descendants(isolation.command_tree_depth(), LOW_PRIORITY_NICE);
         }
     }
 
-    fn becomes_lowered(&mut self) -> bool {
+    fn should_lower_now(&mut self) -> bool {
         let Some(quota) = Quota::of_this_process() else { return false };
         // Sample now, so that later throttling warnings cover the last seconds and not the container's whole
         // life.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::health_wait::{HealthEvidence, HealthWait};
 use super::policy::Backoffs;
-use crate::gate::health::Check;
+use crate::gate::health::HealthCheck;
 use crate::gate::{Election, Leadership};
 
 /// An event of the command that concerns its election.
@@ -93,8 +93,8 @@ impl ElectionLink {
     }
 
     /// Holds back the readiness of a new run of the command until [`Self::record_healthy`].
-    pub(super) fn await_health(&self, check: &Check, term: Option<Term>) {
-        self.health_wait.borrow_mut().begin(check, term);
+    pub(super) fn await_health(&self, check: &HealthCheck, term: Option<Term>) {
+        self.health_wait.borrow_mut().start(check, term);
         self.report(Report::StartAllowance(check.start_allowance()));
     }
 

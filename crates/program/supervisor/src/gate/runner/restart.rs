@@ -18,14 +18,14 @@ pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_SHORT_RUNS: u32 = 10;
 
 /// Counts the consecutive short runs of the command within one term.
-pub(super) struct Runs {
-    begun: Moment,
-    short_in_a_row: u32,
+pub(super) struct ShortRunCounter {
+    started_at: Moment,
+    consecutive_short_runs: u32,
 }
 
-impl Runs {
+impl ShortRunCounter {
     pub(super) fn new() -> Self {
-        Self { begun: clock::now().at, short_in_a_row: 0 }
+        Self { started_at: clock::now().at, consecutive_short_runs: 0 }
     }
 
     /// Whether to restart the command in this term, after it has exited without being asked to stop.
@@ -35,7 +35,7 @@ impl Runs {
         plan: &CommandPlan,
         backoffs: &mut Backoffs,
     ) -> bool {
-        let has_succeeded = work.end.is_some_and(|ended| ended.code == 0) && !work.is_overdue;
+        let has_succeeded = work.exit_status.is_some_and(|ended| ended.code == 0) && !work.is_past_max_hold;
         // A restartable worker also exits soon after a reload signal, so only these signals count as a
         // request to stop.
         let is_stop_signal = match work.last_forwarded() {
@@ -49,13 +49,14 @@ impl Runs {
         // A success resets the backoff, however short the run was. Otherwise the delay would keep growing for a
         // worker with very short runs.
         backoffs.exit.reset();
-        backoffs.health.reset_after(clock::now().at.observer_elapsed(self.begun));
-        self.short_in_a_row = if work.ran_for() < MIN_INTERVAL { self.short_in_a_row + 1 } else { 0 };
-        if self.short_in_a_row == MAX_SHORT_RUNS {
+        backoffs.health.reset_after(clock::now().at.observer_elapsed(self.started_at));
+        self.consecutive_short_runs =
+            if work.ran_for() < MIN_INTERVAL { self.consecutive_short_runs + 1 } else { 0 };
+        if self.consecutive_short_runs == MAX_SHORT_RUNS {
             tracing::warn!(election = %work.election, term = work.term, runs = MAX_SHORT_RUNS,
                 "the command keeps ending within a second, so another candidate gets its turn: let it wait for work, and \
                  do more in each run");
         }
-        self.short_in_a_row < MAX_SHORT_RUNS
+        self.consecutive_short_runs < MAX_SHORT_RUNS
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
 
-use crate::guardian::last_resort::REMEDY;
+use crate::guardian::last_resort::KILL_PERMISSION_REMEDY;
 use crate::processes;
 
 const CAP_KILL: u64 = 1 << 5;
@@ -16,27 +16,27 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The permission to signal the processes of one run of a command.
-pub(super) struct SignalRights {
+pub(super) struct SignalPermission {
     term: Option<Term>,
-    begun: Moment,
+    started_at: Moment,
     /// When to test the permission next; `None` if no further check is needed.
     next_check: Option<Moment>,
     has_logged: bool,
 }
 
-impl SignalRights {
+impl SignalPermission {
     pub(super) fn new(term: Option<Term>, now: Moment) -> Self {
-        Self { term, begun: now, next_check: Some(now.plus(MIN_INTERVAL)), has_logged: false }
+        Self { term, started_at: now, next_check: Some(now.plus(MIN_INTERVAL)), has_logged: false }
     }
 
     /// Tests the permission to signal the work, if a check is due. No timer is needed, because each renewal
     /// triggers a call.
     pub(super) fn check(&mut self, now: Moment) {
-        if self.next_check.take_if(|next| !now.is_before(*next)).is_none() || !may_be_refused() {
+        if self.next_check.take_if(|next| !now.is_before(*next)).is_none() || !may_lack_permission() {
             return;
         }
         self.log_refused(processes::signal_descendants(None).unwrap_or_default().refused);
-        let interval = now.observer_elapsed(self.begun).clamp(MIN_INTERVAL, MAX_INTERVAL);
+        let interval = now.observer_elapsed(self.started_at).clamp(MIN_INTERVAL, MAX_INTERVAL);
         self.next_check = (!self.has_logged).then(|| now.plus(interval));
     }
 
@@ -46,7 +46,7 @@ impl SignalRights {
             tracing::error!(
                 term = self.term,
                 processes,
-                remedy = REMEDY,
+                remedy = KILL_PERMISSION_REMEDY,
                 "no permission to signal processes of the command that run as another user: they miss the stop \
                 signal. They may keep working while another candidate leads, except in a container or a system \
                 service with KillMode=mixed"
@@ -56,8 +56,9 @@ impl SignalRights {
 }
 
 /// Whether a descendant can become a user whom this process may not signal.
-fn may_be_refused() -> bool {
-    let capabilities = processes::own_mask("CapEff");
-    let can_change_user = capabilities & CAP_SETUID != 0 || processes::own_mask("NoNewPrivs") == 0;
+fn may_lack_permission() -> bool {
+    let capabilities = processes::read_own_status_mask("CapEff");
+    let can_change_user =
+        capabilities & CAP_SETUID != 0 || processes::read_own_status_mask("NoNewPrivs") == 0;
     can_change_user && capabilities & CAP_KILL == 0
 }

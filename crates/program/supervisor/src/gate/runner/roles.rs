@@ -12,24 +12,24 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Now, Term, end_word, whole_ms};
+use quorate_proto::{EndReason, Moment, Now, Term, end_reason_str, whole_ms};
 use quorate_work_contract::WorkState;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
-use super::kill_deadline::Limit;
+use super::kill_deadline::KillDeadline;
 use super::lease::Lease;
 use super::policy::Policy;
 use super::spawner::Spawner;
 use super::work::KillReason;
 use super::{ElectionLink, GateCommand, Report};
 use crate::gate::children::Child;
-use crate::gate::fence::Fence;
+use crate::gate::fence::KillTimer;
 use crate::processes::ProcessExit;
 
 /// Lines for `sh -c` that promote and demote the command. Exit code 0 means success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Roles {
+pub struct RoleHooks {
     /// The shell line that makes the command act as leader for the term in `QUORATE_TERM`.
     pub promote: String,
     /// The shell line that makes the command stop acting as leader.
@@ -41,27 +41,27 @@ pub struct Roles {
 /// One term of a command that runs on every candidate, from its promotion to its demotion.
 pub(super) struct PromotedTerm {
     link: Rc<ElectionLink>,
-    roles: Roles,
+    roles: RoleHooks,
     pub(super) lease: Lease,
     /// The promotion or demotion that runs now.
     hook: Option<Hook>,
     /// Why the command must be demoted, and when it is killed if the demotion has not succeeded.
-    end: Option<(EndReason, Limit)>,
+    end: Option<(EndReason, KillDeadline)>,
     /// The demotion has failed, or has not ended in time.
-    is_refused: bool,
+    has_demotion_failed: bool,
     /// Whether `--demote` has succeeded after the command itself had exited.
     is_demoted: bool,
 }
 
 struct Hook {
     child: Child,
-    begun: Moment,
+    started_at: Moment,
     promotes: bool,
 }
 
 impl Hook {
     fn start(spawner: &Spawner, line: &str, term: Term, promotes: bool) -> io::Result<Self> {
-        Ok(Self { child: spawner.start_line(line, term)?, begun: clock::now().at, promotes })
+        Ok(Self { child: spawner.start_role_hook(line, term)?, started_at: clock::now().at, promotes })
     }
 }
 
@@ -69,10 +69,10 @@ impl PromotedTerm {
     /// Starts the `--promote` hook for the running command. If the hook cannot be started, hands over and returns `None`.
     pub(super) fn promote(
         link: &Rc<ElectionLink>,
-        roles: &Roles,
+        roles: &RoleHooks,
         lease: Lease,
         now: Moment,
-        fence: &mut Fence,
+        kill_timer: &mut KillTimer,
         spawner: &Spawner,
         policy: &mut Policy,
     ) -> Option<Self> {
@@ -82,7 +82,7 @@ impl PromotedTerm {
         link.report(Report::Work(term, WorkState::Starting));
         // Arm the kill timer first, because the command may act as leader as soon as the promotion has started.
         let started =
-            fence.arm(&lease.claim, now).and_then(|()| Hook::start(spawner, &roles.promote, term, true));
+            kill_timer.arm(&lease.claim, now).and_then(|()| Hook::start(spawner, &roles.promote, term, true));
         match started {
             Ok(hook) => Some(Self {
                 link: Rc::clone(link),
@@ -90,29 +90,29 @@ impl PromotedTerm {
                 lease,
                 hook: Some(hook),
                 end: None,
-                is_refused: false,
+                has_demotion_failed: false,
                 is_demoted: false,
             }),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
-                fence.disarm_or_log();
-                policy.back_off_from_start(Duration::ZERO);
+                kill_timer.disarm_or_log();
+                policy.back_off_after_failed_start(Duration::ZERO);
                 None
             }
         }
     }
 
     /// Applies renewals, and marks the term as ending once its soft deadline has passed.
-    pub(super) fn follow_lease(
+    pub(super) fn update_lease(
         &mut self,
         gate_commands: &mut mpsc::Receiver<GateCommand>,
-        fence: &mut Fence,
+        kill_timer: &mut KillTimer,
         now: Now,
     ) {
-        self.lease.apply_renewals(fence, now.at);
+        self.lease.apply_renewals(kill_timer, now.at);
         if self.end.is_none() {
             let end = self.lease.check_soft_deadline(gate_commands, now);
-            self.end_by(end);
+            self.schedule_demotion(end);
         }
     }
 
@@ -128,20 +128,21 @@ impl PromotedTerm {
     ) -> bool {
         if let Some(hook) = &mut self.hook {
             let Ok(ended) = hook.child.ended.try_recv() else {
-                let is_late = !now.at.is_before(hook.begun.plus(self.roles.promote_timeout));
+                let is_late = !now.at.is_before(hook.started_at.plus(self.roles.promote_timeout));
                 if hook.promotes && (is_late || has_ended || self.end.is_some()) {
                     // The child has not been reaped, so its PID cannot have been reused.
                     let _ = killpg(hook.child.pid, Signal::SIGKILL);
                 }
-                let is_over = !hook.promotes && self.limit().is_some_and(|limit| !now.at.is_before(limit));
-                if is_over && !std::mem::replace(&mut self.is_refused, true) {
+                let is_over = !hook.promotes
+                    && self.kill_deadline().is_some_and(|kill_deadline| !now.at.is_before(kill_deadline));
+                if is_over && !std::mem::replace(&mut self.has_demotion_failed, true) {
                     tracing::error!(election = %self.link.name(), term = self.lease.term,
                         "the demotion has not ended in time: killing the command");
                 }
                 return false;
             };
             let promotes = hook.promotes;
-            let took = now.at.observer_elapsed(hook.begun);
+            let took = now.at.observer_elapsed(hook.started_at);
             self.hook = None;
             match (promotes, ended.code) {
                 // The command has exited. Any processes that it left behind will be killed.
@@ -150,14 +151,14 @@ impl PromotedTerm {
                 (false, code) => {
                     tracing::error!(election = %self.link.name(), term = self.lease.term, code,
                         "the demotion failed: killing the command");
-                    self.is_refused = true;
+                    self.has_demotion_failed = true;
                 }
                 (true, _) => self.record_promotion(ended, took, policy),
             }
         }
         if let Some((reason, _)) = self.end
             && !has_ended
-            && !self.is_refused
+            && !self.has_demotion_failed
         {
             self.demote(reason, spawner);
         }
@@ -167,13 +168,13 @@ impl PromotedTerm {
     fn demote(&mut self, reason: EndReason, spawner: &Spawner) {
         let election = self.link.name();
         let term = self.lease.term;
-        tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
+        tracing::info!(%election, term, reason = end_reason_str(reason), "demoting the command");
         self.link.report(Report::Work(term, WorkState::Stopping));
         match Hook::start(spawner, &self.roles.demote, term, false) {
             Ok(hook) => self.hook = Some(hook),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the demotion cannot be started: killing the command");
-                self.is_refused = true;
+                self.has_demotion_failed = true;
             }
         }
     }
@@ -189,16 +190,18 @@ impl PromotedTerm {
             tracing::info!(%election, term, took_ms, "command promoted");
             self.link.report(Report::Work(term, WorkState::Ready));
         } else {
-            let pause = policy.back_off_from_start(took);
+            let pause = policy.back_off_after_failed_start(took);
             tracing::error!(%election, term, code, took_ms, pause_ms = whole_ms(pause),
                 "the promotion failed: handing over");
         }
     }
 
     /// Records why the term ends and when the command is killed. A later call can only bring the kill forward.
-    pub(super) fn end_by(&mut self, end: Option<(EndReason, Limit)>) {
+    pub(super) fn schedule_demotion(&mut self, end: Option<(EndReason, KillDeadline)>) {
         self.end = match (self.end, end) {
-            (Some((reason, before)), Some((_, limit))) => Some((reason, before.and(limit))),
+            (Some((reason, before)), Some((_, kill_deadline))) => {
+                Some((reason, before.earliest(kill_deadline)))
+            }
             (before, end) => before.or(end),
         };
     }
@@ -208,8 +211,8 @@ impl PromotedTerm {
     }
 
     /// Whether a demotion has failed, or has not ended in time.
-    pub(super) fn is_refused(&self) -> bool {
-        self.is_refused
+    pub(super) fn has_demotion_failed(&self) -> bool {
+        self.has_demotion_failed
     }
 
     /// Whether a demotion has succeeded. Call only after all processes have exited.
@@ -224,15 +227,19 @@ impl PromotedTerm {
     }
 
     /// When the command is killed unless it has been demoted; `None` while the term continues.
-    pub(super) fn limit(&self) -> Option<Moment> {
-        let (_, limit) = self.end?;
-        Some(if self.is_refused { Moment::default() } else { limit.instant(&self.lease.claim) })
+    pub(super) fn kill_deadline(&self) -> Option<Moment> {
+        let (_, kill_deadline) = self.end?;
+        Some(if self.has_demotion_failed {
+            Moment::default()
+        } else {
+            kill_deadline.effective_kill_time(&self.lease.claim)
+        })
     }
 
     pub(super) fn kill_reason(&self, now: Moment) -> KillReason {
-        if self.lease.claim.is_past_hard(now) {
+        if self.lease.claim.is_past_hard_deadline(now) {
             KillReason::HardDeadline
-        } else if self.is_refused {
+        } else if self.has_demotion_failed {
             KillReason::NotDemoted
         } else {
             KillReason::StopTimeout
@@ -240,15 +247,15 @@ impl PromotedTerm {
     }
 
     /// When to check the deadlines again, at the latest.
-    pub(super) fn wake(&self) -> Moment {
+    pub(super) fn next_wakeup(&self) -> Moment {
         let promotion = self.hook.as_ref().filter(|hook| hook.promotes);
-        let late = promotion.map(|hook| hook.begun.plus(self.roles.promote_timeout));
-        let next = self.limit().unwrap_or(self.lease.claim.soft);
+        let late = promotion.map(|hook| hook.started_at.plus(self.roles.promote_timeout));
+        let next = self.kill_deadline().unwrap_or(self.lease.claim.soft);
         late.map_or(next, |late| late.earliest(next))
     }
 
-    pub(super) fn report_closed(self) {
-        for done in self.lease.closing {
+    pub(super) fn confirm_closed(self) {
+        for done in self.lease.close_confirmations {
             // Sending fails only if the election no longer waits for the work to stop.
             let _ = done.send(());
         }

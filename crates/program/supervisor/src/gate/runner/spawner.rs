@@ -15,10 +15,10 @@ use super::priority::{QuotaSource, WorkPriority};
 use super::{CommandPlan, ElectionLink, Environment, Report, outer_leases, set_environment};
 use crate::gate::LeaseName;
 use crate::gate::children::{Child, Children};
-use crate::gate::health::Check;
-use crate::gate::helper::Helpers;
-use crate::gate::probes::{Failure, Handlers};
-use crate::guardian::{Isolation, Task, namespace_command, work_command};
+use crate::gate::health::HealthCheck;
+use crate::gate::helper::HelperRunner;
+use crate::gate::probes::{ProbeFailure, ProbeRunner};
+use crate::guardian::{CommandSpec, Isolation, namespace_command, work_command};
 
 /// Owns the child processes of a runner, and their CPU priority.
 pub(super) struct Spawner {
@@ -35,7 +35,8 @@ impl Spawner {
 
     /// Starts the command. `term` is `None` for a command that runs on every candidate.
     pub(super) fn start_command(&mut self, term: Option<Term>) -> io::Result<Child> {
-        let task = &Task { nice: self.priority.for_start(self.plan.task.nice), ..self.plan.task.clone() };
+        let task =
+            &CommandSpec { nice: self.priority.initial_nice(self.plan.task.nice), ..self.plan.task.clone() };
         if let Some(check) = &self.plan.health {
             self.link.await_health(check, term);
         }
@@ -44,7 +45,7 @@ impl Spawner {
             Isolation::Namespace => {
                 let (exit_code, inherited) = io::pipe()?;
                 let command = self.prepare(namespace_command(task, &inherited)?, term);
-                self.children.start_keeper(command, exit_code)
+                self.children.start_namespace_keeper(command, exit_code)
             }
         }
     }
@@ -71,15 +72,15 @@ impl Spawner {
     }
 
     /// Lowers the priority of the running command if a CPU quota has been set since its start.
-    pub(super) fn follow_quota(&mut self) {
-        self.priority.follow_quota(self.plan.isolation);
+    pub(super) fn apply_cpu_quota(&mut self) {
+        self.priority.apply_cpu_quota(self.plan.isolation);
     }
 
     /// Starts a promote or demote hook. The hook runs outside the command's PID namespace, and dies with this
     /// process.
-    pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
+    pub(super) fn start_role_hook(&self, line: &str, term: Term) -> io::Result<Child> {
         let command = ["sh", "-c", line].map(OsString::from).to_vec();
-        let mut command = work_command(&Task { command, ..self.plan.task.clone() });
+        let mut command = work_command(&CommandSpec { command, ..self.plan.task.clone() });
         command.process_group(0).stdin(Stdio::null());
         set_environment(&mut command, &self.environment(Some(term)));
         self.children.starter().start(command)
@@ -87,9 +88,9 @@ impl Spawner {
 
     /// Runs the health check, and completes with the reason after too many failures. Never completes if
     /// `check` is `None`.
-    pub(super) fn unhealthy(
+    pub(super) fn health_failure(
         &self,
-        check: Option<Check>,
+        check: Option<HealthCheck>,
         term: Option<Term>,
     ) -> LocalBoxFuture<'static, String> {
         let Some(check) = check else { return Box::pin(pending()) };
@@ -101,7 +102,7 @@ impl Spawner {
 
     /// Runs `postStart` and the probes, and reports the state of the work. Completes when the hook or a probe
     /// has failed fatally.
-    pub(super) fn failing(&self, term: Term) -> LocalBoxFuture<'static, Failure> {
+    pub(super) fn probe_failure(&self, term: Term) -> LocalBoxFuture<'static, ProbeFailure> {
         if self.plan.lifecycle.is_empty() {
             return Box::pin(pending());
         }
@@ -126,11 +127,11 @@ impl Spawner {
         }))
     }
 
-    fn handlers(&self, term: Option<Term>) -> Handlers {
-        Handlers {
+    fn handlers(&self, term: Option<Term>) -> ProbeRunner {
+        ProbeRunner {
             election: self.link.name(),
             host: self.plan.lifecycle.host.clone(),
-            helpers: Helpers {
+            helpers: HelperRunner {
                 starter: self.children.starter(),
                 task: self.plan.task.clone(),
                 environment: self.environment(term),

@@ -16,7 +16,7 @@ use quorate_proto::Moment;
 use crate::processes::Descendant;
 
 /// The generation down to which the last call reaches.
-pub(super) const ALL_GENERATIONS: usize = usize::MAX;
+pub(super) const UNLIMITED_DEPTH: usize = usize::MAX;
 
 /// The progress of the stop signal through the processes of one run of a command.
 #[derive(Default)]
@@ -27,12 +27,12 @@ pub(super) struct StopOrder {
 }
 
 impl StopOrder {
-    /// Returns the processes that have to be signalled now. All down to `last_generation` are due at once.
+    /// Returns the processes that have to be signalled now. All down to `max_depth` are due at once.
     /// `processes` lists parents before their children.
     pub(super) fn take_due(
         &mut self,
         processes: &[Descendant],
-        last_generation: usize,
+        max_depth: usize,
         kill_at: Moment,
         now: Moment,
     ) -> Vec<Descendant> {
@@ -41,7 +41,7 @@ impl StopOrder {
         let mut shells = Vec::new();
         for process in processes {
             let has_waited = self.shell_children.get(&process.pid).is_some_and(|at| !now.is_before(*at));
-            let is_due = process.generation <= last_generation || has_waited;
+            let is_due = process.tree_depth <= max_depth || has_waited;
             if is_due && self.signalled.insert(process.pid) {
                 due.push(*process);
             } else if shells.iter().any(|shell| process.is_child_of(shell)) {
@@ -50,7 +50,7 @@ impl StopOrder {
                 continue;
             }
             // A shell whose wait is over may have got a forwarded signal, and be running its trap.
-            if !has_waited && last_generation < ALL_GENERATIONS && process.is_shell() {
+            if !has_waited && max_depth < UNLIMITED_DEPTH && process.is_shell() {
                 shells.push(*process);
             }
         }

@@ -10,18 +10,18 @@ use quorate_work_contract::{Claim, CutOff};
 use tokio::sync::oneshot;
 
 use super::CommandPlan;
-use super::kill_deadline::Limit;
+use super::kill_deadline::KillDeadline;
 use super::leftovers::TIMED_OUT;
-use super::rights::SignalRights;
-use super::stop_order::{ALL_GENERATIONS, StopOrder};
-use crate::gate::SETTLE_TIME;
+use super::rights::SignalPermission;
+use super::stop_order::{StopOrder, UNLIMITED_DEPTH};
+use crate::gate::CLOSE_GRACE_PERIOD;
 use crate::gate::children::Child;
 use crate::gate::signal_forwarding::may_stop_command;
-use crate::processes::{self, ProcessExit, Signalled};
+use crate::processes::{self, ProcessExit, SignalOutcome};
 
 /// The time between two sweeps that kill descendants. A process that is forked during one sweep is found by
 /// the next.
-pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
+pub(super) const KILL_RETRY_INTERVAL: Duration = Duration::from_millis(5);
 /// How often to poll for new orphans. The kernel does not report when a process loses its parent.
 const ORPHAN_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -37,7 +37,7 @@ pub(super) enum KillReason {
 }
 
 impl KillReason {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::HardDeadline => "hard_deadline",
             Self::StopTimeout => "stop_timeout",
@@ -53,29 +53,29 @@ pub(super) struct ProcessTree {
     /// The term, for logs; `None` if the command runs on every candidate.
     pub(super) term: Option<Term>,
     pid: Pid,
-    pub(super) begun: Moment,
+    pub(super) started_at: Moment,
     ended: oneshot::Receiver<ProcessExit>,
     /// How the command itself ended. Processes that it started may be left.
-    pub(super) end: Option<ProcessExit>,
+    pub(super) exit_status: Option<ProcessExit>,
     /// Whether the command was asked to stop because `--hold-at-most` has passed.
-    pub(super) is_overdue: bool,
+    pub(super) is_past_max_hold: bool,
     /// Whether the command was asked to stop because a probe or hook has failed.
-    pub(super) is_given_up: bool,
+    pub(super) has_failed_probe: bool,
     /// The command ended by itself, and the processes that it left behind had to be stopped.
-    pub(super) are_children_cut_off: bool,
+    pub(super) were_children_stopped: bool,
     /// Why the leadership ended, if its end stopped the processes that the command had left behind.
     pub(super) children_stop_reason: Option<EndReason>,
     ended_at: Moment,
     stop_order: StopOrder,
     has_signalled_all: bool,
     /// When to search again for orphaned processes that have not received the stop signal yet.
-    pub(super) next_search: Option<Moment>,
+    pub(super) next_orphan_scan: Option<Moment>,
     killed: Option<Moment>,
     /// Whether permission for the first SIGKILL was denied for every process.
-    has_escaped_kill: bool,
+    was_kill_denied: bool,
     is_stuck: bool,
     has_logged_survivors: bool,
-    pub(super) rights: SignalRights,
+    pub(super) rights: SignalPermission,
     /// The last forwarded signal that may have asked the command to stop, and when.
     forwarded: Option<(Signal, Moment)>,
 }
@@ -86,36 +86,36 @@ impl ProcessTree {
             election: election.to_owned(),
             term,
             pid,
-            begun: now,
+            started_at: now,
             ended,
-            end: None,
-            is_overdue: false,
-            is_given_up: false,
-            are_children_cut_off: false,
+            exit_status: None,
+            is_past_max_hold: false,
+            has_failed_probe: false,
+            were_children_stopped: false,
             children_stop_reason: None,
             ended_at: now,
             stop_order: StopOrder::default(),
             has_signalled_all: false,
-            next_search: None,
+            next_orphan_scan: None,
             killed: None,
-            has_escaped_kill: false,
+            was_kill_denied: false,
             is_stuck: false,
             has_logged_survivors: false,
-            rights: SignalRights::new(term, now),
+            rights: SignalPermission::new(term, now),
             forwarded: None,
         }
     }
 
     pub(super) fn record_exit(&mut self, now: Moment) {
-        if self.end.is_none() {
-            self.end = self.ended.try_recv().ok();
+        if self.exit_status.is_none() {
+            self.exit_status = self.ended.try_recv().ok();
             self.ended_at = now;
         }
     }
 
     /// How long the command itself has run.
     pub(super) fn ran_for(&self) -> Duration {
-        self.ended_at.observer_elapsed(self.begun)
+        self.ended_at.observer_elapsed(self.started_at)
     }
 
     pub(super) fn was_killed(&self) -> bool {
@@ -123,15 +123,17 @@ impl ProcessTree {
     }
 
     /// Whether a kill has been tried, and was permitted for some process.
-    pub(super) fn was_hit_by_kill(&self) -> bool {
-        self.was_killed() && !self.has_escaped_kill
+    pub(super) fn was_kill_delivered(&self) -> bool {
+        self.was_killed() && !self.was_kill_denied
     }
 
     /// Returns `true` once, when the processes of a command that has exited or exceeded `--hold-at-most` have
-    /// survived their kill for [`SETTLE_TIME`].
-    pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
-        let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
-        (self.end.is_some() || self.is_overdue) && is_late && !std::mem::replace(&mut self.is_stuck, true)
+    /// survived their kill for [`CLOSE_GRACE_PERIOD`].
+    pub(super) fn detect_stuck(&mut self, now: Moment) -> bool {
+        let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > CLOSE_GRACE_PERIOD);
+        (self.exit_status.is_some() || self.is_past_max_hold)
+            && is_late
+            && !std::mem::replace(&mut self.is_stuck, true)
     }
 
     pub(super) fn request_stop(&mut self, stop_signal: Signal) {
@@ -163,31 +165,31 @@ impl ProcessTree {
 
     /// The remaining drain timeout, if the command exited in time after a forwarded signal that may have
     /// asked it to stop. The exit code does not matter, because a server that was asked to stop exits with 0.
-    pub(super) fn left_to_stop(&self, drain_timeout: Duration) -> Option<Duration> {
-        let (_, asked) = self.forwarded?;
-        drain_timeout.checked_sub(self.ended_at.observer_elapsed(asked))
+    pub(super) fn remaining_drain_time(&self, drain_timeout: Duration) -> Option<Duration> {
+        let (_, forwarded_at) = self.forwarded?;
+        drain_timeout.checked_sub(self.ended_at.observer_elapsed(forwarded_at))
     }
 
     /// Whether the command ended soon after a forwarded signal that may have asked it to stop.
     pub(super) fn was_signalled(&self, plan: &CommandPlan) -> bool {
-        self.left_to_stop(plan.task.drain_timeout + SETTLE_TIME).is_some()
+        self.remaining_drain_time(plan.task.drain_timeout + CLOSE_GRACE_PERIOD).is_some()
     }
 
     /// How the work was interrupted, if at all. A service that stops in time on request does not count as
     /// interrupted.
-    pub(super) fn cut_off(&self, plan: &CommandPlan, is_by_itself: bool) -> Option<CutOff> {
-        if is_by_itself {
-            (self.are_children_cut_off || self.was_killed()).then_some(CutOff::Children)
-        } else if self.was_hit_by_kill() {
+    pub(super) fn cut_off(&self, plan: &CommandPlan, exited_by_itself: bool) -> Option<CutOff> {
+        if exited_by_itself {
+            (self.were_children_stopped || self.was_killed()).then_some(CutOff::Children)
+        } else if self.was_kill_delivered() {
             Some(CutOff::Killed)
         } else {
-            (self.is_overdue || plan.runs_once()).then_some(CutOff::Stopped)
+            (self.is_past_max_hold || plan.runs_once()).then_some(CutOff::Stopped)
         }
     }
 
     /// Records that the command's leftover processes have to stop now, and logs a warning.
-    pub(super) fn cut_off_children(&mut self, reason: &str) {
-        self.are_children_cut_off = true;
+    pub(super) fn mark_children_stopped(&mut self, reason: &str) {
+        self.were_children_stopped = true;
         let remedy = (reason == TIMED_OUT)
             .then_some("let the command wait for them or end them, or raise --children-timeout");
         tracing::warn!(election = %self.election, term = self.term, reason, remedy,
@@ -201,13 +203,13 @@ impl ProcessTree {
 
     /// The forwarded signal that ended the command. A shell that dies of a signal has not passed the signal
     /// on to its children.
-    fn died_of_forwarded(&self) -> Option<Signal> {
+    fn fatal_forwarded_signal(&self) -> Option<Signal> {
         let (signal, _) = self.forwarded?;
-        self.end.filter(|ended| ended.is_from(signal)).map(|_| signal)
+        self.exit_status.filter(|ended| ended.is_caused_by(signal)).map(|_| signal)
     }
 
     fn signal(&self, signal: Signal) -> nix::Result<()> {
-        if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
+        if self.exit_status.is_none() { kill(self.pid, signal) } else { Ok(()) }
     }
 
     /// Once the command has exited, sends the stop signal to the processes that are due by the [`StopOrder`].
@@ -215,27 +217,27 @@ impl ProcessTree {
     pub(super) fn signal_leftovers(
         &mut self,
         plan: &CommandPlan,
-        limit: Limit,
+        kill_deadline: KillDeadline,
         claim: Option<&Claim>,
         now: Moment,
     ) {
-        if self.end.is_none() || self.has_signalled_all || self.was_killed() {
+        if self.exit_status.is_none() || self.has_signalled_all || self.was_killed() {
             return;
         }
-        let last_call = limit.last_call(claim, plan.task.stop_grace);
+        let signal_all_at = kill_deadline.signal_all_at(claim, plan.task.stop_grace);
         // The last search signals all remaining processes. It begins one interval early, because searching
         // `/proc` takes time.
-        self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(last_call);
-        let stop_signal = self.died_of_forwarded().unwrap_or(plan.task.stop_signal);
-        let last_generation =
-            if self.has_signalled_all { ALL_GENERATIONS } else { plan.isolation.generation_of_command() };
+        self.has_signalled_all = !now.plus(ORPHAN_SEARCH_INTERVAL).is_before(signal_all_at);
+        let stop_signal = self.fatal_forwarded_signal().unwrap_or(plan.task.stop_signal);
+        let max_depth =
+            if self.has_signalled_all { UNLIMITED_DEPTH } else { plan.isolation.command_tree_depth() };
         // If `/proc` cannot be read, the leftover processes get no stop signal, and are killed later.
         let found = processes::find_descendants().unwrap_or_default();
-        let due = self.stop_order.take_due(&found, last_generation, limit.kill_at, now);
+        let due = self.stop_order.take_due(&found, max_depth, kill_deadline.kill_at, now);
         self.rights.log_refused(processes::signal_each(&due, Some(stop_signal)).refused);
         // A suspended process cannot handle the stop signal.
         processes::signal_each(&due, Some(Signal::SIGCONT));
-        if self.has_signalled_all && self.next_search.is_some() {
+        if self.has_signalled_all && self.next_orphan_scan.is_some() {
             tracing::info!(
                 election = self.election,
                 term = self.term,
@@ -249,14 +251,14 @@ impl ProcessTree {
                 "the command has exited: sent the stop signal to the processes that it left behind"
             );
         }
-        self.next_search = (!self.has_signalled_all).then(|| now.plus(ORPHAN_SEARCH_INTERVAL));
+        self.next_orphan_scan = (!self.has_signalled_all).then(|| now.plus(ORPHAN_SEARCH_INTERVAL));
     }
 
     /// Kills the process group, and all descendants that left it. Logs processes that survive the kill for
     /// longer than `timeout`: they are in an uninterruptible wait, or belong to another user.
-    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) -> Signalled {
-        self.next_search = None;
-        if self.end.is_none() || processes::has_child_in_group(self.pid) {
+    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) -> SignalOutcome {
+        self.next_orphan_scan = None;
+        if self.exit_status.is_none() || processes::has_child_in_group(self.pid) {
             // Kill the group first, which takes one system call. Under CPU throttling, a search of `/proc`
             // takes many time slices.
             let _ = killpg(self.pid, Signal::SIGKILL);
@@ -265,11 +267,11 @@ impl ProcessTree {
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
         self.rights.log_refused(killed.refused);
         if self.killed.is_none() {
-            self.has_escaped_kill = killed.found > 0 && killed.unkillable.len() == killed.found;
+            self.was_kill_denied = killed.found > 0 && killed.unkillable.len() == killed.found;
             tracing::debug!(
                 election = self.election,
                 term = self.term,
-                reason = reason.word(),
+                reason = reason.as_str(),
                 processes = killed.found,
                 "killed the command and its descendants"
             );

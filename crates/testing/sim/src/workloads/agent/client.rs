@@ -16,7 +16,7 @@ use tower::ServiceExt;
 use crate::faults::Fault;
 use crate::process::Process;
 use crate::time;
-use crate::workloads::{Holding, NAME, Waiting};
+use crate::workloads::{NAME, TenureRecorder, WaitRecorder};
 
 /// It runs in the process of its agent.
 pub struct Client<'a> {
@@ -49,7 +49,7 @@ pub enum Ending {
 impl Client<'_> {
     /// Waits for the name. `None` if the agent refuses, or the lease ends before it has begun.
     pub async fn take(&self) -> Option<Granted> {
-        let _waiting = Waiting::new(self.process, NAME);
+        let _waiting = WaitRecorder::new(self.process, NAME);
         let wanted = json!({ "name": NAME, "waitMs": self.takes_locks.then_some(600_000) });
         let begin =
             |sent, body: &Value| ClientLease::begin(sent, clock::now().at, promise(body), self.planted);
@@ -69,14 +69,14 @@ impl Client<'_> {
     }
 
     /// Works for so long, or until the lease has to end.
-    pub async fn hold(&self, lease: &Granted, lasts: Duration, ending: Ending) {
+    pub async fn hold(&self, lease: &Granted, duration: Duration, ending: Ending) {
         let Granted { ref path, term, mut times } = *lease;
-        let holding = Holding::begin(self.process, NAME, term);
-        let done = time::now() + lasts;
+        let holding = TenureRecorder::begin(self.process, NAME, term);
+        let done = time::now() + duration;
         let mut is_handover = false;
         let reason = loop {
             let sent = clock::now().at;
-            holding.act(left(times.ends_at()), times.may_work(sent));
+            holding.record_work(time_until(times.ends_at()), times.may_work(sent));
             if !times.may_work(sent) {
                 break if is_handover { EndReason::Resigned } else { EndReason::Lapsed };
             }
@@ -84,22 +84,22 @@ impl Client<'_> {
                 break EndReason::Resigned;
             }
             // After a long wait, the first promise may be shorter than the usual poll.
-            let wait_ms = quorate_proto::whole_ms(left(times.stop_at()) / 4).min(1000);
-            if let Ok(body) = timeout(left(times.stop_at()), self.keep(path, wait_ms)).await {
+            let wait_ms = quorate_proto::whole_ms(time_until(times.stop_at()) / 4).min(1000);
+            if let Ok(body) = timeout(time_until(times.stop_at()), self.keep(path, wait_ms)).await {
                 let promise = body.as_ref().map(promise);
                 is_handover = promise.is_some_and(|promise| promise.reason == Some(StopReason::Shutdown));
                 times.kept(sent, clock::now().at, promise);
             }
         };
         if ending == Ending::Silence {
-            return holding.stop_after(reason, left(times.ends_at())).await;
+            return holding.stop_after(reason, time_until(times.ends_at())).await;
         }
         holding.stop(reason).await;
         self.call("DELETE", path, &json!({})).await;
     }
 
     /// Sends a further `keep`, and ignores the response.
-    pub async fn keep_in_passing(&self, lease: &Granted) {
+    pub async fn send_extra_keepalive(&self, lease: &Granted) {
         self.keep(&lease.path, 0).await;
     }
 
@@ -129,7 +129,7 @@ impl Client<'_> {
     }
 }
 
-fn left(until: Moment) -> Duration {
+fn time_until(until: Moment) -> Duration {
     until.observer_elapsed(clock::now().at)
 }
 

@@ -19,8 +19,8 @@ use tracing::info;
 use super::{Behavior, MIN_READY, TICK};
 use crate::process::Process;
 use crate::time;
-use crate::workloads::scraper::{render, scraped};
-use crate::workloads::{NAME, Waiting, agent, gate};
+use crate::workloads::scraper::{render, run_with_scraping};
+use crate::workloads::{NAME, WaitRecorder, agent, gate};
 
 /// A sixth of the default, for which a run would mostly wait.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -36,7 +36,7 @@ pub(super) struct Template {
 
 /// What the container has shown last.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Probed {
+pub(super) struct ProbeResult {
     pub(super) is_ready: bool,
     pub(super) standing: Option<RevisionStanding>,
 }
@@ -64,7 +64,7 @@ impl Template {
 }
 
 /// Ends at the shutdown, or after the command has failed.
-pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Cell<Probed>>) {
+pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Cell<ProbeResult>>) {
     info!("{} starts", template.name);
     let (node, _, mut settings) = agent::node(&process);
     settings.candidate_info.identity.clone_from(&template.name);
@@ -82,10 +82,16 @@ pub(super) async fn run(process: Arc<Process>, template: Template, probed: Rc<Ce
         process.shutdown.run_until_cancelled(probe(&process, &template, directory.clone(), &probed)).await;
         probed.take();
     };
-    scraped(&process, || render(&metrics, &directory), gate::campaign(set, true, work, probing)).await;
+    run_with_scraping(&process, || render(&metrics, &directory), gate::campaign(set, true, work, probing))
+        .await;
 }
 
-async fn probe(process: &Arc<Process>, template: &Template, directory: Directory, probed: &Cell<Probed>) {
+async fn probe(
+    process: &Arc<Process>,
+    template: &Template,
+    directory: Directory,
+    probed: &Cell<ProbeResult>,
+) {
     let readiness = if template.is_only_leader_ready { Readiness::Leader } else { Readiness::Candidate };
     let revision = directory.revision();
     let no_metrics = Arc::new(|| Ok(String::new()));
@@ -96,14 +102,14 @@ async fn probe(process: &Arc<Process>, template: &Template, directory: Directory
         let response = routes.clone().oneshot(Request::get("/readyz").body(Body::empty()).unwrap()).await;
         let is_ready = response.unwrap().status().is_success();
         let standing = revision.borrow().as_ref().map(|revision| revision.standing);
-        let before = probed.replace(Probed { is_ready, standing });
+        let before = probed.replace(ProbeResult { is_ready, standing });
         if is_ready && !before.is_ready {
             info!("{} is Ready", template.name);
             process.world.history().ready_pods.push((time::now(), template.revision));
         }
         // Other revisions hold back.
         waiting = (standing == Some(RevisionStanding::Proven))
-            .then(|| waiting.take().unwrap_or_else(|| Waiting::new(process, NAME)));
+            .then(|| waiting.take().unwrap_or_else(|| WaitRecorder::new(process, NAME)));
         sleep(TICK).await;
     }
 }

@@ -20,7 +20,7 @@ fn further_changes_do_not_put_off_a_write() {
     let due = Some(clock::now().at);
     let mut record = BucketRecorder { due, ..BucketRecorder::default() };
     record.queue(Tenure::default());
-    record.changed();
+    record.schedule_sync();
     assert_eq!(record.due, due);
 }
 
@@ -39,9 +39,12 @@ fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_wri
     };
     let resigned = tenure(5, Some("resigned"));
     let expired = tenure(5, Some("expired"));
-    assert!(is_behind(&handle, &[]) && is_behind(&handle, std::slice::from_ref(&resigned)));
-    assert!(is_behind(&handle, &[expired, tenure(7, None)]));
-    assert!(!is_behind(&handle, &[resigned, tenure(7, None)]));
+    assert!(
+        is_history_incomplete(&handle, &[])
+            && is_history_incomplete(&handle, std::slice::from_ref(&resigned))
+    );
+    assert!(is_history_incomplete(&handle, &[expired, tenure(7, None)]));
+    assert!(!is_history_incomplete(&handle, &[resigned, tenure(7, None)]));
 }
 
 #[test]
