@@ -352,7 +352,7 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 	@scripts/tools.sh rust namespaces servers network
 	$(CARGO_TEST) --test agent --no-run
 	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' $(CARGO_TEST) --test agent \
-	    -- --nocapture --ignored chaos::one_leader
+	    -- --nocapture --ignored chaos::single_leader
 
 ##@ On a Kubernetes
 

@@ -5,7 +5,7 @@
 use std::process::Command;
 
 #[test]
-fn the_core_keeps_its_rules_in_directed_tests_and_in_a_short_simulation() {
+fn core_tests_and_short_simulation_pass() {
     let status = Command::new(env!("CARGO"))
         .args(["test", "--locked", "--no-fail-fast"])
         .args(["--package=quorate-proto", "--package=quorate-proof"])

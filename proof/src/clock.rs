@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_tells_when_it_will_show_a_time() {
+    fn clock_predicts_when_reading_is_reached() {
         let mut rng = Rng::of_seed(1);
         for _ in 0..1000 {
             let mut clock = Clock::random(&mut rng, 100_000);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stopped_clock_shows_what_it_showed_and_never_more() {
+    fn stopped_clock_never_advances() {
         let mut clock = Clock::random(&mut Rng::of_seed(1), 0);
         let shown = clock.read(1_000);
         clock.run_at(1_000, STOPPED_PPM);

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_happen_in_order_of_time_and_then_of_adding() {
+    fn events_are_ordered_by_time_then_insertion() {
         let mut event_queue = EventQueue::new();
         for (at, what) in [(5, 'd'), (1, 'a'), (3, 'b'), (3, 'c')] {
             event_queue.add(at, what);

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_busy_name_is_in_the_group_of_the_first_election() {
+    fn busy_lock_shares_hash_bucket_with_first_election() {
         let elections = SimulatedElection::random(&mut Rng::of_seed(1), 1, 1);
         assert_eq!(hash_bucket_of(BUSY_NAME), hash_bucket_of(&elections[0].name));
     }

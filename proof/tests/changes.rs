@@ -8,7 +8,7 @@ use quorate_proto::{Bug, Mutation};
 const SEEDS: u64 = 20;
 
 #[test]
-fn no_promise_breaks_while_the_voters_are_changed_and_each_change_ends() {
+fn voter_changes_complete_without_invariant_violations() {
     let changes = Changes::run(0..SEEDS, || false);
     assert!(changes.failures.is_empty(), "{changes}");
     // Two changes split the voters in about one of 300 simulations.
@@ -18,7 +18,7 @@ fn no_promise_breaks_while_the_voters_are_changed_and_each_change_ends() {
 
 /// The limits within which the simulations stay do not hide what the rules are for.
 #[test]
-fn simulations_of_changes_notice_that_one_majority_is_left_out() {
+fn simulations_catch_joint_quorum_bugs() {
     for bug in [Bug::FormerMajorityOnly, Bug::PresentMajorityOnly, Bug::FormerListAloneAtFirst] {
         let is_caught = |changes: &Changes| !changes.failures.is_empty();
         assert!(is_caught(&Changes::run_planted(0..1000, Mutation::bug(bug), is_caught)), "{bug:?}");

@@ -12,7 +12,7 @@ fn violations(scenario: Scenario) -> Vec<Violation> {
 }
 
 #[test]
-fn no_promise_breaks_and_a_leader_holds_all_voters_after_addresses_were_crossed() {
+fn swapped_voter_addresses_recover_without_invariant_violations() {
     let seeds = std::env::var("QUORATE_CROSSING_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
     let mut failures = Vec::new();
     for &trust in TrustServers::ALL {
@@ -26,7 +26,7 @@ fn no_promise_breaks_and_a_leader_holds_all_voters_after_addresses_were_crossed(
 }
 
 #[test]
-fn nobody_leads_if_voters_keep_a_wrong_name() {
+fn keeping_wrong_voter_names_violates_liveness() {
     let planted = Mutation::bug(Bug::WrongNameKept);
     let has_no_leader = |seed| {
         let broken = violations(Scenario { planted, ..Scenario::mixed(3, seed) });

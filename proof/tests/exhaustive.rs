@@ -5,7 +5,7 @@ use quorate_proof::search::{Bounds, Ttl, Variant, change, search};
 use quorate_proto::Mutation;
 
 #[test]
-fn each_rule_that_is_left_out_is_missed() {
+fn each_omitted_rule_yields_counterexample() {
     for variant in Variant::BROKEN {
         let found = search(variant, variant.bounds(), |_, _, _| {});
         println!("without a rule ({}): {found}", variant.words());
@@ -15,7 +15,7 @@ fn each_rule_that_is_left_out_is_missed() {
 
 /// So the second ttl and the false notifications are what finds these faults.
 #[test]
-fn with_one_ttl_and_no_notifications_the_rules_for_the_others_are_not_missed() {
+fn ttl_and_notification_bugs_need_wider_search_bounds() {
     let plain = |bounds| Bounds { ttls: [Ttl::Short; 2], notifications: false, ..bounds };
     let needs_more = |variant: &Variant| variant.bounds() != plain(variant.bounds());
     for variant in Variant::BROKEN.into_iter().filter(needs_more) {
@@ -25,7 +25,7 @@ fn with_one_ttl_and_no_notifications_the_rules_for_the_others_are_not_missed() {
 }
 
 #[test]
-fn with_all_rules_and_one_loss_of_data_no_promise_can_be_broken() {
+fn search_finds_no_violation_with_one_data_loss() {
     for bounds in Bounds::ALL.into_iter().filter(|bounds| bounds.amnesias == 1) {
         let found = search(Variant::Whole, bounds, |_, _, _| {});
         println!("{bounds}: {found}");
@@ -34,7 +34,7 @@ fn with_all_rules_and_one_loss_of_data_no_promise_can_be_broken() {
 }
 
 #[test]
-fn each_rule_of_a_change_of_voters_that_is_left_out_breaks_its_promise() {
+fn each_omitted_voter_change_rule_yields_counterexample() {
     for (bug, bounds, promise) in change::BROKEN {
         let found = change::search(Mutation::bug(bug), bounds);
         println!("with the bug {bug:?}, {bounds}: {found}");
@@ -44,7 +44,7 @@ fn each_rule_of_a_change_of_voters_that_is_left_out_breaks_its_promise() {
 }
 
 #[test]
-fn with_all_rules_no_promise_can_be_broken_while_the_voters_change() {
+fn search_finds_no_violation_during_voter_change() {
     for bounds in change::Bounds::QUICK {
         let found = change::search(Mutation::none(), bounds);
         println!("{bounds}: {found}");

@@ -20,61 +20,61 @@ fn assert_violation_is_fenced(limit: Limit) {
 }
 
 #[test]
-fn a_leader_whose_clocks_stop_believes_alongside_its_successor() {
+fn stopped_leader_clocks_allow_two_leaders() {
     assert_violation_is_fenced(Limit::ClockStops);
 }
 
 #[test]
-fn clock_rates_beyond_the_bound_make_two_leaders() {
+fn excessive_clock_drift_allows_two_leaders() {
     assert_violation_is_fenced(Limit::RatesBeyondBound);
 }
 
 #[test]
-fn terms_begin_again_lower_where_all_forget_and_all_clocks_are_set_back() {
+fn terms_regress_after_total_data_loss_and_clock_rollback() {
     assert_violation_is_fenced(Limit::ForgottenWithClocksBack);
 }
 
 #[test]
-fn two_sets_of_voters_that_share_none_have_two_leaders() {
+fn disjoint_voter_sets_allow_two_leaders() {
     assert_violation_is_fenced(Limit::TwoSets);
 }
 
 #[test]
-fn a_voter_that_moved_while_its_old_server_lives_votes_twice() {
+fn moved_voter_with_live_old_server_votes_twice() {
     assert_violation_is_fenced(Limit::MovedVoter);
 }
 
 #[test]
-fn voters_rolled_back_unseen_vote_for_another_leader_at_once() {
+fn undetected_voter_rollback_allows_two_leaders() {
     assert_violation_is_fenced(Limit::RolledBack);
 }
 
 #[test]
-fn a_leader_with_a_ttl_three_times_as_long_is_not_waited_for_where_all_forget() {
+fn triple_ttl_with_total_data_loss_allows_two_leaders() {
     assert_violation_is_fenced(Limit::TtlsTooFarApart);
 }
 
 #[test]
-fn a_clone_believes_the_mark_of_a_leader_if_the_clocks_of_the_servers_step() {
+fn host_clone_with_server_clock_step_breaks_exclusion() {
     assert_violation_is_fenced(Limit::CloneAndStep);
 }
 
 #[test]
-fn a_lock_waits_for_nobody_if_all_voters_are_replaced_by_running_unused_servers() {
+fn replacing_voters_with_unused_servers_breaks_lock_exclusion() {
     assert_violation_is_fenced(Limit::ReplacedByUnused);
 }
 
 #[test]
-fn a_voter_whose_old_primary_still_answers_the_leader_votes_twice() {
+fn split_brain_redis_failover_lets_voter_vote_twice() {
     assert_violation_is_fenced(Limit::SplitFailover);
 }
 
 #[test]
-fn a_candidate_with_the_former_list_leads_again_where_its_voters_lose_the_mark() {
+fn wiped_former_voters_elect_candidate_with_old_list() {
     assert_violation_is_fenced(Limit::FormerVotersForget);
 }
 
 #[test]
-fn a_candidate_that_has_the_present_list_too_early_leads_on_empty_voters() {
+fn premature_new_voter_list_allows_two_leaders() {
     assert_violation_is_fenced(Limit::PresentListEarly);
 }

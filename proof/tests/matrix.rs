@@ -11,7 +11,7 @@ use quorate_proof::matrix::{cells, faults};
 const WORLDS: u64 = 40;
 
 #[test]
-fn redlock_breaks_where_the_documentation_says_and_quorate_keeps_every_promise() {
+fn redlock_and_quorate_match_published_fault_matrix() {
     let rows = documented::rows("matrix");
     for (error, words) in faults() {
         let row = rows.iter().find(|row| row[0] == words);

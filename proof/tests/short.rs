@@ -10,7 +10,7 @@ use quorate_proof::simulations::Simulations;
 const SEEDS: u64 = 6;
 
 #[test]
-fn no_promise_breaks_in_a_few_simulations_of_each_size() {
+fn invariants_hold_in_short_simulation_run() {
     let simulations = Simulations::run(0..SEEDS, SEEDS, Duration::ZERO, |_| ControlFlow::Continue(()));
     assert!(simulations.failures.is_empty(), "{:?}", simulations.failures);
     assert!(simulations.coverage.iter().all(|size| size.count(Reached::Elected) > 0));

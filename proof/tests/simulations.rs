@@ -23,7 +23,7 @@ fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {
 }
 
 #[test]
-fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
+fn simulations_keep_invariants_and_reach_full_coverage() {
     const { assert!(CHECKS_INVARIANTS, "the profile must turn on the core's debug assertions") };
     let simulations = Simulations::run(0..100_000, MIN_SEEDS, LIMIT, |simulations| {
         if simulations.failures.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -62,35 +62,35 @@ fn without_violations(change: impl Fn(Scenario) -> Scenario + Sync) -> Coverage 
 
 /// Who asks is decided by members of a group that are mostly wrong about each other; who may lead is not.
 #[test]
-fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
+fn invariants_hold_with_inconsistent_balancer_views() {
     let met = without_violations(|scenario| Scenario { is_balanced: true, ..scenario });
     assert!(met.count(Reached::Resigned) > VARIANT_SEEDS);
 }
 
 #[test]
-fn no_promise_breaks_whatever_the_order_of_waiters() {
+fn invariants_hold_for_any_waiter_order() {
     let met = without_violations(|scenario| Scenario { has_random_queueing: true, ..scenario });
     assert!(met.count(Reached::Queued).min(met.count(Reached::TurnGiven)) > 10 * VARIANT_SEEDS);
 }
 
 #[test]
-fn no_promise_breaks_if_a_voter_with_witnesses_fails_over_and_its_old_primary_goes_on() {
+fn invariants_hold_in_split_brain_failover_with_witnesses() {
     without_violations(|scenario| Scenario { witnesses: Some(WitnessRules::All), ..scenario });
 }
 
 #[test]
-fn no_promise_breaks_if_the_witnesses_are_behind_one_address() {
+fn invariants_hold_with_witnesses_behind_one_address() {
     without_violations(|scenario| Scenario { witnesses: Some(WitnessRules::BehindOneAddress), ..scenario });
 }
 
 #[test]
-fn no_promise_breaks_if_data_is_trusted_and_a_failover_raises_no_epoch() {
+fn invariants_hold_in_manual_failover_with_trusted_data() {
     let witnesses = Some(WitnessRules::FailoverByHand);
     without_violations(|scenario| Scenario { witnesses, trust: TrustServers::Data, ..scenario });
 }
 
 #[test]
-fn each_rule_for_witnesses_is_needed() {
+fn each_omitted_witness_rule_allows_two_leaders() {
     // With the first seed that showed it, to save time. Another one does as well.
     for (rules, planted, first) in [
         (WitnessRules::All, Mutation::bug(Bug::OneWitnessIsEnough), 25),
@@ -118,7 +118,7 @@ fn each_rule_for_witnesses_is_needed() {
 }
 
 #[test]
-fn the_same_seed_is_the_same_world_to_the_last_message() {
+fn same_seed_produces_identical_trace() {
     for (voters, seed) in [(1, 7), (3, 7), (5, 8), (7, 9)] {
         let first = outcome(voters, seed, Trace::Everything);
         let second = outcome(voters, seed, Trace::Everything);

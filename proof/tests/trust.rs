@@ -29,7 +29,7 @@ fn cell(row: &str, trust: TrustServers) -> String {
 }
 
 #[test]
-fn faults_of_the_servers_make_two_leaders_exactly_where_the_table_says_so() {
+fn server_fault_outcomes_match_trust_mode_table() {
     for &trust in TrustServers::ALL {
         for (row, faults) in ROWS {
             for (&fault, voters) in faults.iter().flat_map(|fault| [(fault, 1), (fault, 3)]) {
@@ -53,7 +53,7 @@ fn faults_of_the_servers_make_two_leaders_exactly_where_the_table_says_so() {
 }
 
 #[test]
-fn only_all_elects_on_new_voters_without_a_wait() {
+fn only_trust_all_elects_immediately_on_new_voters() {
     for &trust in TrustServers::ALL {
         for seed in 0..10 {
             let calm = Fault::Network { dropped: 0, duplicated: 0, slow: 0 };
@@ -83,11 +83,11 @@ fn assert_invariants_under_tolerated_faults(trust: TrustServers) {
 }
 
 #[test]
-fn data_keeps_every_promise_unless_a_server_goes_back_to_older_data() {
+fn trust_data_keeps_invariants_without_server_rollback() {
     assert_invariants_under_tolerated_faults(TrustServers::Data);
 }
 
 #[test]
-fn all_keeps_every_promise_while_servers_keep_their_data_and_time() {
+fn trust_all_keeps_invariants_with_reliable_data_and_clocks() {
     assert_invariants_under_tolerated_faults(TrustServers::All);
 }

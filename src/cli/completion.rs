@@ -53,7 +53,7 @@ mod tests {
     use quorate_config::{Environment, Flags, load};
 
     #[test]
-    fn shells_offer_what_the_configuration_takes() {
+    fn completions_match_allowed_config_values() {
         for (key, words) in keys::KEYS.iter().filter_map(|key| Some((key, key.possible_values()?))) {
             let flags = Flags { values: vec![(key, "another".to_owned())], ..Flags::default() };
             let refused = load(&flags, &Environment::new::<&str, &str>([], None)).err();

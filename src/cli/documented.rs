@@ -15,7 +15,7 @@ use super::Arguments;
 use super::help::GROUPS;
 
 #[test]
-fn every_command_has_its_section() {
+fn command_reference_matches_help() {
     let mut root = Arguments::command();
     root.build();
     let mut index = "| command | what it does |\n|---|---|\n".to_owned();

@@ -55,7 +55,7 @@ fn assert_parses(place: &str, line: &str) {
 }
 
 #[test]
-fn every_command_shows_examples_and_each_is_understood() {
+fn every_command_has_valid_help_examples() {
     let mut root = Arguments::command().disable_help_subcommand(true);
     root.build();
     for command in std::iter::once(&root).chain(root.get_subcommands()) {
@@ -82,7 +82,7 @@ fn every_command_shows_examples_and_each_is_understood() {
 }
 
 #[test]
-fn every_command_of_the_documentation_is_understood() {
+fn commands_in_manual_parse() {
     for (page, text, at_least) in [
         ("README.md", include_str!("../../README.md"), 1),
         ("docs/start/quickstart.md", include_str!("../../docs/start/quickstart.md"), 4),
@@ -113,7 +113,7 @@ fn every_command_of_the_documentation_is_understood() {
 
 /// A line of a crontab cannot go on in the next one, and cron's `PATH` is short.
 #[test]
-fn the_crontab_of_the_documentation_can_be_pasted() {
+fn crontab_example_is_one_line_with_absolute_paths() {
     let page = include_str!("../../docs/hosts/cron.md");
     let line = page.lines().find(|line| line.starts_with("0 2 * * * ")).unwrap_or_default();
     assert!(line.contains(" /usr/local/bin/quorate exec ") && line.contains(" -- /"), "{line}");
@@ -121,7 +121,7 @@ fn the_crontab_of_the_documentation_can_be_pasted() {
 
 /// Scripts select findings by topic.
 #[test]
-fn every_topic_of_check_has_a_row_in_the_documentation() {
+fn manual_lists_every_check_topic() {
     let source = include_str!("../../crates/program/admin/src/check/finding.rs");
     let (_, topics) = source.split_once("enum Topic {").unwrap_or_default();
     let variants = topics.lines().map(str::trim).take_while(|line| *line != "}");

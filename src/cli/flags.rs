@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_are_left_out_of_help() {
+    fn help_strips_markdown_links() {
         assert_eq!(
             markdown_to_text("The [status `file`](a.md#b), for `x` ([why](c.md))"),
             "The status file, for x"

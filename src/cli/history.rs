@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_says_who_led_for_how_long_and_why_it_ended() {
+    fn history_row_shows_duration_and_end_reason() {
         let tenure: Tenure = serde_json::from_str(
             r#"{"election":"orders","identity":"a","term":7,"from":"2026-01-02T03:04:05.000Z",
                 "to":"2026-01-02T04:04:06.500Z","ended":"pause","by":"ann@ops","nobodyLedMs":3.1}"#,

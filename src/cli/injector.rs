@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_flag_of_inject_is_an_annotation_unless_it_concerns_the_release_or_the_input() {
+    fn every_pod_level_inject_flag_has_annotation() {
         let release_flags = ["former-voter", "fullname", "release", "trust-servers", "voter"];
         let input_flags = ["only", "remove", "replicas", "reuse-values"];
         let registry_flags =

@@ -260,7 +260,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_has_an_end_and_a_reason_is_a_line() {
+    fn pause_duration_and_reason_are_validated() {
         assert_eq!(parse_pause_duration("2h"), Ok(Duration::from_hours(2)));
         for wrong in ["", "900ms", "721h", "2", "-1h", "for ever"] {
             assert!(parse_pause_duration(wrong).is_err(), "{wrong}");

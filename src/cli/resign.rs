@@ -238,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_host_and_port() {
+    fn address_flag_requires_host_and_port() {
         for good in ["localhost:9797", "10.1.2.3:1", "[::1]:9797", "orders-0.orders:65535"] {
             assert_eq!(address(good).unwrap(), good);
         }

@@ -104,7 +104,7 @@ fn deleted_lists(server: &LocalServer) -> usize {
 
 #[test]
 #[ignore = "takes long"]
-fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pauses() {
+fn last_of_many_elections_obeys_switchover_priority_and_pause() {
     let servers = Voters::warmed_up(3, TTL);
     let [first, second, preferred] =
         ["first", "second", "preferred"].map(|name| Program::new(name, &servers));
@@ -144,7 +144,7 @@ fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pau
 
 #[test]
 #[ignore = "takes long"]
-fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_hangs() {
+fn campaigns_started_while_paused_batch_reads_and_wait() {
     let servers = Voters::warmed_up(3, TTL);
     command(&servers, 0, &["pause", "--all", "--for=1h"]).unwrap();
     let server = &servers.servers[0];
@@ -169,7 +169,7 @@ fn campaigns_that_start_in_a_pause_share_their_reads_and_wait_although_a_voter_h
 
 #[test]
 #[ignore = "takes long"]
-fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end() {
+fn campaigns_survive_other_runtime_and_deregister_on_exit() {
     let servers = Voters::warmed_up(3, TTL);
     let program = Program::new("first", &servers);
     let start = |runtime: &Runtime, number| {

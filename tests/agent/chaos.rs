@@ -7,6 +7,7 @@
 
 mod change;
 mod faults;
+mod fixture;
 mod liveness;
 mod network;
 mod observer;
@@ -15,20 +16,19 @@ mod readiness;
 mod resource;
 mod stalls;
 mod validity;
-mod world;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use change::VoterChange;
 use faults::{FaultCounts, Rng};
+use fixture::{CANDIDATES, ChaosFixture};
 use observer::Observer;
 use quorate_testkit::candidate::{boot_time, eventually, since};
 use quorate_testkit::lockers::LockHistory;
 use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample, assert_single_leader};
 use resource::Resource;
 use stalls::Stalls;
-use world::{CANDIDATES, ChaosFixture};
 
 const DEFAULT_SECONDS: u64 = 11;
 const STORM_DURATION: Duration = Duration::from_secs(9);
@@ -190,10 +190,10 @@ fn run_chaos_for(whole: Duration, seed: u64) {
 
 #[test]
 #[ignore = "needs network namespaces"]
-fn one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network() {
+fn single_leader_under_process_clock_and_network_faults() {
     let seconds = env_number("CHAOS_SECONDS").unwrap_or(DEFAULT_SECONDS);
     let replay = format!("replay with: make chaos CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed());
-    let test = "chaos::one_leader_at_a_time_whatever_happens_to_processes_clocks_and_network";
+    let test = "chaos::single_leader_under_process_clock_and_network_faults";
     let has_passed = network::in_namespace(test, &[], || {
         println!("{replay}");
         run_chaos_for(Duration::from_secs(seconds), seed());
@@ -216,7 +216,7 @@ fn is_accepted(seen: &[(&str, u64, u64, u64)]) -> bool {
 }
 
 #[test]
-fn the_observer_sees_two_leaders_and_terms_that_repeat_or_fall() {
+fn checker_detects_overlapping_leaders_and_non_increasing_terms() {
     assert!(is_accepted(&[("a", 1, 0, 2), ("a", 1, 4, 9), ("b", 2, 8, 10), ("b", 2, 12, 14)]));
     assert!(!is_accepted(&[("a", 1, 0, 2), ("b", 2, 4, 6), ("a", 1, 8, 10)]), "two at once");
     assert!(!is_accepted(&[("a", 1, 0, 2), ("b", 1, 4, 6)]), "a term that repeats");

@@ -50,7 +50,7 @@ fn assert_log_explains(shown: &DocumentedOutput, urls: Vec<(&str, String)>) {
 }
 
 #[test]
-fn the_debug_log_explains_that_a_majority_of_voters_is_down() {
+fn debug_log_explains_missing_quorum() {
     let (mut voters, urls) = voters_with_password(TTL);
     voters.servers[1..].iter_mut().for_each(LocalServer::kill);
     assert_log_explains(&DocumentedOutput::on("operate/troubleshooting.md", "majority-down"), urls);
@@ -58,7 +58,7 @@ fn the_debug_log_explains_that_a_majority_of_voters_is_down() {
 
 #[test]
 #[ignore = "slow"]
-fn the_debug_log_explains_that_the_lease_of_a_crashed_leader_has_not_expired() {
+fn debug_log_explains_unexpired_lease_of_crashed_leader() {
     let (_voters, urls) = voters_with_password(TTL);
     let leader = Launch::new("web-1", urls.clone(), TTL).start();
     eventually("it holds all voters", || leader.holds(3));
@@ -67,7 +67,7 @@ fn the_debug_log_explains_that_the_lease_of_a_crashed_leader_has_not_expired() {
 }
 
 #[test]
-fn the_debug_log_explains_that_the_election_is_paused() {
+fn debug_log_explains_pause() {
     let (_voters, urls) = voters_with_password(TTL);
     let mut pause = process::quorate(&["pause", "--election=orders", "--for=1h"], urls.clone());
     stdout_of(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s"));
@@ -75,7 +75,7 @@ fn the_debug_log_explains_that_the_election_is_paused() {
 }
 
 #[test]
-fn what_repeats_is_left_out_of_the_debug_log_and_other_levels_have_no_span() {
+fn repeats_log_at_trace_and_info_omits_spans() {
     const TTL: Duration = Duration::from_secs(5);
     let (_voters, urls) = voters_with_password(TTL);
     let launch = Launch::new("web-1", urls, TTL).without("--log-level").without("info");
@@ -103,7 +103,7 @@ fn what_repeats_is_left_out_of_the_debug_log_and_other_levels_have_no_span() {
 }
 
 #[test]
-fn a_reason_to_wait_is_logged_once_for_as_long_as_it_lasts() {
+fn unchanged_wait_reason_is_logged_once() {
     const TTL: Duration = Duration::from_secs(5);
     let mut voters = Voters::warmed_up(3, TTL);
     voters.servers[1..].iter_mut().for_each(LocalServer::kill);

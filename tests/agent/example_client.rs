@@ -48,7 +48,7 @@ fn hang(clients: &Clients) {
     eventually("the work hangs", || clients.work_log().contains("hanging"));
 }
 
-fn never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(language: Language) {
+fn clients_never_overlap_when_agent_fails(language: Language) {
     let clients = Clients::new(language);
     let voters = Voters::warmed_up(3, clients.ttl);
     let one = clients.agent("one", &voters).start();
@@ -76,7 +76,7 @@ fn never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(languag
     eventually("the fourth follows an agent that ended", || clients.terms() == 4);
 }
 
-fn keeps_its_lease_until_slow_work_has_stopped(language: Language) {
+fn client_keeps_lease_until_slow_work_stops(language: Language) {
     let clients = Clients::new(language);
     let voters = Voters::warmed_up(3, clients.ttl);
     let one = clients.agent("one", &voters).start();
@@ -94,7 +94,7 @@ fn keeps_its_lease_until_slow_work_has_stopped(language: Language) {
     eventually("the second follows", || clients.terms() == 2);
 }
 
-fn campaigns_at_a_restarted_agent_and_releases_at_sigterm(language: Language) {
+fn client_reconnects_to_restarted_agent_and_releases_on_sigterm(language: Language) {
     let clients = Clients::new(language);
     let voters = Voters::warmed_up(3, clients.ttl);
     // No other test listens on this address, so the port stays free during the restart.
@@ -136,7 +136,7 @@ fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
     head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
 }
 
-fn retries_once_a_second_with_a_new_id_unless_its_request_is_invalid(language: Language) {
+fn client_retries_with_new_id_unless_request_is_invalid(language: Language) {
     let clients = Clients::new(language);
     let agent = TcpListener::bind("127.0.77.100:0").unwrap();
     agent.set_nonblocking(true).unwrap();
@@ -176,21 +176,21 @@ macro_rules! for_node_and_java {
 }
 
 for_node_and_java!(
-    never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends,
-    keeps_its_lease_until_slow_work_has_stopped,
-    campaigns_at_a_restarted_agent_and_releases_at_sigterm,
-    retries_once_a_second_with_a_new_id_unless_its_request_is_invalid,
+    clients_never_overlap_when_agent_fails,
+    client_keeps_lease_until_slow_work_stops,
+    client_reconnects_to_restarted_agent_and_releases_on_sigterm,
+    client_retries_with_new_id_unless_request_is_invalid,
 );
 
 #[test]
 #[ignore = "slow"]
-fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends() {
-    never_works_next_to_another_whether_its_agent_hangs_is_killed_or_ends(Python);
+fn python_clients_never_overlap_when_agent_fails() {
+    clients_never_overlap_when_agent_fails(Python);
 }
 
 #[test]
 #[ignore = "needs Node.js"]
-fn node_ends_in_time_with_a_blocked_event_loop() {
+fn node_watchdog_kills_blocked_event_loop() {
     let clients = Clients::new(Node);
     let voters = Voters::warmed_up(3, clients.ttl);
     let agent = clients.agent("one", &voters).start();

@@ -84,33 +84,33 @@ fn assert_claim_fences_older_terms(resource: &dyn Resource) {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn postgresql_refuses_what_comes_late() {
+fn postgresql_refuses_stale_write() {
     let resource = Postgres::start();
     assert_stale_write_is_refused(&resource);
 }
 
 #[test]
-fn redis_refuses_what_comes_late() {
+fn redis_refuses_stale_write() {
     let resource = Redis::start();
     assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn an_http_service_refuses_what_comes_late() {
+fn http_service_refuses_stale_write() {
     let resource = Service::start();
     assert_stale_write_is_refused(&resource);
 }
 
 #[test]
-fn a_file_behind_a_shell_script_refuses_what_comes_late() {
+fn file_script_refuses_stale_write() {
     let resource = File::new();
     assert_stale_write_is_refused(&resource);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn anyone_who_claims_first_reads_what_stays_so() {
+fn claim_before_read_fences_older_terms() {
     assert_claim_fences_older_terms(&Postgres::start());
     assert_claim_fences_older_terms(&Redis::start());
     assert_claim_fences_older_terms(&Service::start());
@@ -120,7 +120,7 @@ fn anyone_who_claims_first_reads_what_stays_so() {
 /// A service that forgets the largest term forgets to refuse.
 #[test]
 #[ignore = "slow"]
-fn the_service_remembers_the_largest_term_over_a_restart() {
+fn http_service_keeps_highest_term_across_restart() {
     let mut service = Service::start();
     assert!(service.send_request(12, &["write", "9"]).0);
     service.restart();

@@ -76,14 +76,14 @@ macro_rules! form {
 }
 
 table! {
-    a_pause_is_obeyed_at_once: run_one run_set exec_one exec_set library_one library_set;
-    a_switchover_chooses_the_next_leader: run_one run_set exec_one exec_set library_one library_set;
-    a_higher_priority_takes_over_and_a_lower_one_follows: run_one run_set exec_one exec_set library_one library_set;
-    the_history_says_who_led_and_why_it_ended: run_one run_set exec_one exec_set library_one library_set;
+    pause_takes_effect_without_polling: run_one run_set exec_one exec_set library_one library_set;
+    switchover_chooses_next_leader: run_one run_set exec_one exec_set library_one library_set;
+    higher_priority_takes_over_and_lower_priority_is_fallback: run_one run_set exec_one exec_set library_one library_set;
+    history_records_leaders_and_end_reasons: run_one run_set exec_one exec_set library_one library_set;
     unhealthy_work_is_handed_over: run_one run_set exec_one exec_set;
-    nobody_campaigns_for_a_worker_that_was_never_healthy: run_one run_set;
-    a_long_pause_leaves_the_shares_as_they_were: run_set exec_set library_set;
-    a_switchover_outlasts_the_balance: run_set exec_set library_set;
+    no_campaign_until_worker_is_healthy: run_one run_set;
+    long_pause_preserves_set_balance: run_set exec_set library_set;
+    rebalancing_does_not_undo_switchover: run_set exec_set library_set;
 }
 
 /// Three voters, and how the candidates at them are started.
@@ -268,7 +268,7 @@ impl Candidate {
     }
 }
 
-fn a_pause_is_obeyed_at_once(form: Form) {
+fn pause_takes_effect_without_polling(form: Form) {
     let fixture = FormFixture::new(form, LONG_TTL);
     let both = fixture.pair();
     let led = || both.iter().flat_map(|candidate| fixture.led_by(candidate)).count();
@@ -289,7 +289,7 @@ fn a_pause_is_obeyed_at_once(form: Form) {
     });
 }
 
-fn a_switchover_chooses_the_next_leader(form: Form) {
+fn switchover_chooses_next_leader(form: Form) {
     let fixture = FormFixture::new(form, LONG_TTL);
     let [first, second] = fixture.pair();
     let third = fixture.start("third");
@@ -319,7 +319,7 @@ fn a_switchover_chooses_the_next_leader(form: Form) {
     assert!(refused.contains("the candidates are first, second, third"), "{refused}");
 }
 
-fn a_higher_priority_takes_over_and_a_lower_one_follows(form: Form) {
+fn higher_priority_takes_over_and_lower_priority_is_fallback(form: Form) {
     let fixture = FormFixture::new(form, TTL);
     let low = fixture.start("low");
     fixture.wait_until_leads_all(&low);
@@ -332,7 +332,7 @@ fn a_higher_priority_takes_over_and_a_lower_one_follows(form: Form) {
     assert_eq!(fixture.history()[0], "low failback");
 }
 
-fn the_history_says_who_led_and_why_it_ended(form: Form) {
+fn history_records_leaders_and_end_reasons(form: Form) {
     let fixture = FormFixture::new(form, LONG_TTL);
     let [first, second] = fixture.pair();
     first.terminate();
@@ -362,7 +362,7 @@ fn unhealthy_work_is_handed_over(form: Form) {
     fixture.wait_until_leads_all(&healthy);
 }
 
-fn nobody_campaigns_for_a_worker_that_was_never_healthy(form: Form) {
+fn no_campaign_until_worker_is_healthy(form: Form) {
     let fixture = FormFixture::new(form, TTL);
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("healthy");
@@ -390,7 +390,7 @@ fn await_equal_shares(fixture: &FormFixture, both: &[Candidate; 2]) {
     eventually("each leads two", || both.iter().all(|candidate| fixture.led_by(candidate).len() == 2));
 }
 
-fn a_long_pause_leaves_the_shares_as_they_were(form: Form) {
+fn long_pause_preserves_set_balance(form: Form) {
     let fixture = FormFixture::new(form, TTL);
     let both = fixture.pair();
     await_equal_shares(&fixture, &both);
@@ -404,7 +404,7 @@ fn a_long_pause_leaves_the_shares_as_they_were(form: Form) {
     assert_eq!(fixture.led_by(&both[0]).len(), 2);
 }
 
-fn a_switchover_outlasts_the_balance(form: Form) {
+fn rebalancing_does_not_undo_switchover(form: Form) {
     let fixture = FormFixture::new(form, TTL);
     let both = fixture.pair();
     await_equal_shares(&fixture, &both);
@@ -421,7 +421,7 @@ fn a_switchover_outlasts_the_balance(form: Form) {
 
 #[test]
 #[ignore = "takes long"]
-fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
+fn failing_set_member_reclaims_share_with_growing_backoff() {
     let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
     let healthy = fixture.launch("sound", &[]).start();
     eventually("it runs all", || log_lines(&healthy.log(), "command started").len() >= NAMES.len());
@@ -444,7 +444,7 @@ fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
 
 #[test]
 #[ignore = "takes long"]
-fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
+fn set_rebalances_promptly_after_all_commands_fail() {
     let fixture = FormFixture::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
     let database = tempfile::NamedTempFile::new().unwrap();
     let work = format!("while test -e {}; do sleep 0.1; done; exit 1", database.path().display());
@@ -463,7 +463,7 @@ fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
 
 #[test]
 #[ignore = "takes long"]
-fn run_refuses_a_health_check_for_each_name_and_says_why() {
+fn run_rejects_per_election_health_check() {
     let launch =
         Launch::new("one", quorate_testkit::candidate::UNREACHABLE_VOTERS, TTL).election("shard-{0..3}");
     let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").assert_refused(64);
@@ -472,7 +472,7 @@ fn run_refuses_a_health_check_for_each_name_and_says_why() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_set_without_names_is_ready() {
+fn empty_set_is_ready() {
     let voters = Voters::new(3);
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "# none\n").unwrap();

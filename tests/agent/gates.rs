@@ -5,9 +5,9 @@
 #![expect(clippy::float_cmp, reason = "what is counted is whole")]
 
 mod api_errors;
-mod authority;
-mod compared;
+mod ca_rotation;
+mod conflicts;
 mod jobs;
+mod mock_api_server;
 mod named;
 mod sets;
-mod stand_in;

@@ -1,7 +1,7 @@
 //! `GET /` by clients that do not know Quorate: a real browser, and programs written for other leader elections.
 
 mod browser;
-mod hundred;
+mod history_limit;
 mod old_clients;
 mod page;
 

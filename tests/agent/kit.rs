@@ -8,7 +8,7 @@ const ROUNDS: usize = 20;
 
 #[test]
 #[ignore = "slow"]
-fn the_log_has_the_line_of_a_state_that_was_seen() {
+fn captured_log_does_not_lag_observed_state() {
     let voters = Voters::warmed_up(3, TTL);
     for _ in 0..ROUNDS {
         let agent = Launch::new("one", voters.urls(), TTL).start();
@@ -23,7 +23,7 @@ fn the_log_has_the_line_of_a_state_that_was_seen() {
 }
 
 #[test]
-fn no_thread_runs_once_a_process_was_stopped() {
+fn sigstop_helper_waits_for_all_threads() {
     let agent = Launch::new("one", UNREACHABLE_VOTERS, TTL).start();
     for _ in 0..ROUNDS {
         agent.signal(Signal::SIGSTOP);

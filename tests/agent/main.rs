@@ -22,7 +22,7 @@ mod redlock_compat;
 mod redlock_failures;
 mod resign;
 mod run;
-mod several;
+mod sets;
 mod upgrade;
 mod verify;
 mod witnesses;

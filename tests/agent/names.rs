@@ -82,7 +82,7 @@ fn reset(name: &str, in_key: &str, servers: &Servers) {
 
 #[test]
 #[ignore = "takes long"]
-fn every_name_is_text_to_every_command_and_to_the_library() {
+fn special_character_names_work_in_cli_and_library() {
     let servers = Servers::new(3);
     let longest = "я".repeat(100);
     let with_all_at_once = |step: fn(&str, &str, &Servers)| {
@@ -108,7 +108,7 @@ fn every_name_is_text_to_every_command_and_to_the_library() {
 }
 
 #[test]
-fn with_a_single_election_braces_in_the_command_stay_as_they_are() {
+fn single_election_does_not_expand_placeholder() {
     let servers = Servers::warmed_up(3, TTL);
     let work = ["--listen=127.0.0.1:0", "--on-exit=exit", "--", "echo", "{election}"];
     let output = quorate("exec", "orders", &servers, &work);

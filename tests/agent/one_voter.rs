@@ -109,27 +109,27 @@ fn leader_survives_restarts_flushes_and_backups() {
 }
 
 #[test]
-fn a_voter_restarted_empty_has_no_leader_until_the_former_one_cannot_believe_any_more() {
+fn empty_voter_restart_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| voter.restart(RestartData::Empty).unwrap());
 }
 
 /// What it wrote down may be older than what it said.
 #[test]
 #[ignore = "slow"]
-fn a_voter_restarted_with_its_data_has_no_leader_for_as_long() {
+fn voter_restart_with_data_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| voter.restart(RestartData::Saved).unwrap());
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_voter_that_was_flushed_has_no_leader_for_as_long() {
+fn voter_flush_delays_election_until_lease_expires() {
     assert_data_loss_delays_election(|voter| drop(voter.command(&["FLUSHALL"]).unwrap()));
 }
 
 /// The leader knows nothing of it: only the wait keeps the other one from leading alongside it.
 #[test]
 #[ignore = "slow"]
-fn a_leader_that_is_cut_off_while_the_voter_is_flushed_is_alone_until_it_has_stopped() {
+fn standby_waits_for_partitioned_leader_after_flush() {
     let voters = Voters::warmed_up(1, TTL);
     let line = Forwarder::to(voters.servers[0].port());
     let leader = allow_single_voter(Launch::new("leader", [("a", line.url())], TTL)).start();
@@ -167,7 +167,7 @@ fn with_old_replica() -> FailoverFixture {
 /// The replica knows nothing of the leadership at all, and neither do the candidates that find it.
 #[test]
 #[ignore = "slow"]
-fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_smaller_term() {
+fn lossy_voter_failover_delays_election_and_raises_term() {
     let fixture = with_old_replica();
     fixture.split(0);
     let [leader, standby] = leader_and_standby(|name| allow_single_voter(fixture.launch(name)));
@@ -192,7 +192,7 @@ fn a_fail_over_that_loses_the_last_writes_gives_no_leader_too_early_and_no_small
 
 #[test]
 #[ignore = "slow"]
-fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
+fn voter_failover_and_failback_each_delay_election() {
     let fixture = with_old_replica();
     let primary = &fixture.voters.servers[0];
     let replica = &fixture.replicas[0];
@@ -225,7 +225,7 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
 /// comes now has seen nothing before. Only its history is another.
 #[test]
 #[ignore = "slow"]
-fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_somebody_believes_in() {
+fn newcomer_waits_after_unobserved_voter_failover_and_failback() {
     let fixture = with_old_replica();
     fixture.split(0);
     let line = Forwarder::to(fixture.voters.servers[0].port());
@@ -251,7 +251,7 @@ fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_som
 }
 
 #[test]
-fn status_says_what_one_voter_does_not_promise() {
+fn status_warns_about_single_voter() {
     let voters = Voters::warmed_up(1, TTL);
     let status = |format: &str| {
         let line = ["status", "--election=orders", "--allow-single-voter=true", "-o", format];

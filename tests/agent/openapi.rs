@@ -40,7 +40,7 @@ fn routes(folder: &Path) -> Vec<String> {
 
 #[test]
 #[ignore = "needs Python packages"]
-fn the_document_describes_every_route_and_response_and_no_other() {
+fn openapi_spec_matches_all_routes_and_responses() {
     let routes = ["crates/program/agent/src", "crates/program/leases/src"]
         .map(|folder| routes(&package().join(folder)))
         .concat();

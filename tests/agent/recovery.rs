@@ -110,7 +110,7 @@ fn for_each_kind(voters: usize, scenario: impl Fn(Deployment) + Sync) {
 
 #[test]
 #[ignore = "takes long"]
-fn a_single_voter_may_be_down_restart_empty_and_move() {
+fn single_voter_recovers_from_outage_data_loss_and_move() {
     for_each_kind(1, |mut deployment| {
         deployment.addresses[0].cut();
         eventually("nobody leads", || !deployment.candidate.as_ref().unwrap().leads());
@@ -123,7 +123,7 @@ fn a_single_voter_may_be_down_restart_empty_and_move() {
 
 #[test]
 #[ignore = "takes long"]
-fn one_of_three_voters_may_be_down_while_another_restarts_empty_and_moves() {
+fn three_voters_recover_from_outage_data_loss_and_move() {
     for_each_kind(3, |mut deployment| {
         deployment.assert_survives_server_loss();
         deployment.servers[2].kill();
@@ -138,7 +138,7 @@ fn one_of_three_voters_may_be_down_while_another_restarts_empty_and_moves() {
 
 #[test]
 #[ignore = "takes long"]
-fn voters_recover_from_crossed_addresses_under_which_somebody_has_led() {
+fn voters_recover_from_swapped_addresses() {
     for_each_kind(3, |mut deployment| {
         (0..2).for_each(|voter| deployment.replace(voter));
         deployment.redirect_address(0, 1);
@@ -153,7 +153,7 @@ fn voters_recover_from_crossed_addresses_under_which_somebody_has_led() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_voter_recovers_from_an_address_that_led_to_it_by_mistake() {
+fn voter_recovers_from_misrouted_address() {
     for_each_kind(3, |mut deployment| {
         deployment.replace(1);
         deployment.redirect_address(0, 1);
@@ -166,7 +166,7 @@ fn a_voter_recovers_from_an_address_that_led_to_it_by_mistake() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
+fn voter_recovers_after_taking_address_of_dead_voter() {
     for_each_kind(3, |mut deployment| {
         deployment.servers[0].kill();
         deployment.replace(1);
@@ -180,7 +180,7 @@ fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_with_swapped_urls_takes_no_voter_even_between_two_uses() {
+fn candidate_with_swapped_urls_cannot_claim_idle_voters() {
     let mut deployment = Deployment::new(3, KINDS[0]);
     deployment.candidate.take().map(Agent::terminate);
     let instances =

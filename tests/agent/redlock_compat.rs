@@ -67,7 +67,7 @@ fn start_blocked_by_lock(voters: &Voters) -> Agent {
 }
 
 for_each_foreign_lock! {
-    fn their_lock_keeps_quorate_from_leading_until_it_is_released(kind) {
+    fn foreign_lock_blocks_election_until_released(kind) {
         let voters = Voters::warmed_up(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
         // For longer than this test may wait: it ends because it is released.
@@ -82,7 +82,7 @@ for_each_foreign_lock! {
 }
 
 for_each_foreign_lock! {
-    fn their_lock_keeps_quorate_from_leading_until_its_ttl_has_passed(kind) {
+    fn foreign_lock_blocks_election_until_expired(kind) {
         let voters = Voters::warmed_up(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
         let taken = boot_time();
@@ -102,7 +102,7 @@ for_each_foreign_lock! {
 }
 
 for_each_foreign_lock! {
-    fn while_quorate_leads_they_get_no_lock_and_afterwards_they_do(kind) {
+    fn leader_blocks_foreign_lock_until_release(kind) {
         let voters = Voters::warmed_up(kind.voters(), TTL);
         let agent = start(&voters, "quorate");
         eventually("it leads", || agent.leads() && agent.holds(kind.voters()));
@@ -120,7 +120,7 @@ for_each_foreign_lock! {
 /// The server that lost its memory is free for a moment; theirs takes what it can get, and it is not enough.
 #[test]
 #[ignore = "needs Python packages"]
-fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_and_comes_back() {
+fn voter_data_loss_gives_redlock_py_no_majority() {
     let mut voters = Voters::warmed_up(3, TTL);
     let agent = start(&voters, "quorate");
     eventually("it leads", || agent.leads() && agent.holds(3));
@@ -137,7 +137,7 @@ fn a_voter_that_lost_its_data_while_quorate_leads_gives_redlock_py_no_majority_a
 /// Of the three only redis-py's own lock has no ttl unless told; Redis never ends such a key.
 #[test]
 #[ignore = "needs Python packages"]
-fn a_lock_without_ttl_stays_until_it_is_released_and_everybody_is_notified() {
+fn foreign_lock_without_ttl_blocks_election_and_is_reported() {
     let voters = Voters::warmed_up(1, TTL);
     let mut lock = Lock::of(Kind::RedisPy, &voters);
     assert!(lock.take(None));

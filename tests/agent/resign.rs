@@ -55,7 +55,7 @@ fn runtime() -> tokio::runtime::Runtime {
 
 #[test]
 #[ignore = "slow"]
-fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_as_it_was_told() {
+fn resign_hands_over_and_suspends_campaign_for_given_time() {
     const RESIGN_DURATION: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(5, TTL);
     let candidate = |identity| candidate(identity, &voters);
@@ -98,7 +98,7 @@ fn the_next_one_leads_at_once_and_the_one_that_resigned_stands_back_for_as_long_
 }
 
 #[test]
-fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_waits_for() {
+fn resign_stops_work_before_handover_and_reports_progress() {
     const TTL: Duration = Duration::from_secs(4);
     let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
@@ -126,7 +126,7 @@ fn work_is_stopped_before_the_next_one_leads_and_the_caller_is_told_what_it_wait
 }
 
 #[test]
-fn programs_are_told_who_leads_next_or_that_nobody_does() {
+fn resign_json_reports_successor_or_none() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
@@ -152,7 +152,7 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
 }
 
 #[test]
-fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
+fn resign_on_standby_names_leader_and_suspends_campaign() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let (code, out, _) = resign(&["--address", &standby.address.to_string()]);
@@ -175,7 +175,7 @@ fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
 
 /// The configured port may belong to another agent of this host.
 #[test]
-fn an_agent_of_another_election_or_with_another_name_goes_on_leading() {
+fn resign_rejects_mismatched_election_or_identity() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
@@ -204,7 +204,7 @@ fn an_agent_of_another_election_or_with_another_name_goes_on_leading() {
 }
 
 #[test]
-fn clients_that_may_not_ask_are_refused_and_change_nothing() {
+fn unauthorized_resign_and_switchover_are_forbidden() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, _standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term();
@@ -243,7 +243,7 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn malformed_requests_are_refused_and_change_nothing() {
+fn malformed_resign_requests_are_rejected() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
@@ -264,7 +264,7 @@ fn malformed_requests_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn trailing_blanks_are_not_part_of_the_token() {
+fn token_ignores_trailing_whitespace() {
     let voters = Voters::warmed_up(3, TTL);
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();
@@ -293,7 +293,7 @@ fn trailing_blanks_are_not_part_of_the_token() {
 }
 
 #[test]
-fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated() {
+fn token_authorizes_proxied_requests_and_can_be_rotated() {
     let voters = Voters::warmed_up(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("token");
@@ -336,7 +336,7 @@ fn anyone_who_has_the_token_may_ask_through_a_proxy_and_the_token_can_be_rotated
 }
 
 #[test]
-fn what_cannot_be_asked_gets_a_message() {
+fn resign_reports_invalid_arguments_and_unreachable_candidate() {
     for wrong in ["soon", "30", "-1s", "500ms", "2h", ""] {
         let (code, _, err) = resign(&["--for", wrong]);
         assert!(code == Some(2) && err.contains("give a duration from 1s to 1h"), "{wrong:?}: {err}");
@@ -375,7 +375,7 @@ fn what_cannot_be_asked_gets_a_message() {
 
 /// A real agent responds with 202 only after a minute, so this one is a mock with the status of a real one.
 #[test]
-fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
+fn resign_fails_if_candidate_stops_responding_during_drain() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = candidate("one", &voters);
     eventually("it leads", || agent.leads());
@@ -395,7 +395,7 @@ fn an_agent_that_falls_silent_while_its_work_stops_has_not_resigned() {
 }
 
 #[test]
-fn only_for_0_shortens_a_wait_and_it_stops_no_work() {
+fn only_resign_for_0_resumes_campaign_early() {
     let voters = Voters::warmed_up(3, TTL);
     let [first, second] =
         leader_and_standby(|name| Launch::exec(name, voters.urls(), TTL, &[], &["sleep", "600"]));
@@ -415,7 +415,7 @@ fn only_for_0_shortens_a_wait_and_it_stops_no_work() {
 }
 
 #[test]
-fn for_0_keeps_the_backoff_after_failed_work() {
+fn resign_for_0_keeps_failure_backoff() {
     let voters = Voters::warmed_up(3, TTL);
     let failing =
         ["--health-cmd=false", "--health-interval=100ms", "--health-start-period=0", "--health-backoff=10m"];
@@ -428,7 +428,7 @@ fn for_0_keeps_the_backoff_after_failed_work() {
 }
 
 #[test]
-fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
+fn resign_for_0_resumes_whole_set_only_without_name() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
     let leads_all = || (0..2).all(|shard| agent.code(&format!("/leaderz?election=shard-{shard}")) == 200);
@@ -445,7 +445,7 @@ fn for_0_ends_the_wait_of_a_whole_set_only_without_a_name() {
 }
 
 #[test]
-fn a_name_covers_all_its_slots() {
+fn resign_by_name_covers_all_slots() {
     let voters = Voters::warmed_up(3, TTL);
     let works = |agent: &Agent| agent.code("/readyz?role=leader") == 200;
     let [_first, second] = ["first", "second"].map(|identity| {

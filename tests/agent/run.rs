@@ -43,7 +43,7 @@ fn with_long_timeouts(
 }
 
 #[test]
-fn a_candidate_that_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
+fn candidate_logs_holder_and_expiry_of_crashed_leaders_lease() {
     // The second line is due in the second half of the ttl.
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);
@@ -67,7 +67,7 @@ fn a_candidate_that_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_
 }
 
 #[test]
-fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
+fn leader_reports_on_all_endpoints_and_releases_on_sigterm() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
@@ -103,7 +103,7 @@ fn a_candidate_is_elected_reports_so_everywhere_and_releases_at_sigterm() {
 }
 
 #[test]
-fn a_clean_handover_takes_far_less_than_the_ttl_and_raises_the_term() {
+fn clean_handover_is_fast_and_raises_term() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let first = with_long_timeouts("first", voters.urls()).start();
     eventually("a leader", || first.leads());
@@ -122,7 +122,7 @@ fn a_clean_handover_takes_far_less_than_the_ttl_and_raises_the_term() {
 }
 
 #[test]
-fn a_second_signal_ends_at_once() {
+fn second_signal_exits_immediately() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
@@ -141,7 +141,7 @@ fn a_second_signal_ends_at_once() {
 
 /// As `nohup` starts it.
 #[test]
-fn sighup_ends_a_candidate_unless_it_was_ignored_from_the_start() {
+fn sighup_stops_candidate_unless_ignored_at_start() {
     let voters = Voters::warmed_up(3, TTL);
     let under =
         |option: &'static str| Launch::new("one", voters.urls(), TTL).wrapped_in("env", &[option]).start();
@@ -159,7 +159,7 @@ fn sighup_ends_a_candidate_unless_it_was_ignored_from_the_start() {
 
 /// A look-up cannot be ended from outside: it must not keep the process.
 #[test]
-fn a_name_service_that_is_silent_does_not_keep_a_candidate_from_ending() {
+fn hung_dns_lookup_does_not_block_exit() {
     let voters = Voters::warmed_up(2, TTL);
     let mut urls = voters.urls();
     urls.push(("c", "redis://silent.example:6379".to_owned()));
@@ -172,7 +172,7 @@ fn a_name_service_that_is_silent_does_not_keep_a_candidate_from_ending() {
 
 /// A name service that takes longer than a voter may, as after a lost packet.
 #[test]
-fn a_slow_name_service_is_borne_by_status_as_by_candidates() {
+fn status_and_candidates_tolerate_slow_dns() {
     let voters = Voters::warmed_up(3, TTL);
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("127.0.0.1", "slow.example")));
     let urls: Vec<_> = urls.collect();
@@ -192,7 +192,7 @@ fn a_slow_name_service_is_borne_by_status_as_by_candidates() {
 }
 
 #[test]
-fn a_first_start_says_what_it_waits_for_and_a_voter_that_lost_its_data_when_it_has_joined() {
+fn initial_wait_and_voter_rejoin_are_logged() {
     let mut voters = Voters::new(3);
     let agent = candidate("one", &voters);
     eventually("it says why nobody leads yet", || count(&agent.log(), "waiting: nobody can be elected") == 1);
@@ -214,7 +214,7 @@ fn a_first_start_says_what_it_waits_for_and_a_voter_that_lost_its_data_when_it_h
 }
 
 #[test]
-fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
+fn listener_falls_back_to_ipv4() {
     let library = quorate_testkit::wall_clock::compile_preload_library("no_ipv6");
     let voters = Voters::warmed_up(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
@@ -224,7 +224,7 @@ fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
 }
 
 #[test]
-fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout() {
+fn shutdown_is_prompt_when_voters_hang() {
     const TTL: Duration = Duration::from_secs(20);
     let voters = Voters::warmed_up(5, TTL);
     let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
@@ -244,7 +244,7 @@ fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout
 }
 
 #[test]
-fn a_release_that_some_voters_did_not_hear_names_them() {
+fn partial_release_logs_unresponsive_voters() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agent =
         with_long_timeouts("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
@@ -259,7 +259,7 @@ fn a_release_that_some_voters_did_not_hear_names_them() {
 /// `PUBLISH` is refused there, after the release was written.
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
+fn release_succeeds_without_publish_permission() {
     let rights = ACL_RULES.replace(" &quorate:*", "");
     let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));
     let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
@@ -277,7 +277,7 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
 
 /// A replica writes nothing, whatever it answers.
 #[test]
-fn a_replica_has_not_heard_the_release() {
+fn replica_does_not_count_as_acknowledging_release() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("all three held", || agent.holds(3));
@@ -287,7 +287,7 @@ fn a_replica_has_not_heard_the_release() {
 }
 
 #[test]
-fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
+fn jeopardy_and_recovery_are_logged_once() {
     // The stop grace is the time from one to the other end of jeopardy.
     let ttl = Duration::from_secs(8);
     let voters = Voters::warmed_up(3, ttl);
@@ -306,7 +306,7 @@ fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
 }
 
 #[test]
-fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
+fn command_line_password_warns_without_leaking() {
     let voters = Voters::warmed_up(3, TTL);
     for server in &voters.servers {
         server.command(&["ACL", "SETUSER", "shown", "on", ">s3cret", "~*", "&*", "+@all"]).unwrap();
@@ -323,7 +323,7 @@ fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
 
 /// A right that is not needed to vote costs handovers their speed.
 #[test]
-fn notifications_that_cannot_be_heard_are_told_and_counted_once() {
+fn denied_subscription_is_logged_once_and_counted() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
     let agent = with_long_timeouts("one", voters.urls()).start();
@@ -341,7 +341,7 @@ fn notifications_that_cannot_be_heard_are_told_and_counted_once() {
 }
 
 #[test]
-fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
+fn quorum_loss_ends_leadership_but_keeps_readiness() {
     let voters = Voters::warmed_up(5, TTL);
     let agent = candidate("one", &voters);
     let mut term = None;
@@ -376,7 +376,7 @@ fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
 }
 
 #[test]
-fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
+fn missing_quorum_at_start_is_logged_after_voter_errors() {
     let voters = Voters::warmed_up(3, TTL);
     voters.stop(0..2);
     let agent = candidate("one", &voters);
@@ -398,7 +398,7 @@ fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
 
 #[test]
 #[ignore = "slow"]
-fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
+fn idle_connections_affect_neither_leadership_nor_probes() {
     let voters = Voters::warmed_up(5, WATCHED_TTL);
     let agent = Launch::new("one", voters.urls(), WATCHED_TTL).start();
     eventually("a leader", || agent.leads());
@@ -415,7 +415,7 @@ fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
 }
 
 #[test]
-fn a_taken_port_is_refused_before_anything_begins() {
+fn busy_port_is_rejected_at_startup() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let said = Launch::new("one", UNREACHABLE_VOTERS, TTL).listen(&address).assert_refused(1);
@@ -423,7 +423,7 @@ fn a_taken_port_is_refused_before_anything_begins() {
 }
 
 #[test]
-fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
+fn full_log_pipe_blocks_neither_election_nor_exit() {
     let voters = Voters::warmed_up(3, WATCHED_TTL);
     let reserved = ReservedPort::new().unwrap();
     let free = reserved.address();
@@ -443,7 +443,7 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
 
 /// Anybody who may write to a voter may write the name of a leader there.
 #[test]
-fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
+fn control_characters_in_leader_identity_are_escaped() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [_leader, standby] = leader_and_standby(|name| with_long_timeouts(name, voters.urls()));
     for server in &voters.servers {
@@ -462,7 +462,7 @@ fn a_forged_name_cannot_move_the_cursor_of_anyone_who_reads_it() {
 }
 
 #[test]
-fn a_hang_up_of_the_terminal_is_a_clean_end() {
+fn sighup_releases_and_exits_0() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agent = with_long_timeouts("one", voters.urls()).start();
     eventually("a leader", || agent.leads());

@@ -56,7 +56,7 @@ fn command(words: &[&str], voters: &Voters) -> std::process::Command {
 }
 
 #[test]
-fn the_response_names_the_promised_time_and_other_answers_promise_none() {
+fn verify_promises_time_only_on_success() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();
@@ -90,7 +90,7 @@ fn the_response_names_the_promised_time_and_other_answers_promise_none() {
 
 #[test]
 #[ignore = "slow"]
-fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
+fn resign_waits_for_verify_promise_and_refuses_extension() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let term = leader.term().unwrap();
@@ -111,7 +111,7 @@ fn a_resignation_waits_for_the_promise_and_callers_cannot_prolong_it() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_waits_for_the_promise() {
+fn switchover_waits_for_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, standby] = pair(&voters, TTL);
     let switchover = |more: &[&str]| command(&[&["switchover", "--to=standby"], more].concat(), &voters);
@@ -125,7 +125,7 @@ fn a_switchover_waits_for_the_promise() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_waits_for_the_promise() {
+fn pause_waits_for_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let [leader, _standby] = pair(&voters, TTL);
     let end = promised_end(&leader, leader.term().unwrap(), PROMISE_QUERY);
@@ -138,7 +138,7 @@ fn a_pause_waits_for_the_promise() {
 }
 
 #[test]
-fn after_sigterm_the_process_keeps_its_promise_and_then_releases() {
+fn sigterm_releases_after_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let launch = |identity: &str| Launch::new(identity, voters.urls(), TTL);
     let [leader, standby] =
@@ -151,7 +151,7 @@ fn after_sigterm_the_process_keeps_its_promise_and_then_releases() {
 }
 
 #[test]
-fn a_promise_outlasts_a_second_signal_and_a_restart_on_the_same_host() {
+fn verify_promise_survives_forced_exit_and_restart() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let launch = || Launch::new("one", voters.urls(), SHORT_TTL).start();
     let leader = launch();
@@ -169,7 +169,7 @@ fn a_promise_outlasts_a_second_signal_and_a_restart_on_the_same_host() {
 }
 
 #[test]
-fn a_promise_outlasts_the_command_of_exec() {
+fn verify_promise_outlasts_exec_command() {
     let voters = Voters::warmed_up(3, TTL);
     let directory = TempDir::new().unwrap();
     let [leader, standby] = leader_and_standby(|identity| {

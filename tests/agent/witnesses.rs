@@ -193,7 +193,7 @@ fn log_of_a_lock(url: &str) -> String {
 }
 
 #[test]
-fn a_candidate_that_may_not_list_the_sentinels_leads_with_a_warning_and_a_metric() {
+fn denied_sentinel_discovery_warns_but_still_elects() {
     let group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
     let grant = |right| group.sentinels[0].command(&["ACL", "SETUSER", "default", right]).unwrap();
@@ -214,7 +214,7 @@ fn a_candidate_that_may_not_list_the_sentinels_leads_with_a_warning_and_a_metric
 
 #[test]
 #[ignore = "takes long"]
-fn the_log_says_whether_a_server_takes_a_new_password() {
+fn password_rotation_result_is_logged() {
     let server = Version::Redis70.start();
     let directory = tempfile::tempdir().unwrap();
     server.command(&["ACL", "SETUSER", "default", ">first", ">second"]).unwrap();
@@ -234,7 +234,7 @@ fn the_log_says_whether_a_server_takes_a_new_password() {
 
 #[test]
 #[ignore = "takes long"]
-fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
+fn leader_keeps_term_when_one_voter_fails_over() {
     let group = Sentinels::new(Version::Valkey81);
     let cluster = Cluster::new(Version::Redis70);
     let plain = Voters::new(1);

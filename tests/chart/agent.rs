@@ -19,7 +19,7 @@ const AGENT: &str = "--set=quorate.mode=agent,quorate.health.command=";
 
 /// The rendered arguments and configuration, with real voters.
 #[test]
-fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
+fn worker_acquires_lease_through_configured_socket() {
     let voters = Voters::warmed_up(3, Duration::from_secs(2));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
@@ -67,7 +67,7 @@ fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
 
 /// An agent without a campaign has no series of a single election, so the usual `MetricsAbsent` would always fire.
 #[test]
-fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
+fn agent_mode_uses_election_set_alerts() {
     let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
     let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
     let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
@@ -83,7 +83,7 @@ fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
 }
 
 #[test]
-fn values_of_a_candidate_are_refused() {
+fn agent_mode_rejects_candidate_values() {
     let consumer = ParentChart::new("helm-4");
     for (key, value) in
         [("elections", "{a,b}"), ("health.http", "http://a"), ("readiness", "leader"), ("watchdog", "kill")]

@@ -70,17 +70,17 @@ pub fn assert_cases(cases: &str, rules: &Value) {
 }
 
 #[test]
-fn promtool_runs_every_case() {
+fn rules_pass_standard_promtool_cases() {
     assert_standard_cases(&rule_spec(&["--namespace=n"]));
 }
 
 #[test]
-fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
+fn rules_pass_restart_and_pod_replacement_cases() {
     assert_cases_in_file("alerts-restarts.yaml", &[]);
 }
 
 #[test]
-fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_wins() {
+fn epoch_reset_severity_follows_terms_unless_configured() {
     let cases = include_str!("alerts-resets.yaml");
     assert_cases(cases, &rule_spec_for_cases(cases, &[]));
     for key in ["alerts.EpochReset.severity", "alerts.EpochReset.labels.severity", "alertLabels.severity"] {
@@ -93,7 +93,7 @@ fn an_epoch_reset_is_a_warning_once_terms_have_grown_and_a_configured_severity_w
 }
 
 #[test]
-fn events_are_counted_across_gaps_and_restarts_and_in_a_short_window() {
+fn events_are_counted_across_scrape_gaps_and_restarts() {
     let set =
         "--set=prometheusRule.alerts.ClockTrip.window=10s,prometheusRule.alerts.VoterAmnesia.threshold=3";
     assert_cases_in_file("alerts-events.yaml", &[set]);
@@ -102,12 +102,12 @@ fn events_are_counted_across_gaps_and_restarts_and_in_a_short_window() {
 pub const ELECTION_SET_ARGS: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
-fn promtool_runs_the_cases_of_a_set() {
+fn rules_pass_election_set_cases() {
     assert_cases_in_file("alerts-several.yaml", &ELECTION_SET_ARGS);
 }
 
 #[test]
-fn promtool_runs_the_cases_of_one_prometheus_per_cluster() {
+fn rules_pass_prometheus_per_cluster_cases() {
     for more in [&[][..], &ELECTION_SET_ARGS] {
         assert_cases_in_file("alerts-clusters.yaml", more);
     }
@@ -116,12 +116,12 @@ fn promtool_runs_the_cases_of_one_prometheus_per_cluster() {
 pub const INJECTED_ARGS: [&str; 4] = ["--set", "replicas=0,prometheusRule.injected=auto", "--namespace", "n"];
 
 #[test]
-fn promtool_runs_the_cases_of_injected_pods() {
+fn rules_pass_injected_pod_cases() {
     assert_cases(include_str!("alerts-injected.yaml"), &rule_spec(&INJECTED_ARGS));
 }
 
 #[test]
-fn a_release_with_candidates_covers_injected_pods_and_keeps_its_own_alerts() {
+fn alerts_cover_both_own_and_injected_pods() {
     let both = rule_spec(&["--set=prometheusRule.injected=auto"]);
     assert_eq!(both["groups"][0], rule_spec(&[])["groups"][0]);
     let of_injected = json!({"groups": [both["groups"][1]]});
@@ -130,7 +130,7 @@ fn a_release_with_candidates_covers_injected_pods_and_keeps_its_own_alerts() {
 }
 
 #[test]
-fn every_alert_fires_in_a_case() {
+fn every_alert_has_firing_test_case() {
     let cases: Value =
         serde_yaml::from_str(&fs::read_to_string(repo_root().join("tests/chart/alerts.yaml")).unwrap())
             .unwrap();
@@ -149,7 +149,7 @@ fn every_alert_fires_in_a_case() {
 }
 
 #[test]
-fn each_can_be_switched_off_and_changed() {
+fn alerts_can_be_disabled_and_customized() {
     let rules = rule_spec(&[
         "--set",
         "prometheusRule.alerts.NoStandby.enabled=false",
@@ -168,7 +168,7 @@ fn each_can_be_switched_off_and_changed() {
 }
 
 #[test]
-fn nobody_is_paged_for_a_crash_under_a_long_ttl_or_for_a_standby_that_nobody_asked_for() {
+fn alerts_adapt_to_long_ttl_and_single_replica() {
     let rules = rule_spec(&["--set", "timing.ttl=2m", "--set", "replicas=1"]);
     assert_eq!(alert(&rules, "NoLeader")["for"], "360000ms");
     let of_set = rule_spec(&[ELECTION_SET_ARGS[0], ELECTION_SET_ARGS[1], "--set=timing.ttl=2m"]);
@@ -217,14 +217,14 @@ fn every_threshold_and_window_can_be_set() {
 }
 
 #[test]
-fn work_that_starts_slowly_can_be_given_more_time() {
+fn work_not_ready_threshold_is_configurable() {
     let spec = rule_spec(&["--set=prometheusRule.alerts.WorkNotReady.threshold=900"]);
     let rule = alert(&spec, "WorkNotReady");
     assert!(rule["expr"].as_str().unwrap().ends_with(") > 900"), "{rule}");
 }
 
 #[test]
-fn labels_and_annotations_of_one_alert_win_over_those_of_all() {
+fn per_alert_labels_and_annotations_override_common_ones() {
     let values = json!({
         "alertLabels": {"team": "payments", "page": "true"},
         "alertAnnotations": {"dashboard": "https://grafana.example/d/quorate?var-election={{ $labels.election }}"},
@@ -244,7 +244,7 @@ fn labels_and_annotations_of_one_alert_win_over_those_of_all() {
 }
 
 #[test]
-fn a_setting_that_would_be_ignored_or_never_clear_is_refused() {
+fn invalid_alert_settings_are_rejected() {
     for (setting, reason) in [
         ("NoLeader.threshold=2", "this alert has no threshold"),
         ("LeaseChurn.threshold=0", "would never clear"),
@@ -257,7 +257,7 @@ fn a_setting_that_would_be_ignored_or_never_clear_is_refused() {
 }
 
 #[test]
-fn monitors_take_relabelings() {
+fn monitors_accept_relabelings() {
     let rules = json!([{"action": "labeldrop", "regex": "container"}]);
     for (values, kind, endpoints) in [
         ("podMonitor", "PodMonitor", "podMetricsEndpoints"),
@@ -281,7 +281,7 @@ fn monitors_take_relabelings() {
 
 /// `hosts` gives the guide's relabelings to a real Prometheus.
 #[test]
-fn monitors_drop_the_same_series_as_the_guide_for_hosts_but_only_on_request() {
+fn essential_series_filter_is_optional_and_matches_guide() {
     let guide =
         hosts::scrape_job()["metric_relabel_configs"].to_string().replace("source_labels", "sourceLabels");
     let guide: Value = serde_json::from_str(&guide).unwrap();
@@ -340,7 +340,7 @@ fn series_names(agent: &Agent) -> BTreeSet<String> {
 }
 
 #[test]
-fn every_series_of_a_rule_exists() {
+fn rules_use_only_existing_series() {
     let voters = Voters::new(3);
     let agent = Launch::agent("agent", voters.urls(), quorate_testkit::TTL).start();
     let exported = &exported_series() | &series_names(&agent);

@@ -46,7 +46,7 @@ fn release_rules(more: &[&str]) -> Value {
 }
 
 #[test]
-fn four_changes_fire_until_they_leave_the_window_even_if_their_only_witness_has_ended() {
+fn churn_alert_lasts_whole_window_after_exporting_pod_exits() {
     let witness = ranked_timestamps("churn", POD, 4, "_ T stale");
     let successor = ranked_timestamps("churn", r#"election="l",pod="b""#, 1, "_ _ 0x20");
     let checks = [fires(1, &[r#"election="l""#]), fires(15, &[r#"election="l""#]), fires(16, &[])];
@@ -54,7 +54,7 @@ fn four_changes_fire_until_they_leave_the_window_even_if_their_only_witness_has_
 }
 
 #[test]
-fn each_change_counts_once_and_neither_ignored_changes_nor_the_estimate_add_to_it() {
+fn churn_excludes_duplicates_ignored_changes_and_estimate() {
     let input = [
         churn(POD, 3),
         churn(r#"election="l",pod="b""#, 3),
@@ -74,7 +74,7 @@ fn each_change_counts_once_and_neither_ignored_changes_nor_the_estimate_add_to_i
 }
 
 #[test]
-fn a_threshold_above_ten_and_a_longer_window_work() {
+fn churn_alert_supports_large_threshold_and_window() {
     let rules =
         release_rules(&[r#"--set-json=prometheusRule.alerts.LeaseChurn={"threshold":25,"window":"30m"}"#]);
     assert_case(&rules, &[churn(POD, 24)], &[fires(1, &[])]);
@@ -82,7 +82,7 @@ fn a_threshold_above_ten_and_a_longer_window_work() {
 }
 
 #[test]
-fn an_election_of_a_set_is_named_as_the_manual_says() {
+fn churn_alert_labels_identify_shard() {
     let named = [r#"election="app""#, r#"election="x""#];
     for (rules, set, fired) in [
         (release_rules(&ELECTION_SET_ARGS), r#"election="l""#, &[r#"election="l",shard="x""#][..]),
@@ -97,7 +97,7 @@ fn an_election_of_a_set_is_named_as_the_manual_says() {
 
 /// As in a rollout, and in a passive cluster.
 #[test]
-fn new_terms_in_a_set_are_not_churn_if_its_candidates_count_none() {
+fn uncounted_new_terms_in_set_are_not_churn() {
     let marker = ranked_timestamps("churn", r#"job="quorate",election="app""#, 1, "0x16");
     let terms = vec![series("term", r#"job="quorate",election="x""#, "1+1x16")];
     assert_case(&hosts::rules(), &[marker, terms], &[fires(16, &[]), records(16, "lease_churn", 0)]);

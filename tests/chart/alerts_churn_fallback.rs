@@ -46,7 +46,7 @@ fn deployment(replicas: usize) -> Workload {
 }
 
 #[test]
-fn an_installation_is_not_churn_even_for_the_lowest_threshold() {
+fn installation_is_not_churn_at_lowest_threshold() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.threshold=1"],
         &[quiet("ten replicas", deployment(10)), fires("one crash", deployment(3).leader_killed(1))],
@@ -54,7 +54,7 @@ fn an_installation_is_not_churn_even_for_the_lowest_threshold() {
 }
 
 #[test]
-fn a_leader_that_is_killed_in_a_loop_is_churn_and_so_is_a_long_rollout() {
+fn repeated_leader_kills_and_long_rollouts_are_churn() {
     assert_all(
         &[],
         &[
@@ -79,7 +79,7 @@ fn a_leader_that_is_killed_in_a_loop_is_churn_and_so_is_a_long_rollout() {
 }
 
 #[test]
-fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
+fn unscraped_crash_loop_is_churn() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.window=3m"],
         &[
@@ -95,7 +95,7 @@ fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
 }
 
 #[test]
-fn a_threshold_may_exceed_the_ten_changes_that_candidates_export() {
+fn churn_threshold_may_exceed_ten_exported_changes() {
     assert_all(
         &["--set=prometheusRule.alerts.LeaseChurn.threshold=12"],
         &[
@@ -106,7 +106,7 @@ fn a_threshold_may_exceed_the_ten_changes_that_candidates_export() {
 }
 
 #[test]
-fn pods_that_export_no_unplanned_changes_still_show_churn() {
+fn churn_is_detected_without_unplanned_change_metric() {
     let of_earlier_release = |mut case: Value| {
         case["input_series"]
             .as_array_mut()
@@ -120,7 +120,7 @@ fn pods_that_export_no_unplanned_changes_still_show_churn() {
 }
 
 #[test]
-fn the_alert_of_a_set_names_only_the_set() {
+fn set_churn_alert_has_no_shard_label() {
     let set = |replicas| Workload::set(4).installed(replicas);
     assert_all(
         &ELECTION_SET_ARGS,
@@ -133,7 +133,7 @@ fn the_alert_of_a_set_names_only_the_set() {
 }
 
 #[test]
-fn each_injected_deployment_churns_by_itself() {
+fn churn_is_counted_per_injected_deployment() {
     let deployment = |election| Workload::deployment(election).installed(3);
     let workloads = vec![
         deployment("billing").leader_deleted(4),

@@ -43,7 +43,7 @@ pub fn assert_config_accepted(name: &str, text: &str) {
 }
 
 #[test]
-fn the_binary_takes_what_the_chart_writes() {
+fn binary_accepts_rendered_configuration() {
     for values in values_files() {
         let all = objects(&rendered_with("helm-4", &values, &[]));
         let map = all.iter().find(|one| one["data"]["quorate.yaml"].is_string()).unwrap();
@@ -69,7 +69,7 @@ pub fn assert_mounted(text: &str, container: &Value, pod: &Value) {
 }
 
 #[test]
-fn every_file_that_is_named_is_mounted() {
+fn every_configured_file_is_mounted() {
     for values in values_files() {
         let all = objects(&rendered_with("helm-4", &values, &[]));
         let map = all.iter().find(|one| one["data"]["quorate.yaml"].is_string()).unwrap();

@@ -43,7 +43,7 @@ fn promtool_parses_every_query() {
 }
 
 #[test]
-fn every_series_of_a_panel_exists() {
+fn panels_use_only_existing_series() {
     let exported = &exported_series() | &recorded_series();
     let named: BTreeSet<_> =
         expressions(&dashboard()).iter().flat_map(|expression| series(expression)).collect();
@@ -62,7 +62,7 @@ fn every_series_of_a_panel_exists() {
 }
 
 #[test]
-fn it_follows_the_conventions() {
+fn dashboard_follows_provisioning_conventions() {
     let dashboard = dashboard();
     assert!(
         dashboard["id"].is_null() && dashboard["uid"] == "quorate",
@@ -113,7 +113,7 @@ fn panels_do_not_overlap() {
 }
 
 #[test]
-fn the_chart_ships_it() {
+fn chart_ships_dashboard_config_map() {
     let all = objects(&rendered_with("helm-4", &values("in-the-box"), &[]));
     let map = object(&all, "ConfigMap", "-dashboard");
     let shipped: Value = serde_json::from_str(map["data"]["quorate.json"].as_str().unwrap()).unwrap();
@@ -123,7 +123,7 @@ fn the_chart_ships_it() {
 
 /// Grafana joins the columns by their labels, so all queries must have the same ones for a row.
 #[test]
-fn the_table_has_a_row_for_each_election() {
+fn table_has_one_row_per_election() {
     let input = [
         ("set_size", "billing", "a", "", 1),
         ("set_size", "billing", "b", "", 1),

@@ -5,7 +5,7 @@ use quorate_testkit::process::stdout_of;
 use super::harness::{BUNDLED_VOTERS, HELMS, chart, library_chart, tool};
 
 #[test]
-fn lint_is_quiet_and_nothing_else_gets_voters_without_a_cluster() {
+fn defaults_pass_lint_but_template_requires_voters() {
     for helm in HELMS {
         for chart in [chart(), library_chart()] {
             let output = tool(helm).args(["lint", "--strict"]).arg(&chart).output().unwrap();
@@ -30,7 +30,7 @@ fn lint_is_quiet_and_nothing_else_gets_voters_without_a_cluster() {
 }
 
 #[test]
-fn the_notes_name_each_value_without_effect_and_its_remedy() {
+fn notes_warn_about_ineffective_values() {
     let warnings = |values: &str| {
         let install = ["install", "release", "--dry-run=client", "--set", values];
         let printed = stdout_of(tool("helm-4").args(install).args(BUNDLED_VOTERS).arg(chart()));

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::harness::{HELMS, chart, copy_dir, library_chart, repo_root, tool};
 
 #[test]
-fn the_tables_of_values_are_those_that_are_generated() {
+fn readme_value_tables_are_up_to_date() {
     for chart in [chart(), library_chart()] {
         let folder = tempfile::tempdir().unwrap();
         let readme = folder.path().join("README.md");
@@ -25,7 +25,7 @@ fn the_tables_of_values_are_those_that_are_generated() {
 }
 
 #[test]
-fn the_library_has_what_the_chart_has() {
+fn shared_library_templates_are_up_to_date() {
     let folder = tempfile::tempdir().unwrap();
     let script = repo_root().join("scripts/share-templates.sh");
     stdout_of(Command::new(script).arg(folder.path()));
@@ -37,7 +37,7 @@ fn the_library_has_what_the_chart_has() {
 }
 
 #[test]
-fn the_manifests_are_what_the_chart_renders() {
+fn static_manifests_are_up_to_date() {
     let folder = tempfile::tempdir().unwrap();
     let script = repo_root().join("scripts/render-manifests.sh");
     stdout_of(Command::new(script).arg(folder.path()));
@@ -54,7 +54,7 @@ fn the_manifests_are_what_the_chart_renders() {
 
 /// A key that has no place in the schema would be refused, one that is in the schema alone would be undocumented.
 #[test]
-fn the_schema_and_the_values_have_the_same_keys() {
+fn schema_and_values_have_same_keys() {
     fn compare(path: &str, values: &Value, schema: &Value) {
         let Some(values) = values.as_object() else { return };
         let Some(properties) = schema["properties"].as_object() else { return };
@@ -79,7 +79,7 @@ fn the_schema_and_the_values_have_the_same_keys() {
 }
 
 #[test]
-fn the_charts_version_is_the_program_s() {
+fn app_version_matches_crate_version() {
     for chart in [chart(), library_chart()] {
         let text = fs::read_to_string(chart.join("Chart.yaml")).unwrap();
         let chart: Value = serde_yaml::from_str(&text).unwrap();
@@ -88,7 +88,7 @@ fn the_charts_version_is_the_program_s() {
 }
 
 #[test]
-fn packages_hold_what_belongs_there() {
+fn chart_package_contains_expected_files() {
     for helm in HELMS {
         let folder = tempfile::tempdir().unwrap();
         stdout_of(tool(helm).arg("package").arg(chart()).arg("--destination").arg(folder.path()));
@@ -109,7 +109,7 @@ fn packages_hold_what_belongs_there() {
 
 /// Helm 4 writes the times of the files into the archive, Helm 3 the time of day.
 #[test]
-fn files_of_the_same_time_make_the_same_package() {
+fn chart_package_is_reproducible() {
     for chart in [chart(), library_chart()] {
         let packaged = || {
             let folder = tempfile::tempdir().unwrap();
@@ -127,7 +127,7 @@ fn files_of_the_same_time_make_the_same_package() {
 
 /// A package has neither the repository's pages nor the other chart.
 #[test]
-fn a_readme_links_to_nothing_outside_of_its_package() {
+fn readme_links_work_inside_package() {
     for chart in [chart(), library_chart()] {
         let readme = fs::read_to_string(chart.join("README.md")).unwrap();
         for target in readme.split("](").skip(1).map(|rest| rest.split([')', '#']).next().unwrap()) {

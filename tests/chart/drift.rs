@@ -76,7 +76,7 @@ fn shared_fields(deployment: &Value) -> Value {
 }
 
 #[test]
-fn a_candidate_without_a_command_is_the_same_in_all_three() {
+fn charts_and_inject_render_same_candidate_container() {
     let consumer = ParentChart::new("helm-4");
     let worker = json!({"name": "orders", "image": "orders:v1"});
     for readiness in ["candidate", "leader"] {
@@ -101,7 +101,7 @@ fn parsed_options(container: &Value) -> BTreeMap<String, Value> {
 }
 
 #[test]
-fn the_chart_and_inject_wrap_the_same_work_alike() {
+fn chart_and_inject_wrap_work_identically() {
     let work = json!({
         "command": ["orders"],
         "ports": [{"name": "web", "containerPort": 8080}],

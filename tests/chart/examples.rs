@@ -28,7 +28,7 @@ pub fn example(name: &str) -> Vec<Value> {
 }
 
 #[test]
-fn they_are_valid_and_restricted() {
+fn example_manifests_are_valid_and_restricted() {
     for file in manifests() {
         let text = fs::read_to_string(&file).unwrap();
         validate(&text, &[]).unwrap();
@@ -44,7 +44,7 @@ fn they_are_valid_and_restricted() {
 }
 
 #[test]
-fn the_program_takes_their_configurations_and_finds_its_files() {
+fn example_configurations_are_accepted_and_files_mounted() {
     for file in manifests() {
         let name = file.display().to_string();
         let all = objects(&fs::read_to_string(&file).unwrap());
@@ -69,7 +69,7 @@ fn the_program_takes_their_configurations_and_finds_its_files() {
 
 /// promtool takes its configuration, and the rules as deploy/examples/README.md makes them of what Helm renders.
 #[test]
-fn the_example_prometheus_takes_its_configuration_and_the_rules() {
+fn example_prometheus_configuration_and_rules_are_valid() {
     let folder = tempfile::tempdir().unwrap();
     let all = example("prometheus.yaml");
     let text = object(&all, "ConfigMap", "")["data"]["prometheus.yaml"].as_str().unwrap();
@@ -104,7 +104,7 @@ fn the_example_prometheus_takes_its_configuration_and_the_rules() {
 }
 
 #[test]
-fn the_labelled_workloads_are_valid() {
+fn two_cluster_workloads_are_valid() {
     for name in ["two-clusters/ledger.yaml", "two-clusters/report.yaml"] {
         validate(&example(name)[0].to_string(), &[]).unwrap();
     }
@@ -172,7 +172,7 @@ impl Consumer {
 }
 
 #[test]
-fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_one() {
+fn queue_consumer_works_only_as_latest_leader() {
     let voters = Voters::warmed_up(3, TTL);
     let queue = Version::Redis70.start();
     let folder = tempfile::tempdir().unwrap();

@@ -19,7 +19,7 @@ fn grace_and_drain_timeout(values: &Value) -> Value {
 }
 
 #[test]
-fn the_work_stops_within_the_grace_period_and_may_use_it() {
+fn drain_timeout_and_grace_period_fit_each_other() {
     let sleep = json!({"preStop": {"sleep": {"seconds": 10}}});
     let command = json!({"preStop": {"exec": {"command": ["deregister"]}}});
     for (values, expected) in [
@@ -43,7 +43,7 @@ fn the_work_stops_within_the_grace_period_and_may_use_it() {
 }
 
 #[test]
-fn a_hook_of_the_work_may_sleep_for_less_than_the_time_that_is_left() {
+fn pre_stop_sleep_must_fit_drain_timeout() {
     let rendered = |grace: u32| {
         let work = json!({"lifecycle": {"preStop": {"sleep": {"seconds": 40}}}});
         WorkRelease::new(&json!({GRACE: grace, "work": work})).rendered_by("helm-4", &chart())
@@ -53,7 +53,7 @@ fn a_hook_of_the_work_may_sleep_for_less_than_the_time_that_is_left() {
 }
 
 #[test]
-fn the_notes_say_if_the_two_times_disagree() {
+fn notes_warn_about_grace_and_drain_mismatch() {
     let notes = |values: Value| WorkRelease::new(&values).notes();
     assert!(notes(json!({GRACE: 20})).contains("the work has only 18s to stop"));
     let unused = notes(json!({GRACE: 300, "timing": {"drainTimeout": "1m"}}));

@@ -23,7 +23,7 @@ pub fn rules() -> Value {
 }
 
 #[test]
-fn the_plain_rule_files_are_what_the_chart_renders() {
+fn plain_rule_files_are_up_to_date() {
     let rendered = stdout_of(&mut Command::new(repo_root().join("scripts/render-alerts.sh")));
     for folder in ["deploy/hosts", "charts/quorate/files"] {
         let file = repo_root().join(folder).join("alerts.yaml");
@@ -34,7 +34,7 @@ fn the_plain_rule_files_are_what_the_chart_renders() {
 }
 
 #[test]
-fn by_the_page_one_command_renders_the_rules_for_another_window_and_ttl() {
+fn guide_command_renders_rules_with_custom_window_and_ttl() {
     let commands = blocks("operate/monitoring.md", "sh");
     let command = commands.iter().find(|block| block.contains("render-alerts.sh")).unwrap();
     let command =
@@ -54,7 +54,7 @@ pub fn scrape_job() -> Value {
 }
 
 #[test]
-fn promtool_runs_the_cases_of_hosts() {
+fn rules_pass_host_cases() {
     assert_cases(include_str!("alerts-hosts.yaml"), &rules());
 }
 
@@ -96,7 +96,7 @@ fn switch_back_and_forth(voters: &Voters) {
 }
 
 #[test]
-fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboard() {
+fn monitoring_guide_shows_leader_churn_alert_and_dashboard() {
     let voters = Voters::warmed_up(3, TTL);
     let first = Launch::new("host-1", voters.urls(), TTL).start();
     eventually("the first one leads", || first.leads());
@@ -134,7 +134,7 @@ fn by_the_page_prometheus_shows_the_leader_alerts_on_churn_and_fills_the_dashboa
 }
 
 #[test]
-fn by_the_page_prometheus_stores_at_most_132_series_per_pod_and_all_that_alerts_and_overview_read() {
+fn guide_keeps_needed_series_within_132_per_pod() {
     let voters = Voters::warmed_up(3, TTL);
     let hosts = [
         Launch::new("host-1", voters.urls(), TTL).start(),

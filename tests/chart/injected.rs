@@ -52,7 +52,7 @@ pub fn template(manifests: &str) -> Value {
 }
 
 #[test]
-fn the_release_has_the_objects_that_the_pods_mount() {
+fn release_provides_objects_mounted_by_injected_pods() {
     let [cut_at_dash, longest] = [48, 53].map(|length| "a".repeat(length));
     let names =
         ["leader", "my-quorate-1", "123", &cut_at_dash, &longest].map(|name| (name, "log.level=info"));
@@ -78,7 +78,7 @@ fn the_release_has_the_objects_that_the_pods_mount() {
 }
 
 #[test]
-fn secrets_of_your_own_are_mounted_where_the_configuration_looks_for_them() {
+fn custom_secrets_are_mounted_at_configured_paths() {
     let voters =
         (0..3).map(|index| format!("voters[{index}].name=v{index},voters[{index}].url=rediss://v{index}"));
     let secrets = "auth.existingSecret=common,tls.existingSecret=ca,voters[1].auth.existingSecret=second";
@@ -130,7 +130,7 @@ fn all_modes_are_valid_restricted_and_scraped() {
 
 /// With the lines of docs/kubernetes/install.md.
 #[test]
-fn helm_3_and_4_run_it_as_a_post_renderer() {
+fn inject_works_as_helm_post_renderer() {
     let page =
         fs::read_to_string(repo_root().join("docs/kubernetes/install.md")).unwrap().replace("\\\n", "");
     let line =

@@ -36,12 +36,12 @@ fn rbac_permissions(all: &[Value]) -> Vec<String> {
 }
 
 #[test]
-fn it_is_off_by_default() {
+fn injector_is_disabled_by_default() {
     assert!(!render_with_bundled_voters("helm-4", &["--set=namespaces={shop}"]).iter().any(is_of_injector));
 }
 
 #[test]
-fn rendered_twice_for_argo_cd_it_gives_the_same_valid_bytes() {
+fn injector_renders_deterministically_for_argo_cd() {
     let for_argo =
         "--set=renderedOnly=true,bundledVoters.enabled=true,bundledVoters.existingSecret=leader-voters";
     let tuned = "--set=injector.certManager.enabled=true,injector.hostNetwork=true,injector.port=9443,\
@@ -61,7 +61,7 @@ fn rendered_twice_for_argo_cd_it_gives_the_same_valid_bytes() {
 }
 
 #[test]
-fn it_has_the_rights_that_security_md_lists() {
+fn injector_permissions_match_security_page() {
     let in_each = |right: &str| ["billing", "shop", "space"].map(|namespace| format!("{namespace}: {right}"));
     let mut expected = [
         "get jobs",
@@ -93,7 +93,7 @@ fn it_has_the_rights_that_security_md_lists() {
 }
 
 #[test]
-fn it_never_waits_for_itself_and_survives_a_drain() {
+fn injector_skips_own_pods_and_survives_drain() {
     let all = with_injector(&[r"--set=commonLabels.quorate\.dev/inject=enabled"]);
     let deployment = &object(&all, "Deployment", "-injector")["spec"];
     assert_eq!(deployment["template"]["metadata"]["labels"]["quorate.dev/inject"], "disabled");
@@ -102,7 +102,7 @@ fn it_never_waits_for_itself_and_survives_a_drain() {
 }
 
 #[test]
-fn without_a_list_it_serves_its_own_namespace_and_needs_no_other_value() {
+fn injector_defaults_to_release_namespace() {
     let old_values = "injector.replicas=null,injector.registry=null,injector.policy=null,injector.certManager=null,\
                       injector.port=null,namespaces=null,traffic=null";
     let all = render_with_bundled_voters("helm-4", &["--set=injector.enabled=true", "--set", old_values]);
@@ -113,7 +113,7 @@ fn without_a_list_it_serves_its_own_namespace_and_needs_no_other_value() {
 }
 
 #[test]
-fn values_with_which_no_labelled_pod_would_start_are_refused() {
+fn invalid_injector_values_are_rejected() {
     for (value, remedy) in [
         ("image.tag=0.1.0", "take the image"),
         ("injector.hostNetwork=true", "set injector.port"),
@@ -129,7 +129,7 @@ fn values_with_which_no_labelled_pod_would_start_are_refused() {
 }
 
 #[test]
-fn aks_leaves_its_webhook_alone() {
+fn webhook_opts_out_of_aks_admissions_enforcer() {
     for more in [&[][..], &["--set=injector.certManager.enabled=true"]] {
         let all = with_injector(more);
         let annotations = &object(&all, "MutatingWebhookConfiguration", "")["metadata"]["annotations"];
@@ -141,7 +141,7 @@ fn aks_leaves_its_webhook_alone() {
 }
 
 #[test]
-fn each_kind_of_monitor_scrapes_it() {
+fn pod_and_service_monitors_scrape_injector() {
     for (value, kind, endpoints, scraped) in [
         ("podMonitor", "PodMonitor", "podMetricsEndpoints", "Deployment"),
         ("serviceMonitor", "ServiceMonitor", "endpoints", "Service"),
@@ -162,13 +162,13 @@ fn each_kind_of_monitor_scrapes_it() {
 }
 
 #[test]
-fn pods_without_a_candidate_fire_one_alert_in_their_namespace() {
+fn uninjected_pods_fire_one_alert_per_namespace() {
     let all = with_injector(&["--set=prometheusRule.enabled=true,podMonitor.enabled=true"]);
     assert_cases(include_str!("alerts-injector.yaml"), &object(&all, "PrometheusRule", "")["spec"]);
 }
 
 #[test]
-fn no_alert_fires_when_an_upgrade_ends_the_scrapes_of_the_injector() {
+fn disabling_injector_scrapes_fires_no_alert() {
     let excluded =
         "podMonitor.enabled=true,networkPolicy.enabled=true,injector.ingressFrom[0].ipBlock.cidr=10.0.0.0/28";
     for (values, up) in [("podMonitor.enabled=false", "1 stale"), (excluded, "1 0x4")] {
@@ -184,7 +184,7 @@ fn no_alert_fires_when_an_upgrade_ends_the_scrapes_of_the_injector() {
 }
 
 #[test]
-fn an_alert_fires_when_the_pods_outgrow_what_the_voters_request() {
+fn alert_fires_when_pods_exceed_voter_resources() {
     for value in ["requests.cpu=4m", "requests.cpu=0.004", "limits.memory=1Mi", "limits.memory=0.001Gi"] {
         let request = format!("--set=bundledVoters.resources.{value}");
         let all = with_injector(&["--set=prometheusRule.enabled=true", &request]);
@@ -193,7 +193,7 @@ fn an_alert_fires_when_the_pods_outgrow_what_the_voters_request() {
 }
 
 #[test]
-fn the_voters_of_a_shared_installation_carry_a_hundred_singletons_unless_values_say_otherwise() {
+fn injector_raises_default_voter_cpu_request() {
     for (value, expected) in [
         ("limits.memory=96Mi", Some("200m")),
         ("limits.cpu=1", Some("200m")),

@@ -65,7 +65,7 @@ fn expected_removal(kind: &str, name: &str, when: &str) -> Vec<[String; 3]> {
 
 /// Kubernetes leaves the endpoints of a Service that loses its selector as they are.
 #[test]
-fn a_service_that_loses_its_selector_is_made_anew() {
+fn service_is_recreated_when_selector_is_removed() {
     let with_selector = service(&json!({"app.kubernetes.io/instance": "release"}));
     assert_eq!(removal_hooks(&SLICE, &with_selector), expected_removal("Service", LEADER, "pre-upgrade"));
     assert_eq!(removal_hooks(&SLICE, &service(&Value::Null)), [[""; 3]; 0]);
@@ -73,7 +73,7 @@ fn a_service_that_loses_its_selector_is_made_anew() {
 }
 
 #[test]
-fn endpoints_that_a_leader_wrote_go_with_the_gate_and_with_the_election() {
+fn endpoint_slice_is_removed_when_publisher_or_election_changes() {
     let name = format!("{LEADER}-ipv4");
     let ours = slice("quorate.dev", "space-release");
     // Not before the upgrade: the leader of then would write them again.
@@ -91,7 +91,7 @@ fn endpoints_that_a_leader_wrote_go_with_the_gate_and_with_the_election() {
 }
 
 #[test]
-fn a_lease_goes_only_if_it_is_a_mirror() {
+fn only_mirror_leases_are_removed() {
     let mirror = json!({"quorate.dev/mirror": "true"});
     let own = lease("space-release", &mirror, "space-release");
     assert_eq!(removal_hooks(&MIRROR, &own), [[""; 3]; 0]);
@@ -120,7 +120,7 @@ fn a_lease_goes_only_if_it_is_a_mirror() {
 
 /// Tools that only render must never see such a hook: they would keep the object, or wait for it.
 #[test]
-fn without_a_cluster_nothing_is_removed() {
+fn offline_rendering_has_no_removal_hooks() {
     for helm in HELMS {
         let all = render_with_bundled_voters(helm, &["--set", "gates.endpointSlice.enabled=true"]);
         assert!(object(&all, "Service", "-leader")["metadata"]["annotations"].is_null());

@@ -9,7 +9,7 @@ use super::harness::{HELMS, object, render_with_bundled_voters, rendered_with, v
 
 /// Those that name no voters get bundled ones.
 #[test]
-fn all_values_of_the_page_can_be_installed() {
+fn example_values_in_manual_render() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("values.json");
     let mut rendered = Vec::new();
@@ -29,7 +29,7 @@ fn all_values_of_the_page_can_be_installed() {
 
 /// One that is rejoining is not Ready. If it did not count, a drain could evict a second one.
 #[test]
-fn a_drain_takes_one_voter_at_a_time_and_counts_those_that_are_not_ready() {
+fn voter_disruption_budget_allows_one_unavailable() {
     let all = render_with_bundled_voters("helm-4", &["--set", "bundledVoters.replicas=5"]);
     let budget = &object(&all, "PodDisruptionBudget", "-voters")["spec"];
     assert_eq!(

@@ -28,7 +28,7 @@ fn configuration(all: &[Value], namespace: &str) -> Value {
 }
 
 #[test]
-fn each_namespace_gets_the_voters_and_the_same_password() {
+fn each_namespace_gets_voters_and_same_password() {
     for helm in HELMS {
         let text = rendered(helm, &[&BUNDLED_VOTERS[..], &[NAMESPACES_ARG]].concat());
         validate(&text, &[]).unwrap();
@@ -55,7 +55,7 @@ fn each_namespace_gets_the_voters_and_the_same_password() {
 }
 
 #[test]
-fn adding_namespaces_restarts_nothing_and_changes_nothing_that_upgrades_compare() {
+fn adding_namespaces_leaves_existing_workloads_unchanged() {
     let before = render_with_bundled_voters("helm-4", &[]);
     let after = in_namespace(&render_with_bundled_voters("helm-4", &[NAMESPACES_ARG]), "space");
     for (kind, name) in [("Deployment", ""), ("StatefulSet", ""), ("ConfigMap", "-injected")] {
@@ -67,7 +67,7 @@ fn adding_namespaces_restarts_nothing_and_changes_nothing_that_upgrades_compare(
 }
 
 #[test]
-fn a_voter_under_another_address_is_the_same_voter() {
+fn candidates_may_use_different_addresses_for_same_voter() {
     let ttl = Duration::from_secs(10);
     let voters = Voters::warmed_up(3, ttl);
     let urls = voters.urls();
@@ -80,7 +80,7 @@ fn a_voter_under_another_address_is_the_same_voter() {
 }
 
 #[test]
-fn short_names_of_voters_are_qualified_in_both_lists_of_a_change() {
+fn short_hostnames_are_qualified_in_both_voter_lists() {
     let voter = |name: &str, url: &str| json!({"name": name, "url": url});
     let kept =
         [voter("a", "rediss://redis-a:6380/1"), voter("b", "redis+sentinel://s1,s2.example.internal:1/main")];
@@ -104,7 +104,7 @@ fn short_names_of_voters_are_qualified_in_both_lists_of_a_change() {
 }
 
 #[test]
-fn an_election_of_the_same_name_elsewhere_neither_hides_an_outage_nor_pages() {
+fn alerts_ignore_same_election_in_unserved_namespace() {
     let cases = [
         ("staging", r#"{alertname="QuorateMetricsAbsent",namespace="space"}"#),
         ("space", r#"{alertname="QuorateNoLeader",namespace="space"}"#),
@@ -127,7 +127,7 @@ fn an_election_of_the_same_name_elsewhere_neither_hides_an_outage_nor_pages() {
 
 /// Only some selectors of a rule have the list of namespaces. The cases of the alerts are all in other namespaces.
 #[test]
-fn no_rule_has_a_result_for_a_namespace_that_is_not_served() {
+fn rules_ignore_unserved_namespaces() {
     let results = r#"{__name__=~"ALERTS|quorate:.+",alertname!="QuorateMetricsAbsent"}"#;
     let leak = json!({"record": "leak", "expr": format!("count({results})")});
     for (file, more) in [
@@ -150,7 +150,7 @@ fn no_rule_has_a_result_for_a_namespace_that_is_not_served() {
 
 /// `kubectl apply` keeps the object's JSON in an annotation, and all annotations may have 256 KiB.
 #[test]
-fn the_rules_for_84_namespaces_fit_into_an_annotation() {
+fn rules_for_84_namespaces_fit_annotation_limit() {
     let names: Vec<_> = (0..84).map(|number| format!("team-{number:03}-production")).collect();
     let listed = format!("--set-json=namespaces={}", json!(names));
     let all = render_with_bundled_voters(
@@ -162,7 +162,7 @@ fn the_rules_for_84_namespaces_fit_into_an_annotation() {
 }
 
 #[test]
-fn monitors_and_alerts_cover_the_namespaces() {
+fn monitors_and_alerts_cover_listed_namespaces() {
     for kind in ["PodMonitor", "ServiceMonitor"] {
         let enabled = format!("--set={}.enabled=true", kind.replace('P', "p").replace('S', "s"));
         let all = render_with_bundled_voters("helm-4", &[NAMESPACES_ARG, &enabled]);
@@ -187,7 +187,7 @@ fn monitors_and_alerts_cover_the_namespaces() {
 }
 
 #[test]
-fn listed_accounts_get_the_rights_of_the_pod_label_in_their_namespace_alone() {
+fn traffic_accounts_get_namespaced_pod_label_permissions() {
     let accounts = "--set=traffic.serviceAccounts={shop/web,shop/default,space/web}";
     let all = render_with_bundled_voters("helm-4", &[NAMESPACES_ARG, accounts]);
     let least = objects(&fs::read_to_string(repo_root().join("deploy/rbac/label.yaml")).unwrap());
@@ -200,7 +200,7 @@ fn listed_accounts_get_the_rights_of_the_pod_label_in_their_namespace_alone() {
 }
 
 #[test]
-fn rendered_twice_for_argo_cd_it_gives_the_same_bytes() {
+fn namespaces_render_deterministically_for_argo_cd() {
     let page = fs::read_to_string(repo_root().join("docs/kubernetes/platforms.md")).unwrap();
     let application = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
     let application: Value = serde_yaml::from_str(application).unwrap();
@@ -216,7 +216,7 @@ fn rendered_twice_for_argo_cd_it_gives_the_same_bytes() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_with_the_remedy() {
+fn invalid_namespace_values_are_rejected_with_remedy() {
     for (values, remedy) in [
         (json!({"namespaces": ["team-*"]}), "Patterns are not supported"),
         (json!({"namespaces": "billing, Shop"}), r#"has "Shop""#),
@@ -230,7 +230,7 @@ fn what_cannot_work_is_refused_with_the_remedy() {
 
 /// The template gets what a cluster would have, because only a cluster could look it up.
 #[test]
-fn a_namespace_stays_on_the_list_while_pods_there_use_the_release() {
+fn namespace_in_use_cannot_be_removed() {
     let folder = tempfile::tempdir().unwrap();
     write_parent_chart(
         folder.path(),

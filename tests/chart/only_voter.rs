@@ -34,7 +34,7 @@ fn notes(set: &str) -> String {
 }
 
 #[test]
-fn each_cluster_runs_one_voter_and_its_candidates_use_all_three() {
+fn each_cluster_runs_one_of_three_voters() {
     for (helm, cluster) in HELMS.into_iter().zip(["east", "west"]) {
         let set = "replicas=2,renderedOnly=true,bundledVoters.enabled=true";
         let text = template(helm, &chart(), &arguments(cluster, set)).unwrap();
@@ -68,7 +68,7 @@ fn each_cluster_runs_one_voter_and_its_candidates_use_all_three() {
 }
 
 #[test]
-fn its_service_has_the_port_of_its_url_and_leads_to_one_pod_before_that_is_ready() {
+fn voter_service_uses_url_port_and_includes_unready_pod() {
     let on_nodes = "bundledVoters.service.type=NodePort,voters[0].url=rediss://east.test:30380";
     for (set, port, node_port) in [
         ("", 6380, None),
@@ -86,7 +86,7 @@ fn its_service_has_the_port_of_its_url_and_leads_to_one_pod_before_that_is_ready
 }
 
 #[test]
-fn its_policy_admits_other_places_unless_you_name_them() {
+fn voter_ingress_is_open_unless_sources_are_listed() {
     for (set, is_open) in
         [("", true), ("bundledVoters.extraIngress[0].from[0].ipBlock.cidr=10.2.0.0/16", false)]
     {
@@ -99,7 +99,7 @@ fn its_policy_admits_other_places_unless_you_name_them() {
 }
 
 #[test]
-fn it_has_the_password_that_candidates_send_to_it() {
+fn voter_uses_same_password_as_candidates() {
     let all = render_east("voters[0].auth.existingSecret=own,voters[0].auth.passwordKey=token");
     let volumes = pod(&all)["volumes"].as_array().unwrap();
     let secret = &volumes.iter().find(|volume| volume["name"] == "secrets").unwrap()["secret"];
@@ -108,7 +108,7 @@ fn it_has_the_password_that_candidates_send_to_it() {
 }
 
 #[test]
-fn its_secret_may_lack_only_the_previous_password() {
+fn only_previous_password_is_optional() {
     let all = render_east("auth.previousPasswordKey=old");
     let volumes = pod(&all)["volumes"].as_array().unwrap();
     let volume = volumes.iter().find(|volume| volume["name"] == "secrets").unwrap();
@@ -120,7 +120,7 @@ fn its_secret_may_lack_only_the_previous_password() {
 }
 
 #[test]
-fn it_asks_the_other_voters_only_if_they_share_its_login_and_authority() {
+fn pre_stop_hook_requires_shared_credentials_and_ca() {
     assert!(pod(&render_east(""))["containers"][0]["lifecycle"]["preStop"].is_object());
     for set in [
         "voters[2].auth.existingSecret=other",
@@ -135,7 +135,7 @@ fn it_asks_the_other_voters_only_if_they_share_its_login_and_authority() {
 }
 
 #[test]
-fn the_notes_name_its_service_and_warn_of_what_it_lacks() {
+fn notes_name_voter_service_and_warn_about_setup() {
     let usual = notes("");
     assert!(usual.contains("get service release-quorate-voter\n") && !usual.contains("WARNING"), "{usual}");
     let lacking = notes(
@@ -152,7 +152,7 @@ const WITHOUT_VOTER: &str =
     "bundledVoters.only=,bundledVoters.tlsSecret=,bundledVoters.service.type=ClusterIP";
 
 #[test]
-fn the_notes_ask_for_a_name_if_another_cluster_could_use_the_voters() {
+fn notes_suggest_cluster_name_for_external_voters() {
     let services = "voters[0].url=rediss://a,voters[1].url=rediss://b.redis.svc,voters[2].url=rediss://c.redis.svc.cluster.local";
     for (set, asks) in [("cluster=", true), ("cluster=east", false), (&format!("cluster=,{services}"), false)]
     {
@@ -161,7 +161,7 @@ fn the_notes_ask_for_a_name_if_another_cluster_could_use_the_voters() {
 }
 
 #[test]
-fn candidates_of_another_release_may_reach_its_pod() {
+fn candidates_of_other_release_may_reach_voter() {
     let all = render_east(WITHOUT_VOTER);
     let egress = object(&all, "NetworkPolicy", "release-quorate")["spec"]["egress"].as_array().unwrap();
     let rule = egress.iter().find(|rule| rule["ports"][0]["port"] == 6379).unwrap();
@@ -172,7 +172,7 @@ fn candidates_of_another_release_may_reach_its_pod() {
 }
 
 #[test]
-fn a_change_of_voters_does_not_restart_it_even_if_it_retires() {
+fn voter_change_does_not_restart_voter() {
     let former = [(0, "east"), (1, "west"), (2, "third")].map(|(index, name)| {
         format!(
             "formerVoters[{index}].name={name},formerVoters[{index}].url=rediss://10.{}.0.10:6380",
@@ -188,7 +188,7 @@ fn a_change_of_voters_does_not_restart_it_even_if_it_retires() {
 }
 
 #[test]
-fn reused_values_of_an_earlier_chart_give_it_the_same_service() {
+fn reused_old_values_render_same_voter_service() {
     let folder = tempfile::tempdir().unwrap();
     copy_dir(&chart(), folder.path());
     let reused = folder.path().join("quorate");
@@ -199,7 +199,7 @@ fn reused_values_of_an_earlier_chart_give_it_the_same_service() {
 }
 
 #[test]
-fn values_with_which_it_could_not_vote_are_refused() {
+fn invalid_voter_values_are_rejected() {
     let cases = [
         ("bundledVoters.only=East", "no entry of that name"),
         ("bundledVoters.only=west", "is the address of voter east"),
@@ -230,7 +230,7 @@ fn values_with_which_it_could_not_vote_are_refused() {
 
 /// The rendered scripts and variables, with a folder in place of the container's files.
 #[test]
-fn its_server_demands_tls_and_the_password_and_its_scripts_reach_it() {
+fn voter_scripts_work_with_required_tls_and_password() {
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.number().to_string();
     let urls = [0, 1, 2].map(|index| format!("voters[{index}].url=rediss://127.0.0.{}:{port}", index + 1));

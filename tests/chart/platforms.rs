@@ -33,7 +33,7 @@ fn pod<'a>(all: &'a [Value], kind: &str) -> &'a Value {
 
 /// The constraint `restricted-v2` refuses users and groups outside of the namespace's range.
 #[test]
-fn on_openshift_no_pod_asks_for_a_user_or_a_group() {
+fn openshift_pods_set_no_user_or_group() {
     let known = ["--api-versions", "security.openshift.io/v1"];
     let numbers = ["runAsUser", "runAsGroup", "fsGroup"];
     let asked = |more: &[&str]| {
@@ -55,7 +55,7 @@ fn on_openshift_no_pod_asks_for_a_user_or_a_group() {
 
 /// Elsewhere anyone who installs the chart may not have this right, and so could not give it.
 #[test]
-fn on_openshift_the_leader_may_write_the_address_of_a_pod() {
+fn openshift_role_allows_restricted_endpoint_slices() {
     let rights = |openshift: &str| {
         let set = format!("gates.endpointSlice.enabled=true,openshift={openshift}");
         let all = render_with_bundled_voters("helm-4", &["--set", &set]);
@@ -68,7 +68,7 @@ fn on_openshift_the_leader_may_write_the_address_of_a_pod() {
 
 /// Policies see the port of the Pod that answers.
 #[test]
-fn name_servers_may_listen_on_5353() {
+fn network_policy_allows_dns_port_5353() {
     let all = render_with_bundled_voters("helm-4", &[]);
     for name in ["release-quorate", "-voters"] {
         let ports = object(&all, "NetworkPolicy", name)["spec"]["egress"][0]["ports"].to_string();
@@ -78,7 +78,7 @@ fn name_servers_may_listen_on_5353() {
 
 /// Argo CD compares each rendering with the cluster.
 #[test]
-fn what_argo_cd_renders_is_the_same_each_time_and_guards_the_voters() {
+fn argo_cd_rendering_is_deterministic_and_guards_voters() {
     let application = block("## Argo CD");
     let values = &application["spec"]["source"]["helm"]["valuesObject"];
     let all = render_validated("helm-4", values);
@@ -110,7 +110,7 @@ fn what_argo_cd_renders_is_the_same_each_time_and_guards_the_voters() {
 }
 
 #[test]
-fn the_release_for_flux_renders_and_waits_for_nobody() {
+fn flux_release_renders_and_disables_wait() {
     let release = block("## Flux");
     assert_eq!(
         (&release["spec"]["install"], &release["spec"]["upgrade"]),
@@ -121,7 +121,7 @@ fn the_release_for_flux_renders_and_waits_for_nobody() {
 }
 
 #[test]
-fn by_default_pods_stay_in_istio_s_mesh_and_reach_its_control_plane() {
+fn default_pods_can_join_istio_mesh() {
     let all = render_with_bundled_voters("helm-4", &[]);
     for (kind, policy) in [("Deployment", "release-quorate"), ("StatefulSet", "-voters")] {
         assert!(!pod(&all, kind)["metadata"].to_string().contains("istio"), "{kind}");
@@ -133,7 +133,7 @@ fn by_default_pods_stay_in_istio_s_mesh_and_reach_its_control_plane() {
 
 /// A proxy may keep the check from ending.
 #[test]
-fn in_a_mesh_only_candidates_have_a_proxy_and_reach_voters_without_it() {
+fn only_candidates_get_mesh_proxy_and_exclude_voter_port() {
     for (helm, heading, key, port) in [
         (HELMS[0], "### Istio", "sidecar.istio.io/inject", "traffic.sidecar.istio.io/excludeOutboundPorts"),
         (HELMS[1], "### Linkerd", "linkerd.io/inject", "config.linkerd.io/skip-outbound-ports"),
@@ -159,7 +159,7 @@ fn in_a_mesh_only_candidates_have_a_proxy_and_reach_voters_without_it() {
 
 /// Ambient mode knows no excluded ports.
 #[test]
-fn in_istio_s_ambient_mode_no_pod_is_in_the_mesh() {
+fn istio_values_opt_out_of_ambient_mode() {
     let all = render_validated("helm-4", &block("### Istio"));
     let templates = ["Deployment", "StatefulSet"].map(|kind| &pod(&all, kind)["metadata"]);
     for metadata in templates.into_iter().chain([&object(&all, "Pod", "-check")["metadata"]]) {
@@ -173,7 +173,7 @@ fn sidecar_example(more: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn the_sidecar_chart_guards_its_voters_in_the_same_way() {
+fn sidecar_chart_guards_voters_with_immutable_config_map() {
     let all = sidecar_example(&["--set", "quorate.renderedOnly=true"]);
     let fixed = object(&all, "ConfigMap", "-fixed");
     assert_eq!((&fixed["immutable"], &fixed["data"]["election"]), (&json!(true), &json!("quorate/orders")));
@@ -182,7 +182,7 @@ fn the_sidecar_chart_guards_its_voters_in_the_same_way() {
 
 /// A proxy that starts after the init containers would keep the sidecar from being reached, and be kept from starting.
 #[test]
-fn the_sidecar_s_startup_probe_can_be_switched_off() {
+fn sidecar_startup_probe_can_be_disabled() {
     let call = |more: &[&str]| pod(&sidecar_example(more), "Deployment")["spec"]["initContainers"][1].clone();
     assert!(call(&[])["startupProbe"].is_object());
     let sidecar = call(&["--set", "quorate.startupProbe.enabled=false", "--set", "quorate.openshift=true"]);
@@ -192,7 +192,7 @@ fn the_sidecar_s_startup_probe_can_be_switched_off() {
 }
 
 #[test]
-fn the_example_with_a_sidecar_leaves_its_user_to_openshift() {
+fn sidecar_example_sets_no_user_on_openshift() {
     let user = |openshift: &str| {
         let all = sidecar_example(&["--set", &format!("quorate.openshift={openshift}")]);
         pod(&all, "Deployment")["spec"]["securityContext"]["runAsUser"].clone()
@@ -202,7 +202,7 @@ fn the_example_with_a_sidecar_leaves_its_user_to_openshift() {
 
 /// If a host has no IPv6, a candidate takes this for all addresses of IPv4.
 #[test]
-fn candidates_listen_on_all_addresses_whatever_the_port() {
+fn custom_port_listens_on_all_addresses() {
     let all = render_with_bundled_voters("helm-4", &["--set", "service.port=8080"]);
     let text = object(&all, "ConfigMap", "release-quorate")["data"]["quorate.yaml"].as_str().unwrap();
     assert!(text.contains(r#"listen: "[::]:8080""#), "{text}");

@@ -27,7 +27,7 @@ fn start_worker(agent: &Agent, folder: &std::path::Path) -> (ChildGuard, PathBuf
 }
 
 #[test]
-fn it_works_alongside_the_leader_alone_and_then_next_to_the_next_one() {
+fn python_worker_follows_leadership() {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let leader = Launch::new("leader", voters.urls(), TTL).start();

@@ -9,7 +9,7 @@ use super::work_release::{WorkRelease, option, options};
 
 /// The program 0.1.0 would refuse any new option. The candidate's own probes are newer, and need no new program.
 #[test]
-fn the_image_0_1_0_gets_the_pods_and_the_strategy_of_its_chart() {
+fn image_0_1_0_keeps_original_pods_and_strategy() {
     let text = fs::read_to_string(repo_root().join("tests/chart/released-deployment.yaml")).unwrap();
     let released: Value = serde_yaml::from_str(&text).unwrap();
     for (set, image) in
@@ -29,7 +29,7 @@ fn the_image_0_1_0_gets_the_pods_and_the_strategy_of_its_chart() {
 }
 
 #[test]
-fn the_former_wrapping_comes_with_a_warning_and_the_released_strategy() {
+fn legacy_wrapping_warns_and_keeps_original_strategy() {
     for (mut values, cause) in [
         (json!({"image": {"tag": "0.1.0"}}), "image.tag=0.1.0"),
         (json!({"work": {"wrapping": 0.1}}), "work.wrapping=0.1"),
@@ -44,7 +44,7 @@ fn the_former_wrapping_comes_with_a_warning_and_the_released_strategy() {
 
 /// `helm upgrade --reuse-values` brings no default of a new value, such as `work.trials: true`.
 #[test]
-fn reused_values_get_trials_and_take_a_probe() {
+fn reused_values_enable_trials_and_accept_probes() {
     let folder = tempfile::tempdir().unwrap();
     copy_dir(&chart(), folder.path());
     let reused = folder.path().join("quorate");
@@ -60,7 +60,7 @@ fn reused_values_get_trials_and_take_a_probe() {
 
 /// `tests/agent/upgrade/pinned.rs` runs that program with what the chart does render.
 #[test]
-fn what_the_image_0_2_0_lacks_is_refused() {
+fn image_0_2_0_rejects_newer_options() {
     for (tag, work) in [
         ("0.2.0", json!({"trials": 3})),
         ("0.2.0", json!({"options": ["--trials=2"]})),
@@ -79,7 +79,7 @@ fn what_the_image_0_2_0_lacks_is_refused() {
 }
 
 #[test]
-fn the_notes_name_the_wrapping_for_a_digest_of_0_2_0_and_warn_of_its_injector() {
+fn notes_for_0_2_0_digest_cover_wrapping_and_injector() {
     let image = json!({"tag": "0.2.0", "digest": format!("sha256:{}", "ab".repeat(32))});
     let notes =
         WorkRelease::new(&json!({"image": image, "replicas": 0, "injector": {"enabled": true}})).notes();

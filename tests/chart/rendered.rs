@@ -11,7 +11,7 @@ use super::harness::{
 };
 
 #[test]
-fn both_helms_lint_it_strictly() {
+fn chart_passes_strict_lint() {
     for helm in HELMS {
         for values in values_files() {
             stdout_of(tool(helm).args(["lint", "--strict"]).arg(chart()).arg("--values").arg(&values));
@@ -20,7 +20,7 @@ fn both_helms_lint_it_strictly() {
 }
 
 #[test]
-fn every_object_is_valid_in_every_version_of_kubernetes() {
+fn objects_are_valid_on_all_supported_kubernetes_versions() {
     for helm in HELMS {
         let all = |version| {
             values_files()
@@ -38,7 +38,7 @@ fn every_object_is_valid_in_every_version_of_kubernetes() {
 }
 
 #[test]
-fn the_check_of_validity_refuses_what_it_does_not_know() {
+fn validator_rejects_unknown_kinds_and_fields() {
     for wrong in [
         "apiVersion: v1\nkind: Podd\nmetadata: {name: x}\n",
         "apiVersion: v1\nkind: Pod\nmetadata: {name: x}\nspec: {containers: [{name: x, imag: y}]}\n",
@@ -50,7 +50,7 @@ fn the_check_of_validity_refuses_what_it_does_not_know() {
 
 /// The fields of monitors that are rendered; the rule's are for promtool to check.
 #[test]
-fn monitors_have_known_fields_only_and_select_each_candidate_once() {
+fn monitors_are_valid_and_select_each_candidate_once() {
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let port = |all: &[Value]| {
         object(all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]["ports"][0]["name"].clone()
@@ -78,7 +78,7 @@ fn monitors_have_known_fields_only_and_select_each_candidate_once() {
 }
 
 #[test]
-fn both_helms_render_the_same() {
+fn helm_3_and_4_render_same_objects() {
     for values in values_files() {
         // Passwords are made anew at each rendering.
         let all = |helm| {
@@ -94,7 +94,7 @@ fn both_helms_render_the_same() {
 }
 
 #[test]
-fn every_pod_meets_the_restricted_standard_and_has_no_token() {
+fn pods_are_restricted_and_mount_token_only_for_publishers() {
     for values in values_files() {
         let all = objects(&rendered_with("helm-4", &values, &[]));
         let pods = pods(&all);
@@ -115,7 +115,7 @@ fn has_gates(values: &std::path::Path) -> bool {
 
 /// Which are tried on an API server (tests/kubernetes).
 #[test]
-fn each_gate_brings_the_rights_of_its_file_in_deploy_rbac() {
+fn publisher_permissions_match_deploy_rbac() {
     // The objects have other names there.
     let rights = |all: &[Value]| {
         let mut rules = object(all, "Role", "")["rules"].clone();
@@ -141,7 +141,7 @@ fn each_gate_brings_the_rights_of_its_file_in_deploy_rbac() {
 }
 
 #[test]
-fn the_leaders_service_follows_the_strongest_way() {
+fn leader_service_prefers_endpoint_slice_over_label() {
     let selector = |more: &[&str]| {
         let all = render_with_bundled_voters("helm-4", more);
         object(&all, "Service", "-leader")["spec"].clone()
@@ -155,7 +155,7 @@ fn the_leaders_service_follows_the_strongest_way() {
 }
 
 #[test]
-fn without_a_gate_nothing_has_a_right_in_the_cluster() {
+fn no_roles_are_rendered_without_publishers() {
     for values in values_files().into_iter().filter(|values| !has_gates(values)) {
         for one in objects(&rendered_with("helm-4", &values, &[])) {
             assert!(!one["kind"].as_str().unwrap().contains("Role"), "{one}");
@@ -164,7 +164,7 @@ fn without_a_gate_nothing_has_a_right_in_the_cluster() {
 }
 
 #[test]
-fn readiness_of_the_leader_alone_rolls_without_waiting_and_has_no_budget() {
+fn leader_readiness_disables_rollout_wait_and_disruption_budget() {
     let all = render_with_bundled_voters("helm-4", &["--set", "readiness=leader"]);
     let candidates = object(&all, "Deployment", "");
     assert_eq!(candidates["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
@@ -183,7 +183,7 @@ fn readiness_of_the_leader_alone_rolls_without_waiting_and_has_no_budget() {
 /// The scheduler weighs soft constraints only on nodes that have the labels of all of them: where nodes have no zone, a
 /// soft constraint over zones switches off a soft one over hosts. So a preference for other hosts is an affinity.
 #[test]
-fn pods_are_spread_over_hosts_also_where_nodes_have_no_zone() {
+fn pods_spread_over_hosts_without_zone_labels() {
     let soft_hosts = [&BUNDLED_VOTERS[..], &["--set", "spread.hosts=ScheduleAnyway"]].concat();
     for (kind, component, arguments, is_required) in [
         // A voter that finds no other node must not stay Pending.
@@ -211,7 +211,7 @@ fn pods_are_spread_over_hosts_also_where_nodes_have_no_zone() {
 }
 
 #[test]
-fn a_preference_for_other_hosts_joins_an_affinity_of_ones_own() {
+fn host_anti_affinity_merges_with_custom_affinity() {
     let own = json!({
         "nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [
             {"weight": 1, "preference": {"matchExpressions": [{"key": "disk", "operator": "Exists"}]}},
@@ -250,7 +250,7 @@ fn assert_host_anti_affinity(preferred: &Value, component: &str) {
 }
 
 #[test]
-fn voters_let_in_their_own_candidates_and_whom_they_are_told_to() {
+fn voter_ingress_allows_own_candidates_and_extra_sources() {
     let ingress = |name: &str| {
         let all = objects(&rendered_with("helm-4", &values(name), &[]));
         object(&all, "NetworkPolicy", "-voters")["spec"]["ingress"].as_array().unwrap().clone()
@@ -265,7 +265,7 @@ fn voters_let_in_their_own_candidates_and_whom_they_are_told_to() {
 
 /// If a namespace allows nothing by default, a Pod without a policy reaches no voter.
 #[test]
-fn the_check_may_reach_what_candidates_reach() {
+fn test_pod_shares_candidate_network_policy() {
     let all = render_with_bundled_voters("helm-4", &[]);
     let selector = &object(&all, "NetworkPolicy", "release-quorate")["spec"]["podSelector"];
     let component = &selector["matchExpressions"][0];
@@ -286,14 +286,14 @@ fn the_check_may_reach_what_candidates_reach() {
 
 /// Helm 3 reads the log of the check after it has ended.
 #[test]
-fn the_pod_of_the_check_stays_until_the_next_one() {
+fn test_pod_is_kept_until_next_test() {
     let all = render_with_bundled_voters("helm-3", &[]);
     let annotations = &object(&all, "Pod", "-check")["metadata"]["annotations"];
     assert_eq!(annotations["helm.sh/hook-delete-policy"], "before-hook-creation");
 }
 
 #[test]
-fn the_grace_period_fits_the_drain() {
+fn grace_period_covers_drain_timeout() {
     let grace = |more: &str| {
         let all = render_with_bundled_voters("helm-4", &["--set", more]);
         object(&all, "Deployment", "")["spec"]["template"]["spec"]["terminationGracePeriodSeconds"]
@@ -308,7 +308,7 @@ fn the_grace_period_fits_the_drain() {
 }
 
 #[test]
-fn an_upgrade_of_the_chart_alone_leaves_the_voters_be() {
+fn chart_version_bump_does_not_restart_voters() {
     let copy = tempfile::tempdir().unwrap();
     copy_dir(&chart(), copy.path());
     let chart = copy.path().join("quorate");

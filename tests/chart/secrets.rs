@@ -19,7 +19,7 @@ fn secret_of_voters(all: &[Value]) -> &str {
 }
 
 #[test]
-fn following_a_refusal_keeps_the_secret_that_workloads_mount() {
+fn error_advice_preserves_secret_mounted_by_workloads() {
     let name = "--set=fullnameOverride=own";
     let workload = injected::template(&injected(&render_with_bundled_voters("helm-4", &[name]), &[]));
     for cause in ["--set=bundledVoters.enabled=auto", "--set=bundledVoters.enabled=true,renderedOnly=true"] {
@@ -36,7 +36,7 @@ fn following_a_refusal_keeps_the_secret_that_workloads_mount() {
 }
 
 #[test]
-fn only_older_images_are_said_to_need_both_keys() {
+fn advice_requires_previous_password_only_for_older_images() {
     for (tag, needs_both) in [("0.4.0", true), ("0.5.0", false)] {
         let advice = template("helm-4", &chart(), &[format!("--set=image.tag={tag}")]).unwrap_err();
         assert_eq!(advice.contains("previousPassword"), needs_both, "{advice}");
@@ -55,7 +55,7 @@ fn warning(helm: &str, installed: &[Value], values: &Value) -> String {
 }
 
 #[test]
-fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
+fn changing_secret_warns_about_injected_workloads() {
     let release = |secret| {
         render_with_bundled_voters("helm-4", &[&format!("--set=bundledVoters.existingSecret={secret}")])
     };
@@ -78,7 +78,7 @@ fn an_upgrade_to_another_secret_says_what_each_workload_needs() {
 }
 
 #[test]
-fn an_upgrade_that_keeps_the_secret_has_no_warning() {
+fn unchanged_secret_causes_no_warning() {
     for helm in HELMS {
         for (before, after) in [("", "release-quorate-voters"), ("own", "own")] {
             let installed =

@@ -19,7 +19,7 @@ fn work(context: &Value, ports: &Value) -> Value {
 
 /// The schemas of Kubernetes, which `render_validated` asks, know no such field.
 #[test]
-fn enabled_is_a_switch_and_no_field_of_a_context() {
+fn security_context_enabled_flag_is_not_rendered() {
     for helm in HELMS {
         let on = json!({"enabled": true, "runAsUser": 1001});
         let own = pod(helm, json!({"podSecurityContext": on, "securityContext": on}));
@@ -52,7 +52,7 @@ fn enabled_is_a_switch_and_no_field_of_a_context() {
 
 /// The kubelet starts no container as root while `runAsNonRoot` holds for it.
 #[test]
-fn root_is_asked_for_by_its_number_alone() {
+fn user_zero_disables_run_as_non_root() {
     for helm in HELMS {
         let root = json!({"runAsUser": 0});
         let own = pod(helm, json!({"mode": "exec", "work": work(&root, &json!([]))}));
@@ -64,7 +64,7 @@ fn root_is_asked_for_by_its_number_alone() {
 
 /// Some container runtimes leave them to root. Clients of the headless Service reach the port itself, so it cannot be mapped.
 #[test]
-fn ports_below_1024_are_opened_to_the_pod_s_user() {
+fn privileged_ports_add_sysctl() {
     let sysctls = |values: Value| pod("helm-4", values)["securityContext"]["sysctls"].clone();
     let from = |port: &str| json!({"name": "net.ipv4.ip_unprivileged_port_start", "value": port});
     assert_eq!(sysctls(json!({"service": {"port": 1024}})), Value::Null);

@@ -62,7 +62,7 @@ fn render_error(helm: &str, parent: &TempDir, more: &str) -> Option<String> {
 }
 
 #[test]
-fn two_that_would_share_an_election_by_default_are_refused() {
+fn subcharts_sharing_default_election_are_rejected() {
     let both = "{{ include \"quorate-sidecar.configMap\" .Subcharts.orders }}\n---\n\
                 {{ include \"quorate-sidecar.configMap\" .Subcharts.billing }}\n";
     for helm in HELMS {
@@ -82,7 +82,7 @@ fn two_that_would_share_an_election_by_default_are_refused() {
 }
 
 #[test]
-fn two_that_would_make_the_same_objects_are_refused() {
+fn subcharts_with_colliding_object_names_are_rejected() {
     // Rendered twice, as for a checksum: a chart is not a sibling of itself.
     let own = "{{ include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n\
                {{- $_ := include \"quorate-sidecar.configMap\" .Subcharts.quorate }}\n";
@@ -119,7 +119,7 @@ fn names(value: &Value) -> Vec<&str> {
 
 /// Helm takes capitals and underscores in an alias, Kubernetes takes none in names.
 #[test]
-fn an_alias_in_camel_case_makes_valid_names() {
+fn camel_case_alias_gives_valid_names() {
     for (alias, name) in [("leaderOfOrders", "release-leader-of-orders"), ("orders_2", "release-orders-2")] {
         let scope = format!(".Subcharts.{alias}");
         let pod = format!(

@@ -49,7 +49,7 @@ impl ParentChart {
 }
 
 #[test]
-fn the_example_is_linted_valid_restricted_and_the_same_in_both_helms() {
+fn sidecar_example_is_valid_and_restricted_in_both_helms() {
     let texts = HELMS.map(|helm| {
         let consumer = ParentChart::new(helm);
         for chart in [consumer.chart(), library_chart()] {
@@ -80,7 +80,7 @@ fn the_example_is_linted_valid_restricted_and_the_same_in_both_helms() {
 }
 
 #[test]
-fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
+fn sidecar_is_native_and_mounts_configured_files() {
     let all = objects(&ParentChart::new("helm-4").rendered(
         "helm-4",
         &[
@@ -113,7 +113,7 @@ fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
 
 /// The names are in a file that candidates read again, so other names leave the Pods as they are.
 #[test]
-fn several_elections_may_change_without_a_restart() {
+fn changing_elections_does_not_restart_pods() {
     let consumer = ParentChart::new("helm-4");
     let [all, changed] = [r#"["shard-{0..3}","reports"]"#, r#"["shard-{0..7}"]"#].map(|names| {
         let elections = format!("quorate.elections={names}");
@@ -133,7 +133,7 @@ fn several_elections_may_change_without_a_restart() {
 
 /// With the values of the README, for both charts, and the Pods of the example.
 #[test]
-fn bundled_voters_let_it_in() {
+fn bundled_voters_admit_sidecar() {
     let readme = fs::read_to_string(library_chart().join("README.md")).unwrap();
     let section = readme.split_once("\n## Bundled voters\n").unwrap().1;
     let mut blocks = section.split("```yaml\n").skip(1).map(|block| block.split_once("```").unwrap().0);
@@ -165,7 +165,7 @@ fn bundled_voters_let_it_in() {
 
 /// The cases of the chart's own alerts, on those of the library.
 #[test]
-fn its_alerts_are_the_chart_s() {
+fn sidecar_alerts_pass_main_chart_cases() {
     let arguments = ["--set", "monitoring=true", "--set", "quorate.election=l", "--namespace=n"];
     let all = objects(&ParentChart::new("helm-4").rendered("helm-4", &arguments));
     assert_standard_cases(&object(&all, "PrometheusRule", "-quorate")["spec"]);
@@ -175,7 +175,7 @@ fn its_alerts_are_the_chart_s() {
 }
 
 #[test]
-fn values_that_would_hurt_are_refused() {
+fn invalid_sidecar_values_are_rejected() {
     for helm in HELMS {
         let consumer = ParentChart::new(helm);
         let render_error = |more: &str| consumer.render_error(helm, &["--set-json", more]);
@@ -208,7 +208,7 @@ fn values_that_would_hurt_are_refused() {
 /// Old and new Pods run together in a rollout. The guard is called with what the chart rendered before, because only a
 /// cluster could look it up.
 #[test]
-fn an_upgrade_that_would_make_two_leaders_is_refused() {
+fn upgrade_risking_two_leaders_is_rejected() {
     let guard = "{{- with .Values.installed }}\
                  {{ include \"quorate-sidecar.guardChange\" (list $.Subcharts.quorate .) }}{{ end }}\n";
     for helm in HELMS {
@@ -236,7 +236,7 @@ fn an_upgrade_that_would_make_two_leaders_is_refused() {
 
 /// What a parent chart may say to each of its charts is not an unknown key.
 #[test]
-fn global_values_and_a_condition_are_taken() {
+fn global_values_and_dependency_condition_are_accepted() {
     let change = |chart: &Path| {
         let path = chart.join("Chart.yaml");
         let text = fs::read_to_string(&path).unwrap();
@@ -252,7 +252,7 @@ fn global_values_and_a_condition_are_taken() {
 
 /// One Pod that takes part in two elections.
 #[test]
-fn two_of_them_share_a_pod() {
+fn two_sidecars_can_share_pod() {
     let second = |chart: &Path| {
         let change = |name: &str, change: &dyn Fn(String) -> String| {
             let path = chart.join(name);

@@ -23,7 +23,7 @@ fn init_containers(all: &[Value]) -> &[Value] {
 
 /// The arguments and the configuration of the example, with real voters. The test writes the worker's file.
 #[test]
-fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
+fn sidecar_leads_only_while_worker_is_healthy() {
     let voters = Voters::warmed_up(3, Duration::from_secs(2));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
@@ -52,7 +52,7 @@ fn the_example_leads_only_while_its_worker_shows_signs_of_life() {
 }
 
 #[test]
-fn a_url_is_checked_from_quorate_s_own_image() {
+fn http_health_check_uses_quorate_image() {
     let health = json!({"command": "", "http": "http://127.0.0.1:8080/$(A)", "timeout": "1s", "failures": 5});
     let all = example("helm-3", &json!({"health": health, "extraArgs": ["--log-level=debug"]}));
     let [sidecar] = init_containers(&all) else { panic!("nothing has to be installed") };
@@ -68,7 +68,7 @@ fn a_url_is_checked_from_quorate_s_own_image() {
 }
 
 #[test]
-fn readiness_of_the_leader_alone_comes_with_a_rollout_that_ends() {
+fn leader_readiness_sets_non_blocking_rollout_strategy() {
     for helm in HELMS {
         let all = example(helm, &json!({"readiness": "leader", "readinessProbe": {"timeoutSeconds": 4}}));
         let configuration = object(&all, "ConfigMap", "")["data"]["quorate.yaml"].as_str().unwrap();

@@ -27,7 +27,7 @@ fn added_capabilities(container: &Value) -> Value {
 }
 
 #[test]
-fn kill_is_added_if_it_is_needed_and_helps_or_a_warning_has_the_remedy() {
+fn missing_kill_capability_is_added_or_reported() {
     let list = |text: &str| json!(text.split_whitespace().collect::<Vec<_>>());
     let off = json!({"enabled": false});
     for (user, dropped, given, program, expected, remedy) in [
@@ -58,7 +58,7 @@ fn kill_is_added_if_it_is_needed_and_helps_or_a_warning_has_the_remedy() {
 }
 
 #[test]
-fn only_the_work_gets_kill_over_the_restricted_context() {
+fn only_work_container_gets_kill_capability() {
     let context = json!({"runAsUser": 0, "runAsGroup": 1_000_660_000, "capabilities": {"add": ["SETUID"]}});
     let pod = &WorkRelease::new(&json!({"securityContext": context})).deployment()["template"]["spec"];
     assert_eq!(added_capabilities(&pod["containers"][0]), json!(["SETUID", "KILL"]));

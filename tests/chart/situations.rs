@@ -149,13 +149,13 @@ fn evaluate(cell: &Cell, timeline: &Timeline, place: TargetLabels, rules: &Value
 }
 
 #[test]
-fn each_cell_of_the_table_holds_for_the_metrics_of_real_processes() {
+fn alert_coverage_table_matches_real_metrics() {
     assert_table(None);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn each_cell_of_the_table_holds_for_processes_of_0_4_0() {
+fn alert_coverage_table_holds_for_processes_of_0_4_0() {
     let built = Command::new(repo_root().join("scripts/released.sh")).arg("a3c748b4").output().unwrap();
     if built.status.code() == Some(3) {
         quorate_testkit::not_tested(&format!("upgrades: {}", String::from_utf8_lossy(&built.stderr)));

@@ -53,7 +53,7 @@ fn case(kind: usize, changed: &[(&str, &str)], inhibited: [bool; 2]) -> Value {
 }
 
 #[test]
-fn only_healthy_standbys_and_their_complete_workloads_are_excused() {
+fn standby_alert_covers_only_healthy_standbys_and_workloads() {
     let mut cases = vec![
         case(0, &[("candidate", "_"), ("sidecar", "0x20")], [true, true]),
         case(0, &[("led", "0x15 1x4"), ("available", "1x15 0x4")], [true, true]),
@@ -73,7 +73,7 @@ fn only_healthy_standbys_and_their_complete_workloads_are_excused() {
 }
 
 #[test]
-fn alertmanager_inhibits_the_alerts_about_the_excused_and_discards_the_inhibiting_one() {
+fn standby_alert_inhibits_readiness_alerts_and_is_discarded() {
     let monitoring = Monitoring::start(&json!({"groups": []}));
     let url = format!("http://{}/api/v2/alerts", monitoring.alertmanager);
     let mut alerts = Vec::new();

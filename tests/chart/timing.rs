@@ -45,7 +45,7 @@ fn candidate_error(timing: &[(&str, &str)]) -> Option<String> {
 }
 
 #[test]
-fn the_chart_and_the_candidates_take_the_same_timings() {
+fn chart_and_binary_accept_same_timings() {
     let mut taken = 0;
     for (number, timing) in TIMINGS.into_iter().enumerate() {
         let reported = candidate_error(timing);

@@ -15,7 +15,7 @@ fn candidates(helm: &str, values: Value) -> Value {
 }
 
 #[test]
-fn an_autoscaler_owns_the_number_of_candidates_until_all_are_stopped() {
+fn autoscaler_controls_replicas_unless_scaled_to_zero() {
     let queue = json!({"type": "External", "external": {"metric": {"name": "waiting"},
         "target": {"type": "AverageValue", "averageValue": "30"}}});
     let behavior = json!({"scaleDown": {"stabilizationWindowSeconds": 600}});
@@ -47,7 +47,7 @@ fn an_autoscaler_owns_the_number_of_candidates_until_all_are_stopped() {
 }
 
 #[test]
-fn a_strategy_is_merged_over_that_of_the_chart() {
+fn custom_strategy_merges_with_default() {
     let rolling = |surge: Value, unavailable: Value| json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}});
     for (helm, values, strategy) in [
         (
@@ -67,7 +67,7 @@ fn a_strategy_is_merged_over_that_of_the_chart() {
 }
 
 #[test]
-fn timings_of_probes_are_merged_over_those_of_the_chart() {
+fn custom_probe_timings_merge_with_defaults() {
     let own = json!({"timeoutSeconds": 7, "failureThreshold": 9});
     let all = bundled(
         "helm-4",
@@ -88,7 +88,7 @@ fn timings_of_probes_are_merged_over_those_of_the_chart() {
 }
 
 #[test]
-fn resources_reach_wrapped_work_but_the_default_limit_does_not() {
+fn work_inherits_resources_except_default_limit() {
     let of = |resources: Value, of_work: Value| {
         let work = json!({"image": {"repository": "orders", "tag": "v1"}, "command": ["orders"], "resources": of_work});
         let spec = candidates("helm-4", json!({"mode": "exec", "work": work, "resources": resources}));
@@ -105,7 +105,7 @@ fn resources_reach_wrapped_work_but_the_default_limit_does_not() {
 }
 
 #[test]
-fn the_notes_lead_to_the_next_step_and_warn() {
+fn notes_show_next_step_and_warnings() {
     let notes = |set: &str| {
         let mut helm = tool("helm-4");
         helm.args(["install", "leader", "--dry-run=client", "--set", set]).arg(chart()).args(BUNDLED_VOTERS);

@@ -29,7 +29,7 @@ pub fn write_parent_chart(folder: &Path, extra_template: &str) {
 }
 
 #[test]
-fn it_serves_as_a_dependency_and_can_be_switched_off() {
+fn chart_works_as_optional_dependency() {
     for helm in HELMS {
         let folder = tempfile::tempdir().unwrap();
         write_parent_chart(folder.path(), "");
@@ -73,7 +73,7 @@ const EXTERNAL_VOTERS: [&str; 4] = [
 ];
 
 #[test]
-fn other_voters_are_refused_unless_everything_was_stopped() {
+fn changing_voters_requires_full_stop() {
     assert_eq!(upgrade_error(&[], &[]), None);
     assert_eq!(upgrade_error(&EXTERNAL_VOTERS, &EXTERNAL_VOTERS), None);
     let reported = upgrade_error(&EXTERNAL_VOTERS, &[]).unwrap();
@@ -84,7 +84,7 @@ fn other_voters_are_refused_unless_everything_was_stopped() {
 }
 
 #[test]
-fn other_trust_is_refused_unless_everything_was_stopped() {
+fn changing_trust_mode_requires_full_stop() {
     let data = ["--set", "quorate.trustServers=data"];
     assert!(upgrade_error(&[], &data).unwrap().contains("trustServers is none and would become data"));
     assert!(upgrade_error(&data, &[]).unwrap().contains("trustServers is data and would become none"));
@@ -93,7 +93,7 @@ fn other_trust_is_refused_unless_everything_was_stopped() {
 }
 
 #[test]
-fn another_name_is_refused_unless_everything_was_stopped() {
+fn changing_election_or_prefix_requires_full_stop() {
     for more in ["quorate.election=other", "quorate.keyPrefix=other"] {
         let reported = upgrade_error(&[], &["--set", more]).unwrap();
         for word in ["quorate/space-release", "other", "side by side", "votersChanged=iStoppedEverything"] {
@@ -105,7 +105,7 @@ fn another_name_is_refused_unless_everything_was_stopped() {
 }
 
 #[test]
-fn a_ttl_changes_by_at_most_a_factor_of_two() {
+fn ttl_change_is_limited_to_factor_of_two() {
     for (before, is_taken) in [(10_000, true), (5_000, true), (20_000, true), (4_999, false), (20_001, false)]
     {
         let reported = upgrade_error(&["--set", &format!("quorate.timing.ttl={before}ms")], &[]);
@@ -118,7 +118,7 @@ fn a_ttl_changes_by_at_most_a_factor_of_two() {
 
 /// The releases `orders` and `orders-quorate` have the same names for their objects.
 #[test]
-fn objects_of_another_release_are_named_and_not_compared() {
+fn name_collision_with_other_release_is_reported() {
     let notes = |release: &str| {
         json!({"meta.helm.sh/release-name": release, "quorate.dev/election": "quorate/space-orders",
             "quorate.dev/voters": "a=redis://a"})
@@ -132,7 +132,7 @@ fn objects_of_another_release_are_named_and_not_compared() {
 
 /// Earlier charts accepted a ttl that no candidate accepts.
 #[test]
-fn a_ttl_that_never_worked_can_be_corrected_and_stopped_candidates_take_any() {
+fn ttl_may_change_freely_if_invalid_or_stopped() {
     for never in ["500", "1200000"] {
         assert_eq!(upgrade_error_with_annotations(&json!({"quorate.dev/ttl-ms": never}), &[]), None);
     }
@@ -144,7 +144,7 @@ fn a_ttl_that_never_worked_can_be_corrected_and_stopped_candidates_take_any() {
 
 /// The same of a URL. With the charts of today nobody can install it.
 #[test]
-fn a_url_that_never_worked_can_be_corrected() {
+fn invalid_installed_url_can_be_corrected() {
     for never in ["redis://a:99999", "redis://a/x", "redis://a b"] {
         let voters = format!("a={never} b=redis://b c=redis://c");
         assert_eq!(
@@ -166,7 +166,7 @@ fn a_url_that_never_worked_can_be_corrected() {
 
 /// `helm upgrade --reuse-values` brings the values of the installed chart, and none that are new.
 #[test]
-fn values_of_the_released_chart_are_enough() {
+fn chart_renders_with_reused_old_values() {
     let folder = tempfile::tempdir().unwrap();
     copy_dir(&chart(), folder.path());
     let own = folder.path().join("quorate");
@@ -190,7 +190,7 @@ fn values_of_the_released_chart_are_enough() {
 
 /// Kubernetes refuses a change of these, and then the whole upgrade.
 #[test]
-fn what_cannot_be_changed_is_what_the_released_chart_made() {
+fn immutable_fields_match_released_chart() {
     let all = render_with_bundled_voters("helm-4", &[]);
     let selector = |component: &str| {
         json!({"matchLabels": {"app.kubernetes.io/name": "quorate", "app.kubernetes.io/instance": "release",
@@ -222,7 +222,7 @@ fn rotated(helm: &str, there: &str, wanted: &str) -> [String; 3] {
 }
 
 #[test]
-fn a_larger_number_rotates_the_password_and_no_other_does() {
+fn only_higher_rotation_number_rotates_password() {
     let there = |rotation: &str| {
         format!(
             "dict \"metadata\" (dict \"annotations\" (dict \"quorate.dev/password-rotation\" \"{rotation}\")) \
@@ -249,7 +249,7 @@ fn a_larger_number_rotates_the_password_and_no_other_does() {
 
 /// Releases that were installed before have these names and this form.
 #[test]
-fn the_installed_release_tells_its_voters_and_its_ttl() {
+fn annotations_record_election_voters_and_ttl() {
     let all = render_with_bundled_voters("helm-4", &[]);
     let voter = |number: u8| {
         let host = format!("release-quorate-voter-{number}.release-quorate-voters.space.svc");

@@ -54,7 +54,7 @@ const URLS: [&str; 44] = [
 ];
 
 #[test]
-fn the_chart_and_the_candidates_take_the_same_urls_of_voters() {
+fn chart_and_binary_accept_same_voter_urls() {
     let mut taken = 0;
     for (number, url) in URLS.into_iter().enumerate() {
         let one = |name: &str, url: &str| json!({"name": name, "url": url});

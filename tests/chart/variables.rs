@@ -15,7 +15,7 @@ fn container(options: &[&str]) -> Value {
 }
 
 #[test]
-fn every_flag_of_the_configuration_has_its_variable() {
+fn every_configuration_flag_becomes_variable() {
     let keys: Vec<_> = KEYS.iter().filter_map(|key| Some((key.flag?, environment_name(key.path)))).collect();
     assert!(keys.len() > 25);
     let options: Vec<_> = keys.iter().map(|(flag, _)| format!("{flag}=of{flag}")).collect();
@@ -26,7 +26,7 @@ fn every_flag_of_the_configuration_has_its_variable() {
 }
 
 #[test]
-fn the_program_reads_the_same_configuration_from_the_variables_as_from_the_flags() {
+fn variables_and_flags_give_same_configuration() {
     let lists = "--election a,b --election=c --voter a=redis://a --voter=b=redis://b --voter c=redis://c";
     let single = "--election=a --voter=a=redis://a --allow-single-voter --priority 7 --ttl=20s";
     for flags in [lists, single] {
@@ -46,7 +46,7 @@ fn the_program_reads_the_same_configuration_from_the_variables_as_from_the_flags
 }
 
 #[test]
-fn a_flag_replaces_a_variable_unless_it_refers_to_it() {
+fn flag_overrides_variable_unless_self_referential() {
     let env =
         json!([{"name": "QUORATE_CLUSTER", "value": "east"}, {"name": "QUORATE_LOG_LEVEL", "value": "warn"}]);
     let options = ["--cluster=$(QUORATE_CLUSTER)-1", "--log-level=debug"];

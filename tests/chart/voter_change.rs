@@ -40,7 +40,7 @@ fn bundled(from: u8, to: u8) -> Value {
 }
 
 #[test]
-fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
+fn all_pods_get_both_voter_lists_and_secrets() {
     let auth = json!({"existingSecret": "mine"});
     let mut secured = external_voters("xbc");
     secured[0]["auth"] = json!({"existingSecret": "of-x"});
@@ -79,7 +79,7 @@ fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
 }
 
 #[test]
-fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
+fn voter_change_neither_removes_nor_restarts_voters() {
     let to_own = json!({"bundledVoters": {"formerReplicas": 3}, "voters": external_voters("abc")});
     for (values, before, pods) in [(bundled(3, 5), 3, 5), (bundled(5, 3), 5, 5), (to_own, 3, 3)] {
         let before = render_objects(&bundled(0, before));
@@ -95,7 +95,7 @@ fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
 }
 
 #[test]
-fn bundled_and_own_voters_each_get_their_own_password_and_are_both_reached() {
+fn bundled_and_external_voters_use_separate_passwords() {
     let all =
         render_objects(&json!({"bundledVoters": {"formerReplicas": 3}, "voters": external_voters("abc"),
         "auth": {"existingSecret": "mine"}}));
@@ -121,7 +121,7 @@ fn bundled_and_own_voters_each_get_their_own_password_and_are_both_reached() {
 }
 
 #[test]
-fn the_hooks_run_their_commands_only_when_asked() {
+fn hooks_are_rendered_only_on_request() {
     let arguments = |values: &Value| {
         let all = render_objects(values);
         let job = all.iter().find(|one| one["kind"] == "Job")?;
@@ -142,7 +142,7 @@ fn the_hooks_run_their_commands_only_when_asked() {
 }
 
 #[test]
-fn the_hook_has_credentials_of_the_extra_values_but_no_volume_that_a_candidate_may_hold() {
+fn hook_mounts_extra_credentials_but_no_persistent_volumes() {
     let change = json!({"formerVoters": external_voters("xyz"),
         "extraVolumes": [{"name": "vault", "csi": {"driver": "vault"}}, {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
         "extraVolumeMounts": [{"name": "vault", "mountPath": "/vault"}, {"name": "data", "mountPath": "/data"}]});
@@ -156,7 +156,7 @@ fn the_hook_has_credentials_of_the_extra_values_but_no_volume_that_a_candidate_m
 }
 
 #[test]
-fn lists_and_hooks_that_cannot_work_are_refused() {
+fn invalid_voter_lists_and_hooks_are_rejected() {
     let moved = json!([{"name": "a", "url": "redis://elsewhere"}]);
     let renamed = json!([{"name": "x", "url": "redis://a:7000"}]);
     let copied = json!([{"name": "x", "url": "redis://release-quorate-voter-0.release-quorate-voters:6379"}]);
@@ -189,7 +189,7 @@ fn lists_and_hooks_that_cannot_work_are_refused() {
 }
 
 #[test]
-fn an_upgrade_takes_only_the_next_step_of_a_change() {
+fn upgrade_cannot_skip_voter_change_steps() {
     let set = |from: u8, to: u8, stage: &str| {
         let bundled = "quorate.bundledVoters";
         format!(
@@ -219,7 +219,7 @@ fn an_upgrade_takes_only_the_next_step_of_a_change() {
 
 /// The guard gets what only a cluster could look up.
 #[test]
-fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods_are_gone() {
+fn removing_former_voters_requires_finished_hook_and_rollout() {
     let folder = tempfile::tempdir().unwrap();
     write_parent_chart(
         folder.path(),
@@ -251,7 +251,7 @@ fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods
 
 /// The API server refuses another content under the same name.
 #[test]
-fn without_a_cluster_the_immutable_map_takes_the_installed_list_as_former_and_the_new_one_when_told() {
+fn immutable_config_map_allows_only_staged_voter_change() {
     let fixed = |mut values: Value| {
         values["renderedOnly"] = json!(true);
         let map = render_objects(&values).into_iter().find(|one| one["immutable"] == true).unwrap();
@@ -269,7 +269,7 @@ fn without_a_cluster_the_immutable_map_takes_the_installed_list_as_former_and_th
 }
 
 #[test]
-fn the_library_chart_takes_both_lists() {
+fn library_chart_accepts_former_voters() {
     let mut former = external_voters("x");
     former[0]["auth"] = json!({"existingSecret": "of-x"});
     let former = format!("--set-json=quorate.formerVoters={former}");
@@ -283,7 +283,7 @@ fn the_library_chart_takes_both_lists() {
 
 /// The cluster's tests show what the hook refuses.
 #[test]
-fn both_charts_have_a_hook_for_rollbacks_only_if_helm_installs_them() {
+fn rollback_hook_is_rendered_only_on_cluster() {
     const ON_A_CLUSTER: &str = "--api-versions=v1/ConfigMap";
     let hooks = |text: &str| {
         let is_hook = |one: &Value| one["metadata"]["annotations"]["helm.sh/hook"] == "pre-rollback";

@@ -166,7 +166,7 @@ fn which(program: &str) -> std::path::PathBuf {
 }
 
 #[test]
-fn users_have_their_rights_and_no_other() {
+fn acl_users_have_minimal_permissions() {
     for version in SERVERS {
         let voter = BundledVoter::start(version);
         // A backup or a replica would make the voter count as having lost its data.
@@ -201,7 +201,7 @@ fn users_have_their_rights_and_no_other() {
 }
 
 #[test]
-fn a_previous_password_that_is_empty_or_missing_counts_as_absent() {
+fn empty_or_missing_previous_password_is_ignored() {
     let nothing: [SecretValue; 5] = [None, Some(b""), Some(b"\n"), Some(b"\r\n"), Some(b"\xEF\xBB\xBF")];
     for (version, previous) in SERVERS.into_iter().flat_map(|version| nothing.map(|key| (version, key))) {
         let mut voter = BundledVoter::launch(version, Some(b"sesame"), previous);
@@ -257,7 +257,7 @@ fn voter_probe_and_candidate_read_the_same_password() {
 }
 
 #[test]
-fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
+fn invalid_password_fails_startup_and_names_key() {
     let refused = |password: SecretValue, previous: SecretValue, reason: &str| {
         let mut voter = BundledVoter::launch(Version::Valkey81, password, previous);
         assert!(!voter.has_started(), "{password:?} {previous:?}");
@@ -294,7 +294,7 @@ fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
 }
 
 #[test]
-fn a_voter_is_ready_when_it_may_vote() {
+fn voter_is_ready_once_able_to_vote() {
     /// New voters are joining for so long: enough for six probes on a busy machine.
     const TTL: Duration = Duration::from_secs(15);
     let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(BundledVoter::start);
@@ -323,7 +323,7 @@ fn a_voter_is_ready_when_it_may_vote() {
 }
 
 #[test]
-fn an_election_that_was_given_up_keeps_no_voter_unready() {
+fn abandoned_election_does_not_block_readiness() {
     let voter = BundledVoter::start(Version::Redis70);
     let write = |fields: &[&str]| voter.cli("quorate", "sesame", &[&["hset"], fields].concat());
     let began = |seconds_ago: u64| {
@@ -343,7 +343,7 @@ fn an_election_that_was_given_up_keeps_no_voter_unready() {
 /// Such as after a first installation with an image that two of them cannot pull: the `StatefulSet` replaces those only when the
 /// third is Ready.
 #[test]
-fn a_voter_that_no_quorum_can_let_in_does_not_stay_unready() {
+fn voter_without_quorum_eventually_becomes_ready() {
     let voter = BundledVoter::start(Version::Redis70);
     let own = format!("redis://quorate:sesame@127.0.0.1:{}", voter.port);
     let urls = [("a", own.as_str()), UNREACHABLE_VOTERS[1], UNREACHABLE_VOTERS[2]];
@@ -366,7 +366,7 @@ fn start_subscriber(voter: &BundledVoter) -> ChildGuard {
 }
 
 #[test]
-fn a_voter_that_no_candidate_has_reached_is_not_ready_while_candidates_use_the_others() {
+fn unreached_voter_is_unready_while_peers_are_in_use() {
     let [used, hanging] = [(); 2].map(|()| BundledVoter::start(Version::Redis70));
     let pid = nix::unistd::Pid::from_raw(hanging.server.id().try_into().unwrap());
     nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGSTOP).unwrap();
@@ -420,7 +420,7 @@ fn start_joined_voters() -> [BundledVoter; 3] {
 
 /// Starting processes is most of the CPU time of a probe, which runs every 2 s.
 #[test]
-fn the_probe_of_a_member_runs_one_client_and_one_checksum() {
+fn member_probe_runs_one_client_and_one_checksum() {
     for voter in start_joined_voters() {
         let client = format!("{}-cli", voter.program);
         // The probe finds no other program.
@@ -460,7 +460,7 @@ fn has_succeeded(hook: &mut ChildGuard) -> bool {
 }
 
 #[test]
-fn voters_that_are_evicted_together_go_one_after_the_other() {
+fn simultaneously_evicted_voters_stop_sequentially() {
     let voters = start_joined_voters();
     let _listeners = voters.each_ref().map(start_subscriber);
     let mut hooks: Vec<_> = (0..3).map(|number| (number, stop_hook(&voters, number, 600))).collect();
@@ -481,7 +481,7 @@ fn voters_that_are_evicted_together_go_one_after_the_other() {
 }
 
 #[test]
-fn status_check_and_a_metric_say_when_the_loss_of_one_node_would_end_the_quorum() {
+fn voter_majority_on_one_node_is_reported() {
     for (nodes, shared) in
         [(["n1", "n2.example", "n2.example"], Some("n2.example")), (["n1", "n2", "n3"], None)]
     {
@@ -514,7 +514,7 @@ fn status_check_and_a_metric_say_when_the_loss_of_one_node_would_end_the_quorum(
 }
 
 #[test]
-fn voters_demand_separate_nodes_only_on_request() {
+fn required_voter_anti_affinity_is_opt_in() {
     let required = |more: &[&str]| {
         let all = render_with_bundled_voters("helm-4", more);
         let affinity = &object(&all, "StatefulSet", "-voter")["spec"]["template"]["spec"]["affinity"];
@@ -530,7 +530,7 @@ fn voters_demand_separate_nodes_only_on_request() {
 }
 
 #[test]
-fn a_voter_stops_when_the_others_can_do_without_it() {
+fn pre_stop_hook_waits_for_other_voters() {
     let voters = start_joined_voters();
     let stop = |timeout| stop_hook(&voters, 0, timeout);
     let listener = start_subscriber(&voters[0]);
@@ -554,7 +554,7 @@ fn a_voter_stops_when_the_others_can_do_without_it() {
 
 /// An update by the `StatefulSet` asks for the next voter whatever the state of those with lower numbers.
 #[test]
-fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
+fn voter_gets_peer_addresses_and_sufficient_grace_period() {
     for (ttl, timeout) in [("10s", 114), ("5m", 704)] {
         let ttl = format!("timing.ttl={ttl}");
         let more = ["--set", &ttl, "--set", "bundledVoters.replicas=5"];
@@ -594,7 +594,7 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
 }
 
 #[test]
-fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
+fn probe_checks_voter_age_like_candidates() {
     let voter = BundledVoter::start(Version::Redis70);
     let _listener = start_subscriber(&voter);
     let time = voter.cli("quorate", "sesame", &["time"]);
@@ -622,7 +622,7 @@ fn the_probe_checks_the_age_of_a_memory_as_an_election_does() {
 
 /// An upgrade brings the new scripts to running pods, too.
 #[test]
-fn a_server_of_an_earlier_chart_is_asked_with_the_previous_password() {
+fn probe_uses_previous_password_for_legacy_server() {
     let voter = BundledVoter::start(Version::Redis70);
     fs::remove_file(voter.folder.path().join("pod-login")).unwrap();
     fs::write(voter.folder.path().join("previousPassword"), "sesame").unwrap();
@@ -636,7 +636,7 @@ fn a_server_of_an_earlier_chart_is_asked_with_the_previous_password() {
 
 /// The wait of a voter that knows nothing is longer than anybody's belief.
 #[test]
-fn the_probe_waits_longer_than_a_ttl() {
+fn empty_voter_readiness_wait_exceeds_ttl() {
     for (ttl, seconds) in [("2s", 4), ("10s", 12), ("30s", 32), ("5m", 307)] {
         let ttl = format!("timing.ttl={ttl}");
         let all = render_with_bundled_voters("helm-4", &["--set", &ttl]);

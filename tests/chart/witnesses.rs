@@ -37,7 +37,7 @@ fn assert_whole_secret_mounted(secret: &str, file: &Value, container: &Value, po
 }
 
 #[test]
-fn candidates_get_the_urls_the_trust_and_passwords_that_follow_their_secrets() {
+fn candidates_get_urls_trust_mode_and_reloadable_passwords() {
     let text = render_chart("helm-3", &values()).unwrap();
     validate(&text, &[]).unwrap();
     let own = objects(&text);
@@ -75,7 +75,7 @@ fn candidates_get_the_urls_the_trust_and_passwords_that_follow_their_secrets() {
 }
 
 #[test]
-fn the_network_policy_admits_every_port_of_the_urls_and_those_that_are_announced() {
+fn network_policy_allows_url_and_announced_ports() {
     let mut values = values();
     for (announced, wanted) in [(None, 6379), (Some(6380), 6380)] {
         values["networkPolicy"] =
@@ -88,7 +88,7 @@ fn the_network_policy_admits_every_port_of_the_urls_and_those_that_are_announced
 }
 
 #[test]
-fn one_voter_twice_and_a_login_in_the_url_are_refused() {
+fn duplicate_voters_and_url_credentials_are_rejected() {
     for (number, (url, expected)) in [
         ("redis+sentinel://S3:26379,s4,s5/shop", "a and b are the same server, s3:26379/shop"),
         ("redis://n2:7002", "b and c are the same server, n2:7002"),

@@ -20,7 +20,7 @@ fn options_for(work: &Value) -> Vec<String> {
 }
 
 #[test]
-fn by_default_a_crash_ends_the_container_and_a_revision_has_trials() {
+fn exit_on_failure_and_trials_are_default() {
     let pod = &WorkRelease::new(&json!({})).deployment()["template"]["spec"];
     let container = &pod["containers"][0];
     assert_eq!(options(container), ["--on-failure=exit", STATE, REVISION, WORKLOAD]);
@@ -33,7 +33,7 @@ fn by_default_a_crash_ends_the_container_and_a_revision_has_trials() {
 }
 
 #[test]
-fn probes_and_hooks_become_options_with_all_their_fields() {
+fn probes_and_hooks_become_exec_options() {
     let http = |port: Value| json!({"port": port, "path": "/a?b=1&c=2", "scheme": "HTTPS", "httpHeaders": [{"name": "X", "value": "y z"}]});
     let startup = json!({"grpc": {"port": 9000, "service": "orders"}, "initialDelaySeconds": 3, "failureThreshold": 30});
     let liveness =
@@ -69,7 +69,7 @@ fn probes_and_hooks_become_options_with_all_their_fields() {
 }
 
 #[test]
-fn a_trial_waits_for_a_probe_of_each_other_container_or_the_notes_name_the_container() {
+fn trial_probes_other_containers_or_notes_warn() {
     let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
     let release = WorkRelease::new(&json!({
         "initContainers": [
@@ -99,7 +99,7 @@ fn a_trial_waits_for_a_probe_of_each_other_container_or_the_notes_name_the_conta
 }
 
 #[test]
-fn a_variable_of_the_work_is_not_taken_for_the_revision() {
+fn user_variable_does_not_override_revision() {
     let own = json!({"name": "POD_REVISION", "value": "v1"});
     let container = WorkRelease::new(&json!({"work": {"env": [own]}})).container();
     assert_eq!(option(&options(&container), "--revision"), Some("$(POD_REVISION_FOR_QUORATE)"));
@@ -108,7 +108,7 @@ fn a_variable_of_the_work_is_not_taken_for_the_revision() {
 }
 
 #[test]
-fn trials_take_their_times_from_values() {
+fn trial_timeouts_come_from_values() {
     let work = json!({"trialTimeout": "10m", "unreadyTimeout": "1m30s"});
     let options = WorkRelease::new(&json!({"work": work, "minReadySeconds": 6})).options();
     let times = ["--trial-timeout", "--unready-timeout", "--min-ready"].map(|flag| option(&options, flag));
@@ -118,7 +118,7 @@ fn trials_take_their_times_from_values() {
 }
 
 #[test]
-fn there_are_no_trials_if_they_are_turned_off_or_the_work_runs_in_every_pod() {
+fn trials_are_omitted_when_disabled_or_with_promote() {
     let without = WorkRelease::new(&json!({"work": {"trials": false}, "minReadySeconds": 9})).container();
     assert_eq!(options(&without), ["--on-failure=exit", STATE]);
     assert!(variable(&without, "POD_REVISION").is_object(), "the count of churn needs it");
@@ -128,7 +128,7 @@ fn there_are_no_trials_if_they_are_turned_off_or_the_work_runs_in_every_pod() {
 
 /// The program refuses a flag that is given twice.
 #[test]
-fn an_option_of_ones_own_replaces_the_derived_one() {
+fn explicit_option_overrides_derived_option() {
     let own = ["--on-exit=hold", "--stop-signal", "QUIT", "--revision=v7"];
     let options = options_for(&json!({"options": own, "lifecycle": {"stopSignal": "SIGINT"}}));
     assert_eq!(options, [&[STATE, WORKLOAD][..], &own].concat());
@@ -137,7 +137,7 @@ fn an_option_of_ones_own_replaces_the_derived_one() {
 }
 
 #[test]
-fn what_would_be_dropped_or_could_not_work_is_refused() {
+fn unsupported_work_values_are_rejected() {
     let tcp = json!({"tcpSocket": {"port": 80}});
     let promote = json!(["--promote=promote.sh"]);
     for (work, words) in [
@@ -170,7 +170,7 @@ fn what_would_be_dropped_or_could_not_work_is_refused() {
 }
 
 #[test]
-fn a_rollout_keeps_the_last_good_pod_unless_it_would_never_end() {
+fn rollout_strategy_keeps_last_good_pod_if_possible() {
     let scaled = json!({"enabled": true, "maxReplicas": 101});
     for (values, expected) in [
         (json!({}), json!(1)),
@@ -199,7 +199,7 @@ fn a_rollout_keeps_the_last_good_pod_unless_it_would_never_end() {
 }
 
 #[test]
-fn the_volume_of_the_program_does_not_keep_its_node() {
+fn program_volume_is_safe_to_evict() {
     const KEY: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
     for (own, expected) in [(json!({}), "program"), (json!({KEY: "cache"}), "cache,program")] {
         let template = &WorkRelease::new(&json!({"podAnnotations": own})).deployment()["template"];
@@ -213,7 +213,7 @@ fn the_volume_of_the_program_does_not_keep_its_node() {
 
 /// The rendered command line, expanded as by the kubelet, with real voters.
 #[test]
-fn the_program_runs_the_rendered_probes_and_hooks() {
+fn binary_runs_rendered_probes_and_hooks() {
     let voters = Voters::warmed_up(3, Duration::from_mins(1));
     let folder = tempfile::tempdir().unwrap();
     let urls: Vec<_> =
@@ -260,7 +260,7 @@ fn the_program_runs_the_rendered_probes_and_hooks() {
 }
 
 #[test]
-fn newer_fields_are_passed_on_unless_they_are_defaults_or_unknown() {
+fn newer_probe_fields_are_forwarded_unless_default_or_unknown() {
     let http = |protocol: &str| json!({"httpGet": {"port": 80, "protocol": protocol}});
     let tls = json!({"grpc": {"port": 80, "mode": "TLS"}});
     let plain = json!({"httpGet": {"port": 80}});
@@ -288,7 +288,7 @@ fn newer_fields_are_passed_on_unless_they_are_defaults_or_unknown() {
 }
 
 #[test]
-fn work_that_runs_once_keeps_the_port_of_the_probes_and_gets_no_trial() {
+fn once_option_keeps_probe_port_and_disables_trials() {
     let options = WorkRelease::new(&json!({"work": {"options": ["--once", "--log-level=debug"]}})).options();
     assert_eq!(option(&options, "--listen"), Some("[::]:9797"));
     assert_eq!(option(&options, "--log-level"), Some("debug"));

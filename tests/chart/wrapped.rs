@@ -24,7 +24,7 @@ fn pod(all: &[Value]) -> Value {
 }
 
 #[test]
-fn the_command_runs_under_the_program_that_was_brought() {
+fn command_runs_under_installed_quorate_binary() {
     let pod = pod(&objects(&rendered_with("helm-4", &values("wrapped-work"), &[])));
     let installer = &pod["initContainers"][0];
     assert_eq!(installer["args"], json!(["install", "/opt/quorate"]));
@@ -64,7 +64,7 @@ fn the_command_runs_under_the_program_that_was_brought() {
 
 /// A volume over the image's own file would hide the program from the one that copies it.
 #[test]
-fn the_program_is_brought_to_another_place_than_its_own() {
+fn install_volume_does_not_hide_image_binary() {
     let dockerfile = std::fs::read_to_string(super::harness::repo_root().join("deploy/Dockerfile")).unwrap();
     assert!(dockerfile.contains("ENTRYPOINT [\"/quorate\"]"));
     let place = pod(&wrapped(&[]))["initContainers"][0]["args"][1].clone();
@@ -72,7 +72,7 @@ fn the_program_is_brought_to_another_place_than_its_own() {
 }
 
 #[test]
-fn work_reaches_what_it_likes_unless_it_is_told_what() {
+fn work_egress_is_open_unless_configured() {
     let policy = |more: &[&str]| object(&wrapped(more), "NetworkPolicy", "quorate")["spec"].clone();
     let open = policy(&[]);
     assert_eq!((&open["policyTypes"], &open["egress"]), (&json!(["Ingress"]), &Value::Null));
@@ -86,7 +86,7 @@ fn work_reaches_what_it_likes_unless_it_is_told_what() {
 }
 
 #[test]
-fn the_leader_s_service_leads_to_the_ports_of_the_work() {
+fn leader_service_exposes_work_ports() {
     let all = objects(&rendered_with("helm-4", &values("wrapped-work"), &[]));
     let ports = object(&all, "Service", "-leader")["spec"]["ports"].clone();
     let names: Vec<_> = ports.as_array().unwrap().iter().map(|port| port["name"].clone()).collect();
@@ -98,7 +98,7 @@ fn the_leader_s_service_leads_to_the_ports_of_the_work() {
 
 /// The installer's arguments and the work's command line, with real voters: the command runs, and ends with its Pod.
 #[test]
-fn what_is_rendered_runs_the_work() {
+fn rendered_command_runs_work() {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let seen = folder.path().join("seen");

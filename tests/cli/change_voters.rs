@@ -1,9 +1,9 @@
 //! `quorate change-voters`, through the real binary, over real servers and candidates.
 
 mod assumed_ttl;
-mod before;
 mod faults;
 mod harness;
+mod prepared;
 mod refused;
 mod waiting;
 
@@ -58,7 +58,7 @@ fn assert_change_keeps_leader(former: &str, present: &str, gone: Option<&str>) -
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn from_one_voter_to_three() {
+fn leader_survives_change_from_one_voter_to_three() {
     let printed = assert_change_keeps_leader("a", "abc", None);
     assert_contains_all(
         &printed,
@@ -68,7 +68,7 @@ fn from_one_voter_to_three() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn from_three_voters_to_five() {
+fn leader_survives_change_from_three_voters_to_five() {
     let printed = assert_change_keeps_leader("abc", "abcde", None);
     assert_contains_all(
         &printed,
@@ -77,7 +77,7 @@ fn from_three_voters_to_five() {
 }
 
 #[test]
-fn from_five_voters_to_three() {
+fn leader_survives_change_from_five_voters_to_three() {
     let printed = assert_change_keeps_leader("abcde", "cde", None);
     assert_contains_all(
         &printed,
@@ -90,7 +90,7 @@ fn from_five_voters_to_three() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn to_three_other_voters() {
+fn leader_survives_replacing_all_voters() {
     assert_contains_all(
         &assert_change_keeps_leader("abc", "def", None),
         &["1. take away Quorate's access to a, b and c", "2. remove formerVoters"],
@@ -99,7 +99,7 @@ fn to_three_other_voters() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn without_a_dead_voter() {
+fn leader_survives_replacing_dead_voter() {
     assert_contains_all(
         &assert_change_keeps_leader("abc", "bcd", Some("a")),
         &["from a,b,c to b,c,d, without a,"],
@@ -108,7 +108,7 @@ fn without_a_dead_voter() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn locks_are_taken_all_the_while_by_one_at_a_time_with_growing_terms() {
+fn locks_stay_available_and_exclusive_during_change() {
     let mut servers = Servers::new("abc", "def", 2 * TTL);
     let holds = LockHistory::default();
     let locker = |lists: &harness::VoterListsFixture| Locker::start(lists.agent("locker"), &holds);
@@ -129,7 +129,7 @@ fn locks_are_taken_all_the_while_by_one_at_a_time_with_growing_terms() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn without_any_candidate_terms_and_a_pause_move_to_the_new_voters_and_back() {
+fn terms_and_pause_migrate_without_running_candidates() {
     let servers = Servers::new("abc", "def", TTL);
     // The new voters get a floor before the term grows, so only the command can raise it.
     let there = servers.lists("abc", "def");
@@ -172,7 +172,7 @@ fn without_any_candidate_terms_and_a_pause_move_to_the_new_voters_and_back() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn it_can_be_killed_at_each_stage_and_run_again() {
+fn change_resumes_after_kill_at_each_stage() {
     const BOTH: &str = "2 a,b,c>d,e,f";
     let mut servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");

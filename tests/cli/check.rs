@@ -93,7 +93,7 @@ impl ThreeVoters {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
+fn strict_check_passes_on_new_voters_without_writing() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
     });
@@ -123,7 +123,7 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
 }
 
 #[test]
-fn next_to_a_leader_it_shows_who_is_seen_and_disturbs_nobody() {
+fn check_shows_leader_without_disrupting_election() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = Launch::new("leader", voters.urls(), TTL).environment("QUORATE_CLUSTER", "eu").start();
     eventually("all three held", || leader.holds(3));
@@ -157,7 +157,7 @@ fn next_to_a_leader_it_shows_who_is_seen_and_disturbs_nobody() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
+fn misconfiguration_is_reported_per_voter_with_remedy() {
     let fixture = ThreeVoters::new();
     let [one, two, three] = fixture.servers.as_slice() else { panic!("three servers") };
     one.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
@@ -181,7 +181,7 @@ fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
+fn check_finds_other_voter_list_under_prefix() {
     let fixture = ThreeVoters::new();
     let record = |election: &str, voters: &str| {
         let key = format!("quorate:{{{election}}}:record");
@@ -229,7 +229,7 @@ fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
 }
 
 #[test]
-fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
+fn check_finds_foreign_locks_and_data_loss() {
     let mut voters = Voters::warmed_up(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     voters.servers[0].command(&["SET", LEASE, "redlock"]).unwrap();
@@ -253,7 +253,7 @@ fn locks_of_other_clients_and_voters_that_lost_their_data_are_found() {
 
 #[test]
 #[ignore = "slow"]
-fn a_young_memory_is_checked_for_the_configured_ttl() {
+fn voter_data_age_is_checked_against_configured_ttl() {
     let voters = Voters::warmed_up(3, TTL);
     let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     let standing = |fields: &[&str], ttl: &str| {
@@ -276,7 +276,7 @@ fn a_young_memory_is_checked_for_the_configured_ttl() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
+fn check_finds_format_1_leader_without_scan_permission() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
     });
@@ -315,7 +315,7 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn servers_that_are_not_an_independent_voters_are_found() {
+fn check_finds_duplicate_servers_and_replicas() {
     let fixture = ThreeVoters::new();
     let mut urls = fixture.urls.clone();
     urls[2] = format!("unix://{}?db=1", fixture.servers[0].socket().display());
@@ -343,7 +343,7 @@ fn servers_that_are_not_an_independent_voters_are_found() {
 /// The server ends its backlog some time after the last replica, and a backup is one.
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_server_that_takes_a_backup_for_a_loss_of_data_is_found() {
+fn check_finds_expiring_replication_backlog() {
     let fixture = ThreeVoters::with(|version| version.options().line("repl-backlog-ttl 1"));
     let (report, _) = json(&fixture.urls, &[]);
     assert_finding(&report, "b", "role", "note", "repl-backlog-ttl is 1 s | CONFIG SET repl-backlog-ttl 0");
@@ -366,7 +366,7 @@ fn a_server_that_takes_a_backup_for_a_loss_of_data_is_found() {
 }
 
 #[test]
-fn a_server_that_cannot_vote_is_found_by_its_name() {
+fn check_names_unsupported_server_products() {
     let dragonfly =
         Mock::new(|_, words| default_redis_reply(words, &[("dragonfly_version", "df-v1.31.0")], ""));
     let error = "-ERR This Redis command is not allowed from script script: 5a, on @user_script:15.\r\n";
@@ -386,7 +386,7 @@ fn a_server_that_cannot_vote_is_found_by_its_name() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is_69() {
+fn check_reports_access_errors_and_exits_69_without_quorum() {
     let mut fixture = ThreeVoters::new();
     let rights = ACL_RULES.replace("+hset ", "").replace("+subscribe ", "");
     fixture.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
@@ -419,7 +419,7 @@ fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is
 }
 
 #[test]
-fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
+fn check_finds_voter_slower_than_timeout() {
     let voters = Voters::warmed_up(3, TTL);
     let mut urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
     let slow =
@@ -435,7 +435,7 @@ fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_full_server_that_would_not_vote_is_found() {
+fn check_finds_server_out_of_memory() {
     let full = start(Version::Redis62.options().line("maxmemory 1"));
     let others = [Version::Redis70.start(), Version::Valkey81.start()];
     let urls = [full.url(), others[0].url(), others[1].url()];
@@ -447,7 +447,7 @@ fn a_full_server_that_would_not_vote_is_found() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
+fn summary_counts_merged_findings_once() {
     let fixture = ThreeVoters::with(|version| {
         version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}"))
     });
@@ -465,7 +465,7 @@ fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
 }
 
 #[test]
-fn swapped_urls_are_distinguished_from_another_list_of_voters() {
+fn swapped_urls_are_distinguished_from_other_voter_list() {
     let voters = Voters::warmed_up(3, TTL);
     let urls = [1, 0, 2].map(|server| voters.servers[server].url());
     let (report, _) = json(&urls, &[]);
@@ -477,7 +477,7 @@ fn swapped_urls_are_distinguished_from_another_list_of_voters() {
 }
 
 #[test]
-fn check_and_status_name_a_long_ttl_that_slows_restarts_of_voters() {
+fn check_and_status_report_long_ttl() {
     let server = start(Version::Redis70.options());
     let urls = [server.url()];
     let launch = Launch::new("slow", [("a", server.url())], Duration::from_mins(5));

@@ -11,7 +11,7 @@ fn text(value: &Value) -> &str {
 }
 
 #[test]
-fn every_alert_heads_its_runbook_and_is_forwarded_to_it() {
+fn every_alert_has_runbook_heading_and_link() {
     let file: Value = serde_yaml::from_str(include_str!("../../charts/quorate/files/alerts.yaml")).unwrap();
     let rules =
         file["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap());
@@ -33,7 +33,7 @@ fn every_alert_heads_its_runbook_and_is_forwarded_to_it() {
 
 /// tests/agent/openapi.rs shows that the file has every route of the program.
 #[test]
-fn every_route_has_its_row() {
+fn reference_lists_every_http_route() {
     let file: Value = serde_yaml::from_str(&page("openapi.yaml")).unwrap();
     let mut rows = BTreeMap::new();
     for (path, methods) in file["paths"].as_object().unwrap() {

@@ -87,7 +87,7 @@ fn assert_contains_all(text: &str, all: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
-fn status_and_check_lead_through_a_change() {
+fn status_and_check_report_each_voter_change_stage() {
     let mut servers = Servers::new();
     let old = servers.candidate("old", OLD);
     eventually("it leads", || old.holds(3));
@@ -185,7 +185,7 @@ fn prepared() -> Servers {
 
 #[test]
 #[ignore = "slow"]
-fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
+fn reset_during_voter_change_needs_both_lists() {
     let mut servers = prepared();
     servers.set_stored_list("abcde", JOINT);
     for (lists, hidden) in
@@ -214,7 +214,7 @@ fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
 
 #[test]
 #[ignore = "slow"]
-fn a_reset_after_a_change_needs_the_new_list_alone() {
+fn reset_after_voter_change_needs_only_new_list() {
     let servers = prepared();
     servers.set_stored_list("abcd", FINISHED);
     servers.set_stored_list("e", JOINT);

@@ -26,7 +26,7 @@ pub fn stderr_text(output: &Output) -> String {
 }
 
 #[test]
-fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
+fn manifests_go_to_stdout_and_report_to_stderr() {
     // As PowerShell writes the output of kubectl.
     let utf16: Vec<u8> = format!("\u{feff}{WORKLOAD}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for command in ["/entry 'a b'", r#"["/entry"] ["a b"]"#, r#"null ["/entry","a b"]"#] {
@@ -48,7 +48,7 @@ fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
 }
 
 #[test]
-fn options_become_variables_so_that_status_in_the_pod_has_the_settings_of_its_candidate() {
+fn options_are_mirrored_as_environment_variables() {
     let output = inject(WORKLOAD.as_bytes(), &["--release=leader", "--command=work", "--options=--ttl=5s"]);
     let object: Value = serde_json::from_slice(&output.stdout).unwrap();
     let variables = object["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
@@ -56,7 +56,7 @@ fn options_become_variables_so_that_status_in_the_pod_has_the_settings_of_its_ca
 }
 
 #[test]
-fn work_with_an_acquire_timeout_gets_no_strategy_that_waits_for_a_trial() {
+fn acquire_timeout_selects_strategy_without_trial() {
     let flags =
         ["--release=leader", "--command=work", "--readiness=leader", "--options=--acquire-timeout=1h"];
     let object: Value = serde_json::from_slice(&inject(WORKLOAD.as_bytes(), &flags).stdout).unwrap();
@@ -64,7 +64,7 @@ fn work_with_an_acquire_timeout_gets_no_strategy_that_waits_for_a_trial() {
 }
 
 #[test]
-fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
+fn injected_agent_loads_sentinel_and_cluster_urls() {
     let urls = ["redis+sentinel://s1:1,s2:2,s3:3/shop/2", "redis+cluster://n1:1,n2:2,n3:3", "redis://c:1"];
     let voters = [0, 1, 2].map(|number| format!("--voter=v{number}={}", urls[number]));
     let flags =
@@ -91,7 +91,7 @@ fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
 
 /// Half a stream would be applied.
 #[test]
-fn a_lone_url_is_written_so_that_an_older_image_accepts_it() {
+fn single_voter_url_is_compatible_with_older_image() {
     let written = |flags: &[&str]| {
         inject(WORKLOAD.as_bytes(), &[&["--command=/entry", "--image=quorate:0.3.0"], flags].concat()).stdout
     };
@@ -101,7 +101,7 @@ fn a_lone_url_is_written_so_that_an_older_image_accepts_it() {
 }
 
 #[test]
-fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
+fn invalid_flags_are_refused_without_printing_manifests() {
     for (flags, code, expected_text) in [
         (&["--release=leader"][..], 1, "--command"),
         (&[], 2, "--release"),
@@ -152,7 +152,7 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
 }
 
 #[test]
-fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
+fn invalid_probe_error_hides_secret() {
     let request = r#"{"port": 80, "httpHeaders": [{"name": "Authorization", "value": "sesame\n"}]}"#;
     let flags = ["--release=leader", "--command=work"];
     let option = format!(r#"--options=--liveness-probe '{{"httpGet": {request}}}'"#);
@@ -167,7 +167,7 @@ fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
 }
 
 #[test]
-fn a_name_for_the_cluster_is_suggested_only_if_another_cluster_could_share_the_voters() {
+fn cluster_name_is_suggested_only_for_external_voters() {
     let manifest = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: ledger},
         spec: {template: {spec: {containers: [{name: work, command: [work]}]}}}}";
     for (domain, flag, is_suggested) in [

@@ -28,7 +28,7 @@ fn suggested_command(output: &Output) -> Option<String> {
 }
 
 #[test]
-fn all_that_only_skips_takes_one_line() {
+fn objects_skipped_by_only_flag_share_one_line() {
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "spec": {"containers": [{"name": "test"}]}});
     let alone = stderr_text(&run(&deployment("a", 2), &[]));
     let among = stderr_text(&run(&json!([deployment("a", 2), deployment("b", 1), pod]), &["--only=a"]));
@@ -36,7 +36,7 @@ fn all_that_only_skips_takes_one_line() {
 }
 
 #[test]
-fn the_last_line_runs_in_a_shell_and_gives_each_workload_only_its_own_advice() {
+fn suggested_command_runs_and_applies_advice_per_workload() {
     let folder = tempfile::tempdir().unwrap();
     let input = json!([deployment("a", 1), service("a"), deployment("b", 5), deployment("c", 1)]);
     std::fs::write(folder.path().join("my app.json"), input.to_string()).unwrap();
@@ -66,7 +66,7 @@ fn the_last_line_runs_in_a_shell_and_gives_each_workload_only_its_own_advice() {
 }
 
 #[test]
-fn the_last_line_keeps_its_values_in_bash() {
+fn suggested_command_is_quoted_for_bash() {
     for election in ["shard-{0..3}", "$(POD_NAMESPACE)/a", "it's"] {
         let line = suggested_command(&run(&deployment("a", 1), &["--election", election])).unwrap();
         let words = Command::new("bash").args(["-c", &format!("printf '<%s>' {line}")]).output().unwrap();
@@ -78,7 +78,7 @@ fn the_last_line_keeps_its_values_in_bash() {
 }
 
 #[test]
-fn the_last_line_has_no_secret() {
+fn suggested_command_hides_secrets() {
     for flag in [
         "--command=work -p hunter2",
         "--health-cmd=check hunter2",
@@ -91,7 +91,7 @@ fn the_last_line_has_no_secret() {
 }
 
 #[test]
-fn the_last_line_has_no_flag_that_would_be_refused_or_do_harm() {
+fn suggested_command_omits_invalid_or_harmful_flags() {
     let served = json!([deployment("a", 2), service("a")]);
     for flag in ["--wrapping=0.1", "--mode=sidecar"] {
         assert_eq!(suggested_command(&run(&served, &[flag])), None, "{flag}");
@@ -113,7 +113,7 @@ fn the_last_line_has_no_flag_that_would_be_refused_or_do_harm() {
 }
 
 #[test]
-fn leader_readiness_brings_the_annotation_for_argo_cd_except_for_older_images() {
+fn leader_readiness_adds_argo_annotation_except_for_older_images() {
     const KEY: &str = "argocd.argoproj.io/ignore-healthcheck";
     let object = |output: Output| serde_json::from_slice::<Value>(&output.stdout).unwrap();
     let removed = |input: &Value| object(inject(input.to_string().as_bytes(), &["--remove"]));
@@ -139,7 +139,7 @@ fn leader_readiness_brings_the_annotation_for_argo_cd_except_for_older_images() 
 
 /// Version 0.3.0 accepted this, and the pods run if the image is new enough.
 #[test]
-fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
+fn wrapping_0_1_passes_newer_option_with_warning() {
     let output =
         run(&deployment("a", 2), &["--wrapping=0.1", "--image=quorate:own", "--options=--on-exit=restart"]);
     assert!(String::from_utf8_lossy(&output.stdout).contains("--on-exit=restart"));
@@ -147,7 +147,7 @@ fn the_wrapping_0_1_passes_a_newer_option_on_with_a_warning() {
 }
 
 #[test]
-fn workloads_on_the_host_network_are_warned_of_a_shared_port() {
+fn host_network_port_conflict_gets_warning() {
     let mut both = json!([deployment("a", 2), deployment("b", 2)]);
     let warnings =
         |input: &Value, flags: &[&str]| stderr_text(&run(input, flags)).matches("its own --port").count();

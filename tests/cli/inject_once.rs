@@ -15,7 +15,7 @@ fn try_inject(object: &Value, flags: &[&str]) -> Result<Value, String> {
 }
 
 #[test]
-fn the_hold_takes_at_most_half_of_the_shorter_deadline() {
+fn hold_time_is_capped_at_half_of_deadline() {
     for (of_job, of_pod, option, hold) in [
         (None, None, "--ttl=5s", "30s"),
         (Some(600), None, "--ttl=5s", "30s"),
@@ -36,7 +36,7 @@ fn the_hold_takes_at_most_half_of_the_shorter_deadline() {
 }
 
 #[test]
-fn it_can_be_added_reused_and_removed() {
+fn once_flag_can_be_added_reused_and_removed() {
     let original = job(json!({}));
     let plain = try_inject(&original, &["--release=leader"]).unwrap();
     let mut once = try_inject(&original, &["--release=leader", "--once"]).unwrap();
@@ -49,7 +49,7 @@ fn it_can_be_added_reused_and_removed() {
 }
 
 #[test]
-fn what_could_not_run_once_is_refused() {
+fn once_flag_refuses_unsuitable_workloads_and_options() {
     let mut deployment = job(json!({}));
     deployment["apiVersion"] = "apps/v1".into();
     deployment["kind"] = "Deployment".into();
@@ -71,7 +71,7 @@ fn what_could_not_run_once_is_refused() {
 }
 
 #[test]
-fn a_hold_must_end_before_the_next_run() {
+fn hold_time_must_be_shorter_than_cron_interval() {
     let with_hold = |schedule: &str, minutes: u32| {
         let object = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"},
             "spec": {"schedule": schedule, "jobTemplate": {"spec": job(json!({}))["spec"]}}});

@@ -34,7 +34,7 @@ fn replicas_after_removal(object: &Value) -> Value {
 }
 
 #[test]
-fn a_workload_that_was_injected_at_zero_gets_one_replica() {
+fn removal_sets_one_replica_if_injected_at_zero() {
     for kind in ["Deployment", "StatefulSet"] {
         for flags in [&[RELEASE][..], &[RELEASE, "--replicas=1"], &[RELEASE, "--replicas=3"]] {
             let running = scaled(run(&workload(kind, 0), flags).0, 3);
@@ -44,7 +44,7 @@ fn a_workload_that_was_injected_at_zero_gets_one_replica() {
 }
 
 #[test]
-fn later_injections_do_not_change_what_is_restored() {
+fn reinjection_does_not_change_restored_replica_count() {
     for (original, restored) in [(0, 1), (2, 2)] {
         let mut object = injected(original, &["--replicas=3"]);
         for present in [3, 0] {
@@ -55,19 +55,19 @@ fn later_injections_do_not_change_what_is_restored() {
 }
 
 #[test]
-fn an_injection_that_was_rolled_back_does_not_count() {
+fn rolled_back_injection_does_not_affect_restored_replicas() {
     let mut object = injected(0, &[]);
     object["spec"] = workload("Deployment", 2)["spec"].take();
     assert_eq!(replicas_after_removal(&run(&object, &[RELEASE]).0), 2);
 }
 
 #[test]
-fn pods_with_an_agent_keep_their_number_because_all_of_them_work() {
+fn agent_removal_keeps_replica_count() {
     assert_eq!(replicas_after_removal(&injected(0, &["--agent", "--replicas=3"])), 3);
 }
 
 #[test]
-fn a_workload_at_zero_stays_there() {
+fn removal_keeps_workload_at_zero_replicas() {
     for (original, mode) in [(0, "--mode=exec"), (2, "--mode=exec"), (2, "--agent")] {
         let stopped = scaled(injected(original, &[mode, "--replicas=3"]), 0);
         assert_eq!(run(&stopped, &["--remove"]).0, workload("Deployment", 0), "{mode}");
@@ -75,7 +75,7 @@ fn a_workload_at_zero_stays_there() {
 }
 
 #[test]
-fn the_flag_sets_the_number_of_injected_workloads_only() {
+fn removal_applies_replicas_flag_only_to_injected_workloads() {
     let other = workload("StatefulSet", 3);
     for object in [injected(0, &[]), injected(3, &[]), injected(1, &["--replicas=3"])] {
         let (removed, _) = run(&json!([object, other]), &["--remove", "--replicas=2"]);
@@ -84,7 +84,7 @@ fn the_flag_sets_the_number_of_injected_workloads_only() {
 }
 
 #[test]
-fn a_removal_warns_only_if_two_pods_may_work_at_once() {
+fn removal_warns_only_if_pods_may_work_concurrently() {
     let report = |object: &Value| run(object, &["--remove", "--replicas=1"]).1;
     let running = injected(3, &[]);
     assert!(run(&running, &["--remove"]).1.contains("all 3 pods will work at once"));
@@ -101,7 +101,7 @@ fn a_removal_warns_only_if_two_pods_may_work_at_once() {
 }
 
 #[test]
-fn a_first_injection_says_to_scale_up_only_when_its_pod_works() {
+fn first_injection_advises_scaling_up_later() {
     let report = |replicas| run(&workload("Deployment", 0), &[RELEASE, replicas]).1;
     assert!(report("--replicas=3").contains("`kubectl rollout undo` would"));
     let of_one = report("--replicas=1");

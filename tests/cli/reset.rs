@@ -90,7 +90,7 @@ fn assert_contains_all(printed: &str, all: &[&str]) {
 }
 
 #[test]
-fn a_leader_is_not_forgotten_whether_it_is_seen_to_listen_or_to_renew() {
+fn reset_is_refused_while_leader_subscribes_or_renews() {
     let voters = voters_with_restricted_user(3);
     voters.warm_up(TTL);
     let leader = Launch::new("leader", voters.urls(), LONG_TTL).start();
@@ -111,7 +111,7 @@ fn a_leader_is_not_forgotten_whether_it_is_seen_to_listen_or_to_renew() {
 
 #[test]
 #[ignore = "slow"]
-fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
+fn reset_waits_until_partitioned_leader_expires() {
     const TTL: Duration = Duration::from_secs(3);
     let voters = voters_with_restricted_user(3);
     voters.warm_up(TTL);
@@ -134,7 +134,7 @@ fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
 
 #[test]
 #[ignore = "slow"]
-fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_terms_still_grow() {
+fn reset_allows_new_voter_list_and_terms_still_grow() {
     let voters = Voters::warmed_up(3, TTL);
     let first = candidate("first", &voters.urls());
     let before = wait_for_term(&first);
@@ -167,7 +167,7 @@ fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_ter
 }
 
 #[test]
-fn a_leader_that_may_live_on_voters_that_cannot_be_read_is_not_forgotten_unless_they_are_gone() {
+fn reset_requires_gone_flag_for_unreadable_stored_quorum() {
     let voters = Voters::warmed_up(3, TTL);
     let others = [Version::Redis70.start(), Version::Redis70.start()];
     let urls = [("a", voters.servers[0].url()), ("d", others[0].url()), ("e", others[1].url())];
@@ -187,7 +187,7 @@ fn a_leader_that_may_live_on_voters_that_cannot_be_read_is_not_forgotten_unless_
 }
 
 #[test]
-fn a_leader_of_another_election_with_the_prefix_is_named_and_not_disturbed() {
+fn leader_of_other_election_blocks_reset() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = Launch::new("leader", voters.urls(), LONG_TTL).start();
     eventually("all three held", || leader.holds(3));
@@ -213,7 +213,7 @@ fn a_leader_of_another_election_with_the_prefix_is_named_and_not_disturbed() {
 }
 
 #[test]
-fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
+fn reset_lifts_halt_and_terms_still_grow() {
     let mut voters = voters_with_restricted_user(3);
     voters.warm_up(TTL);
     let start = |identity, voters: &Voters| {
@@ -248,7 +248,7 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
 /// Somebody has edited the record of each voter, and the longest ttl that it knows.
 #[test]
 #[ignore = "slow"]
-fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so_long() {
+fn corrupt_ttl_is_reported_and_reset_promptly() {
     let voters = Voters::warmed_up(3, TTL);
     // A number that Lua carries exactly.
     let ttl = (1_u128 << 64).to_string();
@@ -292,7 +292,7 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
 }
 
 #[test]
-fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
+fn reset_reports_missing_quorum_confirmation_or_data() {
     let mut voters = Voters::warmed_up(3, TTL);
     let (code, printed) = reset(&voters.urls(), &[]);
     assert_contains_all(&printed, &["there is no terminal; give --yes"]);
@@ -340,7 +340,7 @@ fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
 
 #[test]
 #[ignore = "slow"]
-fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
+fn candidates_in_other_database_do_not_block_reset() {
     let options = || {
         Version::Redis70.options().line(format!("user quorate on >secret {ACL_RULES} +pubsub|numsub +scan"))
     };
@@ -372,7 +372,7 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
 
 #[test]
 #[ignore = "slow"]
-fn max_ttl_replaces_the_ttl_that_voters_assume_and_no_other() {
+fn max_ttl_replaces_only_assumed_ttl() {
     for (stored_ttl, watched) in [(MAX_TTL, "for 2.1 s,"), (3 * TTL, "for 3.1 s,")] {
         let voters = Voters::warmed_up(3, TTL);
         voters.servers[0].command(&["HSET", MEMORY, ":told", &stored_ttl.as_millis().to_string()]).unwrap();

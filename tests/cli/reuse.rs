@@ -25,7 +25,7 @@ fn injected(object: &Value, flags: &str) -> (Value, String) {
 }
 
 #[test]
-fn each_setting_that_is_dropped_or_changed_is_named_and_no_command_line() {
+fn changed_settings_are_reported_without_command_lines() {
     let common = "--release=leader|--container=work";
     let first = format!(
         "{common}|--command=work hunter2|--image=own/quorate:1|--election=global|--port=9000|\
@@ -52,7 +52,7 @@ fn each_setting_that_is_dropped_or_changed_is_named_and_no_command_line() {
 }
 
 #[test]
-fn given_flags_win_and_each_workload_keeps_its_own_settings() {
+fn explicit_flags_override_reused_settings_per_workload() {
     let first = |name: &str, more: &str| {
         injected(&workload(name, "Deployment"), &format!("--container=work|--command={name}|{more}")).0
     };
@@ -84,7 +84,7 @@ fn given_flags_win_and_each_workload_keeps_its_own_settings() {
 }
 
 #[test]
-fn the_command_of_one_container_is_not_given_to_another() {
+fn command_is_not_reused_for_other_container() {
     let (once, _) =
         injected(&workload("billing", "Deployment"), "--release=leader|--container=work|--command=work");
     let output = inject(once.to_string().as_bytes(), &["--reuse-values", "--container=other"]);
@@ -96,7 +96,7 @@ fn the_command_of_one_container_is_not_given_to_another() {
 }
 
 #[test]
-fn a_renamed_copy_does_not_pass_for_the_original() {
+fn renamed_copy_gets_own_workload_name() {
     let (mut copy, _) =
         injected(&workload("billing", "Deployment"), "--release=leader|--container=work|--command=work");
     copy["metadata"]["name"] = "copy".into();
@@ -105,7 +105,7 @@ fn a_renamed_copy_does_not_pass_for_the_original() {
 }
 
 #[test]
-fn what_the_api_server_fills_in_is_not_a_setting() {
+fn api_server_defaults_do_not_count_as_settings() {
     let flags = "--release=leader|--container=work|--command=work";
     let (mut once, _) = injected(&workload("billing", "Deployment"), flags);
     once["spec"]["template"]["spec"]["initContainers"][0]["imagePullPolicy"] = "IfNotPresent".into();
@@ -119,7 +119,7 @@ fn with_grpc_probe() -> Value {
 }
 
 #[test]
-fn a_check_of_the_port_by_version_0_2_stays_with_its_image_and_becomes_the_probe_with_a_new_one() {
+fn image_upgrade_replaces_tcp_check_with_full_probe() {
     let original = with_grpc_probe();
     for mode in [
         "--mode=sidecar",
@@ -140,7 +140,7 @@ fn a_check_of_the_port_by_version_0_2_stays_with_its_image_and_becomes_the_probe
 }
 
 #[test]
-fn a_health_probe_of_the_user_is_kept_and_needs_a_new_image() {
+fn user_health_probe_is_reused_and_needs_new_image() {
     let flags =
         r#"--release=leader|--container=work|--mode=sidecar|--options=--health-probe '{"grpc":{"port":81}}'"#;
     let (once, _) = injected(&with_grpc_probe(), flags);
@@ -155,7 +155,7 @@ proptest! {
 
     #[test]
     #[ignore = "slow"]
-    fn reusing_the_settings_changes_nothing(
+    fn reuse_values_is_idempotent(
         kind in "Deployment|StatefulSet|Job",
         voters in prop::sample::select(vec![
             "--release=leader".to_owned(),

@@ -65,7 +65,7 @@ impl ShardedVoter {
 }
 
 #[test]
-fn elections_and_the_commands_of_operators_work() {
+fn elections_and_admin_commands_work_on_sharded_voter() {
     let service = ShardedVoter::new(Hashing::LastTag, "data");
     service.succeeds(&["check"]);
     let [leader, standby] = leader_and_standby(|identity| service.candidate(identity));
@@ -89,7 +89,7 @@ fn elections_and_the_commands_of_operators_work() {
 }
 
 #[test]
-fn locks_and_their_queues_work() {
+fn locks_and_queues_work_on_sharded_voter() {
     let service = ShardedVoter::new(Hashing::FirstTag, "data");
     let job = ["exec", "--acquire-timeout=20s", "--on-exit=exit", "--listen=127.0.0.1:0", "--", "true"];
     service.succeeds(&job);
@@ -109,7 +109,7 @@ fn locks_and_their_queues_work() {
 
 #[test]
 #[ignore = "takes long"]
-fn the_voters_can_be_changed_from_one_service_to_another() {
+fn voter_change_works_between_sharded_services() {
     let [former, present] =
         [Hashing::LastTag, Hashing::FirstTag].map(|hashing| ShardedVoter::new(hashing, "data"));
     let former_voter = format!("a={}", former.url());
@@ -126,7 +126,7 @@ fn the_voters_can_be_changed_from_one_service_to_another() {
 /// With `all` a lease key that is missing frees the name, and the holder's is in another slot now.
 #[test]
 #[ignore = "slow"]
-fn a_lease_outlasts_the_sharding_of_its_database() {
+fn lease_survives_database_sharding() {
     for trust in ["data", "all"] {
         let service = ShardedVoter::new(Hashing::Off, trust);
         // It reaches the server directly, so that only the memory tells it of the sharding.
@@ -146,7 +146,7 @@ fn a_lease_outlasts_the_sharding_of_its_database() {
 }
 
 #[test]
-fn a_hashing_policy_that_ignores_tags_is_named_as_the_cause() {
+fn hashing_policy_without_tags_is_diagnosed() {
     let service = ShardedVoter::new(Hashing::WholeKey, "data");
     for command in ["check", "status"] {
         let (code, printed) = service.output("a", &[command]);

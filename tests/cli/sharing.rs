@@ -6,7 +6,7 @@ use quorate_testkit::process::quorate;
 use serde_json::{Value, json};
 
 #[test]
-fn candidates_of_two_namespaces_are_named_until_the_sharing_is_declared() {
+fn status_warns_of_undeclared_cross_namespace_election() {
     let voters = Voters::warmed_up(3, TTL);
     let start = |name: &str, namespace: &str, is_shared: &str| {
         let launch = Launch::new(name, voters.urls(), TTL).election("shared");
@@ -38,7 +38,7 @@ fn candidates_of_two_namespaces_are_named_until_the_sharing_is_declared() {
 }
 
 #[test]
-fn a_pause_of_all_and_its_dry_run_name_the_namespaces_of_leaders_and_standbys() {
+fn pause_all_lists_affected_namespaces() {
     let voters = Voters::warmed_up(3, TTL);
     let pod = |election: &str, namespace: &str| {
         let launch = Launch::new(namespace, voters.urls(), TTL).election(election);

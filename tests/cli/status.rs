@@ -102,7 +102,7 @@ fn assert_contains_all(text: &str, all: &[&str]) {
 }
 
 #[test]
-fn before_the_first_election_it_says_so_and_writes_nothing() {
+fn status_reports_new_voters_without_writing() {
     let fixture = ThreeVoters::new();
     let (text, code) = fixture.status_text();
     assert_contains_all(
@@ -121,7 +121,7 @@ fn before_the_first_election_it_says_so_and_writes_nothing() {
 }
 
 #[tokio::test]
-async fn a_leader_is_reported_with_term_validity_and_margin_and_nothing_is_changed() {
+async fn status_reports_leader_term_and_margin_without_writing() {
     let fixture = ThreeVoters::with_leader().await;
     let before = fixture.dump_all_keys();
     let (text, code) = fixture.status_text();
@@ -141,7 +141,7 @@ async fn a_leader_is_reported_with_term_validity_and_margin_and_nothing_is_chang
 }
 
 #[tokio::test]
-async fn the_json_has_the_shape_of_slash_status() {
+async fn json_matches_status_endpoint_shape() {
     let fixture = ThreeVoters::with_leader().await;
     let (mut found, _) = fixture.json();
     assert!(found["validityRemainingMs"].as_u64().unwrap() > 0);
@@ -173,7 +173,7 @@ async fn the_json_has_the_shape_of_slash_status() {
 }
 
 #[tokio::test]
-async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reasons() {
+async fn status_reports_dead_voters_and_exits_69_without_quorum() {
     let mut fixture = ThreeVoters::with_leader().await;
     fixture.servers[2].kill();
     let (text, code) = fixture.status_text();
@@ -195,7 +195,7 @@ async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reason
 }
 
 #[tokio::test]
-async fn a_voter_that_lost_its_data_is_joining_and_its_leader_stays() {
+async fn emptied_voter_shows_as_joining_under_same_leader() {
     let mut fixture = ThreeVoters::with_leader().await;
     fixture.servers[0].restart(RestartData::Empty).unwrap();
     assert_contains_all(&fixture.status_text().0, &["a: stores nothing yet, or lost its data"]);
@@ -209,7 +209,7 @@ async fn a_voter_that_lost_its_data_is_joining_and_its_leader_stays() {
 }
 
 #[tokio::test]
-async fn a_released_and_an_expired_lease_are_told_apart() {
+async fn status_distinguishes_released_from_expired_lease() {
     let fixture = ThreeVoters::with_leader().await;
     for server in &fixture.servers {
         server.command(&["DEL", "quorate:{orders}:lease"]).unwrap();
@@ -230,14 +230,14 @@ async fn a_released_and_an_expired_lease_are_told_apart() {
 }
 
 #[tokio::test]
-async fn a_record_of_other_voters_shows_both_lists() {
+async fn voter_list_mismatch_shows_both_lists() {
     let fixture = ThreeVoters::with_leader().await;
     fixture.servers[1].command(&["HSET", "quorate:memory", ":voters", "1 a,b,d"]).unwrap();
     assert_contains_all(&fixture.status_text().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
 }
 
 #[tokio::test]
-async fn a_replica_counts_for_nothing() {
+async fn replica_does_not_count_as_voter() {
     let fixture = ThreeVoters::with_leader().await;
     let elsewhere = Version::Redis70.start();
     fixture.servers[2].replicate(Some(&elsewhere)).unwrap();
@@ -250,7 +250,7 @@ async fn a_replica_counts_for_nothing() {
 }
 
 #[tokio::test]
-async fn one_server_under_two_names_counts_as_none() {
+async fn duplicate_server_does_not_count_towards_quorum() {
     let mut fixture = ThreeVoters::with_leader().await;
     // Neither address nor database is the same, only the process.
     fixture.urls[1] = format!("unix://{}?db=1", fixture.servers[0].socket().display());
@@ -261,7 +261,7 @@ async fn one_server_under_two_names_counts_as_none() {
 }
 
 #[tokio::test]
-async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_reported_by_voter() {
+async fn status_reports_foreign_key_and_eviction_policy() {
     let fixture = ThreeVoters::with_leader().await;
     fixture.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
     fixture.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
@@ -275,7 +275,7 @@ async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_reported_by
 }
 
 #[tokio::test]
-async fn a_password_is_never_shown() {
+async fn status_never_shows_password() {
     let mut fixture = ThreeVoters::with_leader().await;
     fixture.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
     fixture.urls[0] = fixture.urls[0].replace("://", "://:wr0ngone@");
@@ -288,7 +288,7 @@ async fn a_password_is_never_shown() {
 }
 
 #[tokio::test]
-async fn a_watch_reports_each_change_once_and_ends_when_told_to() {
+async fn watch_reports_each_change_and_exits_on_sigterm() {
     let mut fixture = ThreeVoters::with_leader().await;
     let mut watching = fixture.watch(&["-o", "json"]);
     let documents = watching.lines();
@@ -311,7 +311,7 @@ async fn a_watch_reports_each_change_once_and_ends_when_told_to() {
 }
 
 #[tokio::test]
-async fn a_watch_that_nobody_reads_ends() {
+async fn watch_exits_when_stdout_closes() {
     let fixture = ThreeVoters::with_leader().await;
     let mut watching = fixture.watch(&[]);
     let mut reader = BufReader::new(watching.stdout.take().unwrap());
@@ -325,7 +325,7 @@ async fn a_watch_that_nobody_reads_ends() {
 
 /// As a Secret made of `echo password` puts it into the environment.
 #[tokio::test]
-async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
+async fn trailing_newline_in_password_variable_is_trimmed() {
     let fixture = ThreeVoters::with_leader().await;
     for server in &fixture.servers {
         server.command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
@@ -338,7 +338,7 @@ async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_member_that_could_not_stand_in_for_another_voter_is_not_back() {
+async fn partly_recovered_voter_is_reported_as_not_back() {
     let fixture = ThreeVoters::with_leader().await;
     let run = |line: &[&str]| {
         let mut command = quorate(line, VOTERS.iter().zip(&fixture.urls));

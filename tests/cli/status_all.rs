@@ -90,7 +90,7 @@ fn seed_leases(server: &LocalServer, arguments: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
-fn elections_sets_and_locks_are_listed_with_the_documented_rights() {
+fn documented_rights_suffice_to_list_elections_sets_and_locks() {
     let fixture = ListingFixture::with_rights(ACL_RULES);
     fixture.wait_for_row(&["none with the key prefix quorate"]);
     let worker = |identity| Launch::exec(identity, fixture.urls.clone(), TTL, &[], &["sleep", "600"]).start();
@@ -135,7 +135,7 @@ fn elections_sets_and_locks_are_listed_with_the_documented_rights() {
 }
 
 #[test]
-fn elections_that_never_had_a_leader_are_found_by_their_pause_or_their_candidates() {
+fn never_led_elections_are_found_by_pause_or_candidates() {
     let fixture = ListingFixture::new();
     fixture.succeeds(&["pause", "--election=reports", "--for=1h"]);
     fixture.succeeds(&["pause", "--all", "--for=1h"]);
@@ -148,7 +148,7 @@ fn elections_that_never_had_a_leader_are_found_by_their_pause_or_their_candidate
 }
 
 #[test]
-fn a_minority_that_is_behind_or_down_neither_hides_nor_adds_an_election() {
+fn stale_or_dead_minority_neither_hides_nor_adds_elections() {
     let fixture = ListingFixture::new();
     let [a, b, c] = &fixture.voters.servers[..] else { panic!("three voters") };
     for server in [a, b, c] {
@@ -172,7 +172,7 @@ fn a_minority_that_is_behind_or_down_neither_hides_nor_adds_an_election() {
 
 #[test]
 #[ignore = "slow"]
-fn thousands_of_names_among_other_keys_take_few_commands_and_no_keys() {
+fn large_listing_needs_few_requests_and_no_keys_command() {
     let fixture = ListingFixture::new();
     for server in &fixture.voters.servers {
         server.command(&["EVAL", "for key = 1, 5000 do redis.call('SET', key, '') end", "0"]).unwrap();
@@ -195,14 +195,14 @@ fn thousands_of_names_among_other_keys_take_few_commands_and_no_keys() {
 }
 
 #[test]
-fn a_user_without_hscan_is_told_so() {
+fn missing_hscan_permission_is_reported() {
     let (code, table) = ListingFixture::with_rights(LEGACY_ACL_RULES).output(&["status", "--all"]);
     assert!(code == Some(69) && table.contains("give the user +hscan"), "{table}");
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_keys_of_candidates_are_found_in_a_cluster() {
+fn listing_finds_candidates_in_redis_cluster() {
     let cluster = Cluster::new(Version::Valkey81);
     let fixture = ListingFixture { voters: Voters::new(0), urls: vec![("a", cluster.url())] };
     fixture.succeeds(&["pause", "--all", "--for=1h", "--allow-single-voter"]);

@@ -60,7 +60,7 @@ fn wait_for_term(agent: &Agent, voters: usize) -> u64 {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() {
+fn missing_info_command_error_suggests_trust_data() {
     let (voters, urls) = voters_without_info();
     let (code, printed) = run_command(&urls, "none", &["status"]);
     assert_eq!((code, printed.matches("`trustServers: data`").count()), (Some(69), 3), "{printed}");
@@ -76,7 +76,7 @@ fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() 
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn every_command_works_with_data_on_servers_without_info() {
+fn trust_data_supports_every_command_without_info() {
     let (voters, urls) = voters_without_info();
     let succeeds = |line: &[&str]| {
         let (code, printed) = run_command(&urls, "data", line);
@@ -108,7 +108,7 @@ fn every_command_works_with_data_on_servers_without_info() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_server_has_saved() {
+fn trust_data_waits_one_ttl_after_flush_or_restart() {
     let (mut voters, urls) = voters_without_info();
     let first = candidate("first", &urls, "data", TTL);
     let mut before = wait_for_term(&first, 3);
@@ -138,7 +138,7 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
+fn trust_all_elects_immediately_on_empty_servers() {
     let (mut voters, urls) = voters_without_info();
     let (code, printed) = run_command(&urls, "all", &["status"]);
     assert!(
@@ -168,7 +168,7 @@ fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
+fn trust_mode_mismatch_excludes_client_until_reset() {
     let voters = Voters { servers: vec![Version::Valkey81.start()] };
     let urls = voters.urls();
     for (theirs, ours) in [("all", "none"), ("none", "data"), ("data", "all")] {
@@ -196,7 +196,7 @@ fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
 }
 
 #[test]
-fn an_unknown_mode_is_refused_and_so_is_all_with_a_halt_that_would_never_come() {
+fn unknown_mode_and_trust_all_with_halt_are_refused() {
     let launch = |trust| {
         Launch::new("a", quorate_testkit::candidate::UNREACHABLE_VOTERS, TTL).flag("--trust-servers", trust)
     };

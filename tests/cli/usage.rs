@@ -50,7 +50,7 @@ const UNREACHABLE_VOTER_FLAGS: [&str; 8] = [
 ];
 
 #[test]
-fn help_of_every_command_shows_examples_and_ends_well() {
+fn every_command_help_has_examples_and_exits_0() {
     for command in COMMANDS {
         let output = quorate(&[command, "--help"]);
         assert_eq!(output.status.code(), Some(0), "{command}");
@@ -76,7 +76,7 @@ fn help_of_every_command_shows_examples_and_ends_well() {
 
 #[test]
 #[ignore = "slow"]
-fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
+fn short_help_is_brief_and_help_command_is_complete() {
     for command in COMMANDS {
         let short = quorate(&[command, "-h"]);
         assert!(
@@ -96,7 +96,7 @@ fn the_short_help_fits_two_screens_and_the_command_help_shows_all() {
 }
 
 #[test]
-fn what_people_type_is_accepted() {
+fn shorthand_flags_and_positional_election_are_accepted() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "keyPrefix: typed").unwrap();
     let flags = ["run", "--print-config", "-c", file.path().to_str().unwrap(), "--listen", ":8080"];
@@ -116,7 +116,7 @@ fn what_people_type_is_accepted() {
 
 #[test]
 #[ignore = "slow"]
-fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
+fn irrelevant_flags_are_hidden_but_accepted() {
     let of_candidates = ["--status-file", "--listen", "--log-level", "--watchdog"];
     for command in
         ["status", "check", "wait", "switchover", "pause", "resume", "history", "reset", "change-voters"]
@@ -137,7 +137,7 @@ fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
 }
 
 #[test]
-fn the_manual_has_a_page_for_every_command_with_every_flag_and_example_of_its_help() {
+fn man_pages_cover_every_command_flag_and_example() {
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().join("share/man1");
     let output = quorate(&["man", place.to_str().unwrap()]);
@@ -192,7 +192,7 @@ fn run_in_terminal(arguments: &[&str], environment: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn colours_are_for_terminals_whose_owner_wants_them() {
+fn colours_need_terminal_and_respect_no_color() {
     for arguments in [
         vec!["--help"],
         vec!["check", "--help"],
@@ -214,7 +214,7 @@ fn colours_are_for_terminals_whose_owner_wants_them() {
 }
 
 #[test]
-fn what_is_not_understood_is_a_usage_error() {
+fn invalid_arguments_are_usage_errors() {
     for arguments in
         [vec![], vec!["lead"], vec!["run", "--no-such"], vec!["status", "-o", "xml"], vec!["demo", "now"]]
     {
@@ -225,7 +225,7 @@ fn what_is_not_understood_is_a_usage_error() {
 }
 
 #[test]
-fn a_value_that_begins_with_a_dash_is_told_how_to_be_written() {
+fn value_with_leading_dash_gets_syntax_tip() {
     for (arguments, tip) in [
         (vec!["run", "--election", "-x"], Some("write '--election=-x'")),
         (vec!["exec", "--election", "-x", "--", "true"], Some("write '--election=-x'")),
@@ -242,7 +242,7 @@ fn a_value_that_begins_with_a_dash_is_told_how_to_be_written() {
 }
 
 #[test]
-fn a_password_in_a_url_that_is_in_the_wrong_place_is_not_repeated() {
+fn misplaced_url_error_hides_password() {
     for arguments in [
         vec!["status", "redis://user:hunter2@host"],
         vec!["redis://user:hunter2@host"],
@@ -268,7 +268,7 @@ fn a_password_in_a_url_that_is_in_the_wrong_place_is_not_repeated() {
 }
 
 #[test]
-fn the_version_is_reported_to_people_and_to_programs() {
+fn version_prints_text_and_json() {
     let version = env!("CARGO_PKG_VERSION");
     assert!(stdout_text(&quorate(&["version"])).starts_with(&format!("quorate {version} ")));
     let json: serde_json::Value =
@@ -278,7 +278,7 @@ fn the_version_is_reported_to_people_and_to_programs() {
 }
 
 #[test]
-fn the_version_leads_to_its_row_in_the_manual() {
+fn version_is_listed_in_upgrade_guide() {
     let printed = stdout_text(&quorate(&["version"])).replace(std::env::consts::ARCH, "x86_64");
     DocumentedOutput::on("operate/upgrading.md", "version").assert_matches(&printed);
     let version = printed.split(' ').nth(1).unwrap();
@@ -288,7 +288,7 @@ fn the_version_leads_to_its_row_in_the_manual() {
 }
 
 #[test]
-fn every_shell_gets_a_completion() {
+fn completion_supports_every_shell() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let output = quorate(&["completion", shell]);
         assert_eq!(output.status.code(), Some(0));
@@ -300,7 +300,7 @@ fn every_shell_gets_a_completion() {
 }
 
 #[test]
-fn an_answer_that_cannot_be_written_is_a_failure_with_a_message() {
+fn unwritable_stdout_fails_with_message() {
     let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     let output = command.arg("version").stdout(full).stderr(Stdio::piped()).spawn().unwrap();
@@ -313,7 +313,7 @@ fn an_answer_that_cannot_be_written_is_a_failure_with_a_message() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_not_a_failure() {
+fn broken_pipe_exits_0() {
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(["completion", "bash"])
         .stdout(Stdio::piped())

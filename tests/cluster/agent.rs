@@ -6,7 +6,7 @@ use super::kubernetes::{TEST_TIMEOUT, eventually};
 use super::work::WorkerFixture;
 
 #[test]
-fn two_pods_ask_their_agents_for_one_name() {
+fn injected_agents_grant_lease_to_one_pod() {
     let fixture = WorkerFixture::of("agents", |namespace| {
         let flags = format!("--agent {EXTERNAL_VOTER_FLAGS} tests/cluster/agent.yaml");
         Terminal::new(namespace).run(&format!("quorate inject {flags} | kubectl apply -f -"));

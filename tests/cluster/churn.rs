@@ -5,11 +5,11 @@ use std::fs;
 
 use serde_json::json;
 
-use super::acts::await_old_pods_deleted;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
 use super::prometheus::{self, Prometheus};
 use super::release::Release;
 use super::watch::CANDIDATES;
+use super::work_log::await_old_pods_deleted;
 
 const CHURN: &str = "QuorateLeaseChurn";
 const OBJECT: &str = "elector-quorate";
@@ -46,7 +46,7 @@ fn evict(namespace: &TestNamespace, pod: &str) {
 }
 
 #[test]
-fn a_rollout_is_silent_and_four_evictions_after_it_fire() {
+fn churn_alert_fires_for_evictions_but_not_rollout() {
     let namespace = TestNamespace::new("churn");
     prometheus::install_crds(&namespace);
     let values = ["--set=election=orders,podMonitor.enabled=true,prometheusRule.enabled=true"];

@@ -193,13 +193,13 @@ impl Row {
 }
 
 #[test]
-fn a_singleton_keeps_the_protections_that_its_workload_has_without_quorate() {
+fn singleton_keeps_kubernetes_workload_protections() {
     run_rows(true);
 }
 
 /// No change of the product can fail it, so it belongs to `make test-testbed`.
 #[test]
-fn kubernetes_alone_gives_those_protections() {
+fn kubernetes_alone_provides_baseline_protections() {
     run_rows(false);
 }
 

@@ -88,7 +88,7 @@ impl Terminal {
 }
 
 #[test]
-fn the_commands_of_the_page_install_candidates_alone() {
+fn chart_readme_commands_install_standalone_candidates() {
     let namespace = TestNamespace::new("documented");
     Terminal::new(&namespace).at_page("../charts/quorate/README.md").run_block("helm test");
 }

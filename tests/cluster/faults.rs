@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, combined_output, eventually, kubectl, name, stdout_of};
-use super::onlookers::{Leadership, NodePollers};
-use super::ours::LocalCluster;
+use super::local_cluster::LocalCluster;
+use super::node_pollers::{Leadership, NodePollers};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
 
@@ -54,7 +54,7 @@ fn await_nodes(namespace: &TestNamespace) {
 }
 
 #[test]
-fn an_api_server_that_is_stopped_is_not_noticed() {
+fn api_server_outage_does_not_affect_leadership() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("the API server stopped") else { return };
     let namespace = TestNamespace::new("api");
     let gates = "--set=gates.podLabel.enabled=true,gates.leaseMirror.enabled=true,gates.events.enabled=true";
@@ -86,7 +86,7 @@ fn an_api_server_that_is_stopped_is_not_noticed() {
 }
 
 #[test]
-fn a_kubelet_that_is_stopped_is_not_noticed() {
+fn kubelet_outage_does_not_affect_leadership() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("a kubelet stopped") else { return };
     let namespace = TestNamespace::new("kubelet");
     let release = Release::install(&namespace, HELMS[1], &[]);
@@ -104,7 +104,7 @@ fn a_kubelet_that_is_stopped_is_not_noticed() {
 
 /// All voters are on the other side of the cut.
 #[test]
-fn the_leader_of_a_node_that_is_cut_off_stops_before_the_next_one_leads() {
+fn partitioned_leader_stops_before_successor_leads() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("a node cut off") else { return };
     let namespace = TestNamespace::new("cut");
     let on_the_first = r"--set=bundledVoters.nodeSelector.kubernetes\.io/hostname=node-1";
@@ -148,7 +148,7 @@ impl Drop for RunOnDrop {
 
 /// No candidate is on the node that is cut off, so the cut has the effect of a loss of power.
 #[test]
-fn the_status_leads_to_the_remedy_that_replaces_a_voter_on_a_dead_node() {
+fn remedy_from_status_replaces_voter_on_dead_node() {
     let Some(local_cluster) = LocalCluster::exclusive_or_skip("a voter on a dead node") else { return };
     let namespace = TestNamespace::new("dead");
     let release =

@@ -9,7 +9,7 @@ use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready};
 use super::watch::CANDIDATES;
 
 #[test]
-fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters() {
+fn readme_example_runs_one_worker_without_duplicate_voters() {
     let namespace = TestNamespace::new("readme");
     let terminal = Terminal::new(&namespace);
     let shown = DocumentedOutput::on("../README.md", "singleton");
@@ -56,7 +56,7 @@ fn by_the_readme_one_pod_works_and_the_chart_never_starts_a_second_set_of_voters
 }
 
 #[test]
-fn by_its_page_the_kustomization_elects_a_leader() {
+fn kustomize_instructions_elect_leader() {
     let namespace = TestNamespace::new("kustomized");
     let terminal = Terminal::new(&namespace).at_page("../deploy/README.md");
     terminal.run_block("--kustomize");

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use quorate_testkit::manual::DocumentedOutput;
 use serde_json::{Value, json};
 
-use super::acts::{WorkLog, await_old_pods_deleted};
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, is_ready, name};
 use super::prometheus::{self, Prometheus, ServerProcess};
 use super::work::with_voters;
+use super::work_log::{WorkLog, await_old_pods_deleted};
 
 const BILLING: &str = "app=billing";
 const CHURN: &str = "QuorateLeaseChurn";
@@ -43,7 +43,7 @@ fn make_singleton(terminal: &Terminal, namespace: &TestNamespace) {
 }
 
 #[test]
-fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
+fn install_guide_creates_singleton_with_churn_alert() {
     let namespace = TestNamespace::new("singleton");
     let terminal = Terminal::new(&namespace);
     let acts = WorkLog::start(&namespace);
@@ -141,7 +141,7 @@ fn workload(kind: &str, name: &str) -> Value {
 }
 
 #[test]
-fn jobs_complete_and_with_one_ready_pod_rollouts_of_all_kinds_end() {
+fn jobs_and_leader_readiness_rollouts_complete() {
     let namespace = with_voters("kinds");
     let terminal = Terminal::new(&namespace);
     let inject = |from: &str, flags: &str| {

@@ -9,12 +9,12 @@ use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions, USER
 use quorate_testkit::tunnel::Tunnel;
 use serde_json::{Value, json};
 
-use super::acts::{WorkLog, await_old_pods_deleted};
 use super::documented::Terminal;
 use super::kubernetes::{
     TEST_TIMEOUT, TestNamespace, combined_output, eventually, kubectl, name, repo_root, stdout_of,
 };
-use super::ours::LocalCluster;
+use super::local_cluster::LocalCluster;
+use super::work_log::{WorkLog, await_old_pods_deleted};
 
 const LABEL: &str = r#"{"spec": {"template": {"metadata": {"labels": {"quorate.dev/inject": "enabled"}}}}}"#;
 
@@ -69,7 +69,7 @@ impl Drop for ClusterObjectsGuard {
 }
 
 #[test]
-fn by_the_page_one_release_makes_singletons_of_labelled_workloads_in_two_namespaces() {
+fn webhook_guide_creates_singletons_in_two_namespaces() {
     let Some(local_cluster) = LocalCluster::or_skip("a registry for the nodes") else { return };
     let [release, billing, shop] = ["quorate", "billing", "shop"].map(TestNamespace::named);
     let _cluster_objects = ClusterObjectsGuard;

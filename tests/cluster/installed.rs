@@ -18,7 +18,7 @@ fn await_all_ready(release: &Release) {
 }
 
 #[test]
-fn it_is_installed_tested_upgraded_rolled_back_and_removed() {
+fn chart_installs_upgrades_rolls_back_and_uninstalls() {
     for helm in HELMS {
         let namespace = TestNamespace::new(helm);
         let release = Release::install(&namespace, helm, &[]);
@@ -55,7 +55,7 @@ fn it_is_installed_tested_upgraded_rolled_back_and_removed() {
 
 /// With the ttl everything restarts: the candidates, and the voters, whose probe knows it.
 #[test]
-fn other_timings_fewer_candidates_and_a_new_password_only_hand_over() {
+fn changing_timings_replicas_or_password_hands_over_cleanly() {
     let namespace = TestNamespace::new("upgrade");
     let release = Release::install(&namespace, HELMS[1], &[]);
     let password = || namespace.get(&["secret", "elector-quorate-voters"])["data"]["password"].clone();
@@ -86,7 +86,7 @@ fn other_timings_fewer_candidates_and_a_new_password_only_hand_over() {
 
 /// The `StatefulSet` replaces the second voter only when the first new one is Ready, which no quorum can let in yet.
 #[test]
-fn a_first_installation_with_a_wrong_image_of_the_voters_is_repaired_by_an_upgrade() {
+fn upgrade_repairs_install_with_wrong_voter_image() {
     let namespace = TestNamespace::new("repaired");
     let release = Release::of(&namespace, HELMS[0]);
     let chart = repo_root().join("charts/quorate");

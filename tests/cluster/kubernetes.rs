@@ -16,7 +16,7 @@ use quorate_testkit::alone::SharedNodes;
 use quorate_testkit::candidate::{boot_time, since};
 pub use quorate_testkit::process::stdout_of;
 
-use super::ours::LocalCluster;
+use super::local_cluster::LocalCluster;
 
 /// For what takes a cluster a moment: a pod that starts, a name that spreads.
 pub const TEST_TIMEOUT: Duration = Duration::from_mins(3);

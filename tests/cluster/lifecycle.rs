@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::kubernetes::stdout_of;
-use super::ours::SecondCluster;
+use super::local_cluster::SecondCluster;
 
 /// What a cluster might leave on the host: links, named namespaces, rules, mounts, cgroups.
 fn host_state() -> String {
@@ -38,7 +38,7 @@ fn second_cluster() -> Option<SecondCluster> {
 }
 
 #[test]
-fn a_second_one_runs_alongside_the_first_and_leaves_nothing() {
+fn second_cluster_coexists_and_cleans_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();
     second_cluster.0.run(&["up", "--control-plane"]);
@@ -56,7 +56,7 @@ fn a_second_one_runs_alongside_the_first_and_leaves_nothing() {
 
 /// At whatever time it is killed.
 #[test]
-fn one_whose_making_was_killed_leaves_nothing() {
+fn killed_cluster_setup_can_be_cleaned_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();
     for after in [50, 300, 1_000, 3_000, 8_000].map(Duration::from_millis) {
@@ -71,7 +71,7 @@ fn one_whose_making_was_killed_leaves_nothing() {
 }
 
 #[test]
-fn one_that_could_not_be_made_says_so_and_leaves_nothing() {
+fn failed_cluster_setup_reports_error_and_cleans_up() {
     let Some(second_cluster) = second_cluster() else { return };
     let before = host_state();
     let folder = tempfile::tempdir().unwrap();

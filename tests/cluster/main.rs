@@ -4,28 +4,27 @@
 //! cluster they report that they did nothing.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-mod acts;
 mod agent;
 mod churn;
 mod compared;
 mod documented;
+mod election_sets;
 mod faults;
 mod first_steps;
-mod gates;
 mod injected;
 mod injector;
 mod installed;
 mod kubernetes;
 mod lifecycle;
+mod local_cluster;
 mod modes;
+mod node_pollers;
 mod nodes;
-mod onlookers;
-mod ours;
 mod pipeline;
 mod prometheus;
+mod publishers;
 mod release;
 mod rollouts;
-mod several;
 mod sidecar;
 mod standbys;
 mod two_clusters;
@@ -33,3 +32,4 @@ mod upkeep;
 mod voter_change;
 mod watch;
 mod work;
+mod work_log;

@@ -11,7 +11,7 @@ use super::watch::CANDIDATES;
 use super::work::{WorkerFixture, with_voters};
 
 #[test]
-fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {
+fn rollout_stops_old_work_before_starting_new() {
     let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
     let fixture = WorkerFixture::of("wrapped", |namespace| {
         Release::of(namespace, HELMS[0]).install_chart(&repo_root().join("charts/quorate"), &[&values]);
@@ -30,7 +30,7 @@ fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {
 
 /// With the chart's defaults its Service leads to any candidate, whose yes is about itself.
 #[test]
-fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
+fn candidate_service_reports_leader() {
     let namespace = TestNamespace::new("asks");
     let release = Release::install(&namespace, HELMS[0], &[]);
     let send_request =
@@ -45,7 +45,7 @@ fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
 }
 
 #[test]
-fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
+fn failing_command_keeps_pods_unready_and_fails_install() {
     let namespace = with_voters("fails");
     let release = Release::of(&namespace, HELMS[0]);
     let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
@@ -77,7 +77,7 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
 
 /// One replica is the hardest case: the chart's strategy has to keep the only good pod.
 #[test]
-fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_rollback() {
+fn crashing_upgrade_fails_and_old_pod_keeps_working() {
     let values = format!("--values={}", repo_root().join("tests/cluster/wrapped.yaml").display());
     let line =
         r#"while :; do redis-cli -h sink rpush acts \"$QUORATE_TERM $HOSTNAME acts\"; sleep 0.5; done"#;
@@ -112,7 +112,7 @@ fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_roll
 
 /// A probe that times out is killed, and its children become orphans.
 #[test]
-fn orphans_in_a_voter_do_not_stay_as_zombies() {
+fn voter_pod_reaps_orphans() {
     let namespace = TestNamespace::new("orphans");
     let values = [&VALUES[..], &["--set=replicas=0"]].concat();
     Release::of(&namespace, HELMS[1]).install_chart(&repo_root().join("charts/quorate"), &values);

@@ -6,7 +6,7 @@ use quorate_testkit::alone::SharedNodes;
 use quorate_testkit::logs;
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name, stdout_of};
-use super::ours::LocalCluster;
+use super::local_cluster::LocalCluster;
 
 /// Servers on both nodes behind a Service, and a pod that asks it by its name.
 const SERVERS: &str = r#"
@@ -46,7 +46,7 @@ spec:
 "#;
 
 #[test]
-fn pods_run_on_every_node_and_find_a_service_by_its_name() {
+fn pods_run_on_all_nodes_and_resolve_services() {
     let namespace = TestNamespace::new("nodes");
     namespace.apply(SERVERS);
     namespace.kubectl_stdout(&["rollout", "status", "deployment/servers", "--timeout=5m"]);
@@ -69,7 +69,7 @@ fn pods_run_on_every_node_and_find_a_service_by_its_name() {
 }
 
 #[test]
-fn a_failed_test_keeps_the_log_of_a_pod_that_is_gone() {
+fn failed_test_keeps_logs_of_deleted_pods() {
     let Some(_ours) = LocalCluster::or_skip("the logs of deleted pods") else { return };
     let failing = || {
         let namespace = TestNamespace::new("logs");

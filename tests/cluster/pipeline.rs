@@ -77,7 +77,7 @@ impl Pipeline<'_> {
 }
 
 #[test]
-fn the_check_passes_only_good_releases_and_the_recovery_restores_a_deleted_revision() {
+fn pipeline_check_rejects_bad_releases_and_recovery_restores_revision() {
     let Some(released) = released_chart(LAST_RELEASE) else { return };
     let namespace = TestNamespace::new("pipeline");
     let pipeline = Pipeline {

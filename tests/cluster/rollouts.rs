@@ -22,7 +22,7 @@ fn installed(namespace: &TestNamespace) -> Release<'_> {
 }
 
 #[test]
-fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once() {
+fn rollout_with_deletion_cost_hands_over_once() {
     let namespace = TestNamespace::new("rollout");
     let release = Release::install(&namespace, HELMS[1], &["--set=gates.podDeletionCost.enabled=true"]);
     let before: Vec<_> = release.candidates().iter().map(name).collect();
@@ -42,7 +42,7 @@ fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once()
 
 /// A deletion asks no disruption budget, and neither does a taint or a preemption.
 #[test]
-fn voters_that_are_evicted_together_restart_one_by_one_and_the_leader_stays() {
+fn deleting_all_voter_pods_keeps_leader() {
     let namespace = TestNamespace::new("voters");
     let _release = installed(&namespace);
     let watch = LeaderWatch::over(&namespace);
@@ -72,7 +72,7 @@ fn voters_that_are_evicted_together_restart_one_by_one_and_the_leader_stays() {
 
 /// The controller does not look at voters with lower numbers before it replaces the last one.
 #[test]
-fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
+fn voter_rollout_waits_for_rejoining_voter() {
     let namespace = TestNamespace::new("rejoining");
     let _release = installed(&namespace);
     let watch = LeaderWatch::over(&namespace);
@@ -101,22 +101,22 @@ pub fn released_chart(commit: &str) -> Option<TempDir> {
 }
 
 #[test]
-fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
+fn upgrade_from_last_release_and_rollback_hand_over_cleanly() {
     upgrade_and_roll_back(LAST_RELEASE, |_chart| ());
 }
 
 #[test]
-fn an_upgrade_from_the_chart_of_00119d87_and_its_rollback_only_hand_over() {
+fn upgrade_from_00119d87_and_rollback_hand_over_cleanly() {
     upgrade_and_roll_back("00119d87", |_chart| ());
 }
 
 #[test]
-fn an_upgrade_from_the_chart_of_fff6d756_and_its_rollback_only_hand_over() {
+fn upgrade_from_fff6d756_and_rollback_hand_over_cleanly() {
     upgrade_and_roll_back("fff6d756", outlast_dns_cache);
 }
 
 #[test]
-fn an_upgrade_from_the_chart_of_8712a15_and_its_rollback_only_hand_over() {
+fn upgrade_from_8712a15_and_rollback_hand_over_cleanly() {
     upgrade_and_roll_back("8712a15", outlast_dns_cache);
 }
 
@@ -172,7 +172,7 @@ impl Drop for DrainedNode {
 }
 
 #[test]
-fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_that() {
+fn drain_hands_over_only_on_leader_node() {
     let _alone = ExclusiveNodes::new();
     let namespace = TestNamespace::new("drain");
     let release = installed(&namespace);
@@ -208,7 +208,7 @@ fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_tha
 
 /// Never more than one Pod is Ready, and a rollout ends all the same; who waits for all of them waits in vain.
 #[test]
-fn with_readiness_leader_a_rollout_ends_with_one_ready_leader() {
+fn leader_readiness_rollout_ends_with_one_ready_pod() {
     let namespace = TestNamespace::new("readiness");
     let release = Release::install(&namespace, HELMS[0], &["--set=readiness=leader"]);
     let before: Vec<_> = release.candidates().iter().map(name).collect();

@@ -59,7 +59,7 @@ fn successor(namespace: &TestNamespace, former: &str) -> String {
 }
 
 #[test]
-fn a_chart_of_ones_own_with_the_sidecar_rolls_out_and_leadership_goes_along() {
+fn sidecar_rollout_hands_over_leadership() {
     let namespace = with_voters("beside");
     install(&namespace, &["--wait", "--timeout=5m"]);
     let first = successor(&namespace, "");
@@ -69,7 +69,7 @@ fn a_chart_of_ones_own_with_the_sidecar_rolls_out_and_leadership_goes_along() {
 }
 
 #[test]
-fn with_only_the_leader_ready_a_rollout_ends_and_a_crashing_worker_loses_the_lead() {
+fn leader_readiness_handles_rollout_and_worker_crash() {
     let namespace = with_voters("gated");
     install(&namespace, &["--set=quorate.readiness=leader"]);
     let is_alone_ready = |leader: &str| {

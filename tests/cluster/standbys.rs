@@ -10,7 +10,7 @@ use super::prometheus::{self, Prometheus};
 use super::work::with_voters;
 
 #[test]
-fn the_service_and_the_scrapes_follow_the_leader() {
+fn service_and_scrapes_follow_leader() {
     let namespace = with_voters("standbys");
     let terminal = Terminal::new(&namespace);
     prometheus::install_crds(&namespace);

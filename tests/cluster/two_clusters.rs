@@ -11,9 +11,9 @@ use quorate_testkit::manual::DocumentedOutput;
 
 use self::journal::Journal;
 use self::sites::{CLUSTERS, Sites};
-use super::acts::await_old_pods_deleted;
-use super::gates::leader_endpoints;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
+use super::publishers::leader_endpoints;
+use super::work_log::await_old_pods_deleted;
 
 /// Two and a half ttls: a leader that could not renew would have been replaced.
 const FAULT_DURATION: Duration = Duration::from_secs(25);
@@ -22,7 +22,7 @@ const TO_WEST: [&str; 2] = ["east", "west"];
 const TO_EAST: [&str; 2] = ["west", "east"];
 
 #[test]
-fn the_short_drill_moves_the_work_by_hand_and_when_its_cluster_is_cut_off() {
+fn short_drill_moves_work_on_switchover_and_partition() {
     let Some(sites) = Sites::or_skip() else { return };
     // These are separate elections, and each mostly waits.
     let ledger = scope(|scope| {
@@ -37,7 +37,7 @@ fn the_short_drill_moves_the_work_by_hand_and_when_its_cluster_is_cut_off() {
 }
 
 #[test]
-fn the_whole_drill_never_has_two_at_work() {
+fn whole_drill_never_overlaps_work() {
     let Some(mut sites) = Sites::or_skip() else { return };
     let ledger = deploy(&sites);
     sites.run_block("report.yaml");

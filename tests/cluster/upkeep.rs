@@ -4,10 +4,10 @@
 use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::process::outcome;
 
-use super::acts::WorkLog;
 use super::documented::Terminal;
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually};
 use super::rollouts::{LAST_RELEASE, released_chart};
+use super::work_log::WorkLog;
 
 /// The nodes share one machine with everything else.
 const VALUES: &str = "--set replicas=0,timing.voterTimeout=2s,bundledVoters.readinessProbe.timeoutSeconds=10";
@@ -47,12 +47,12 @@ fn change_password(terminal: &Terminal, acts: &WorkLog<'_>, command: &str) {
 }
 
 #[test]
-fn a_rendered_chart_survives_syncs_that_make_new_passwords() {
+fn gitops_sync_survives_regenerated_passwords() {
     sync_from(LAST_RELEASE);
 }
 
 #[test]
-fn a_rendered_chart_of_00119d87_survives_syncs_that_make_new_passwords() {
+fn gitops_sync_from_00119d87_survives_regenerated_passwords() {
     sync_from("00119d87");
 }
 
@@ -76,12 +76,12 @@ fn sync_from(commit: &str) {
 }
 
 #[test]
-fn a_rotation_restarts_no_voter() {
+fn password_rotation_restarts_no_voter() {
     rotate_after_upgrade_from(LAST_RELEASE);
 }
 
 #[test]
-fn a_rotation_after_an_upgrade_from_00119d87_restarts_no_voter() {
+fn password_rotation_after_upgrade_from_00119d87_restarts_no_voter() {
     rotate_after_upgrade_from("00119d87");
 }
 
@@ -103,7 +103,7 @@ fn rotate_after_upgrade_from(commit: &str) {
 }
 
 #[test]
-fn a_reinstallation_that_follows_the_refusal_meets_no_old_voter() {
+fn reinstall_is_refused_until_old_voters_are_gone() {
     let Some(released) = released_chart(LAST_RELEASE) else { return };
     let namespace = TestNamespace::new("reinstalled");
     let terminal = Terminal::new(&namespace);

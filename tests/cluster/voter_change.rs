@@ -27,7 +27,7 @@ fn stored_voter_list(namespace: &TestNamespace, release: &str) -> String {
 }
 
 #[test]
-fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over() {
+fn growing_shrinking_and_replacing_voters_hands_over_cleanly() {
     let chart = repo_root().join("charts/quorate");
     let fixture = WorkerFixture::of("change", |namespace| {
         Release::of(namespace, HELMS[0]).install_chart(&chart, &[&VALUES[..], &WORK].concat());
@@ -84,7 +84,7 @@ fn list_of(names: &str) -> String {
 
 /// Neither candidates nor voters run: the guard needs only the API server.
 #[test]
-fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
+fn only_rollback_to_retired_voters_is_rejected() {
     const KEEP_ALL: &str = "--history-max=0";
     let chart = repo_root().join("charts/quorate");
     for helm in HELMS {
@@ -139,7 +139,7 @@ fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
 }
 
 #[test]
-fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
+fn chart_readme_commands_reset_and_replace_voters() {
     let namespace = TestNamespace::new("reset");
     let terminal = Terminal::new(&namespace).at_page("../charts/quorate/README.md");
     terminal.run(&format!("helm install leader charts/quorate --wait {}", VALUES.join(" ")));

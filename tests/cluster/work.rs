@@ -11,7 +11,7 @@ use quorate_testkit::candidate::{boot_time, since};
 use serde_json::{Value, json};
 
 use super::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, name};
-use super::ours::LocalCluster;
+use super::local_cluster::LocalCluster;
 use super::watch::election_reason;
 
 /// If the freezer of control groups of version 1 is mounted.
@@ -203,7 +203,7 @@ impl InjectedFault {
 
 /// The candidate is not process 1 there, so its exit leaves the work to the container runtime.
 #[test]
-fn in_a_shared_pid_namespace_work_that_may_not_be_killed_ends_with_its_container() {
+fn unkillable_work_in_shared_pid_namespace_stops_with_container() {
     if LocalCluster::or_skip("what a node does to a container").is_none() {
         return;
     }
@@ -252,29 +252,29 @@ fn assert_no_stale_work(injected_fault: InjectedFault) {
 }
 
 #[test]
-fn exec_whose_container_is_killed_from_the_node_acts_no_more() {
+fn killed_container_does_no_stale_work() {
     assert_no_stale_work(InjectedFault::KillAll);
 }
 
 #[test]
-fn exec_whose_elector_is_killed_or_stopped_acts_no_more() {
+fn killed_or_stopped_elector_allows_no_stale_work() {
     assert_no_stale_work(InjectedFault::KillElector);
     assert_no_stale_work(InjectedFault::StopElector);
 }
 
 #[test]
-fn exec_whose_container_is_frozen_or_stopped_past_its_ttl_acts_at_most_once_more() {
+fn frozen_container_makes_at_most_one_stale_write() {
     assert_no_stale_work(InjectedFault::Freeze);
     assert_no_stale_work(InjectedFault::StopAll);
 }
 
 #[test]
-fn exec_whose_container_runs_out_of_memory_acts_no_more() {
+fn oom_killed_container_does_no_stale_work() {
     assert_no_stale_work(InjectedFault::FillMemory);
 }
 
 #[test]
-fn next_to_a_native_sidecar_the_worker_stops_before_the_lease_is_released() {
+fn native_sidecar_releases_lease_after_worker_stops() {
     let fixture = WorkerFixture::new("sidecar", include_str!("sidecar.yaml"));
     fixture.namespace.kubectl_stdout(&["rollout", "status", "deployment/work", "--timeout=5m"]);
     // A replacement could start just in time to win, without having seen how the lease ended.

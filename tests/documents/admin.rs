@@ -20,7 +20,7 @@ fn names(tokens: TokenStream) -> Vec<String> {
 }
 
 #[test]
-fn the_admin_crate_uses_no_terminal_and_no_exit_code() {
+fn admin_crate_uses_no_terminal_or_exit_codes() {
     let sources = read_files(&["crates/program/admin/src"]);
     assert!(sources.len() > 20);
     for (path, source) in sources {

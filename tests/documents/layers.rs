@@ -42,20 +42,20 @@ fn assert_independent(folder: &str, forbidden: &BTreeSet<String>) {
 
 #[test]
 #[ignore = "slow"]
-fn the_library_depends_on_no_crate_of_the_program_or_for_tests() {
+fn library_is_independent_of_program_and_test_crates() {
     assert_independent("library", &(&packages("program") | &packages("testing")));
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_program_depends_on_no_crate_for_tests() {
+fn program_is_independent_of_test_crates() {
     assert_independent("program", &packages("testing"));
 }
 
 /// Neither of them runs any work.
 #[test]
 #[ignore = "slow"]
-fn admin_and_injector_depend_on_neither_the_agent_nor_the_supervisor() {
+fn admin_and_injector_are_independent_of_agent_and_supervisor() {
     for name in ["quorate-admin", "quorate-injector"] {
         let found = dependencies(name);
         for forbidden in ["quorate-agent", "quorate-supervisor"] {
@@ -66,7 +66,7 @@ fn admin_and_injector_depend_on_neither_the_agent_nor_the_supervisor() {
 
 /// It needs a deadline and a request to stop, from whatever source.
 #[test]
-fn the_supervisor_depends_on_neither_redis_nor_the_runtime() {
+fn supervisor_is_independent_of_redis_and_runtime() {
     let mut found = dependencies("quorate-supervisor");
     found.retain(|name| name.starts_with("quorate") || name == "redis");
     assert_eq!(
@@ -77,7 +77,7 @@ fn the_supervisor_depends_on_neither_redis_nor_the_runtime() {
 
 /// `src/cli` parses flags, and calls it.
 #[test]
-fn the_admin_crate_knows_no_command_line() {
+fn admin_crate_is_independent_of_clap() {
     let found = dependencies("quorate-admin");
     assert!(found.contains("quorate-runtime") && !found.contains("clap"), "{found:?}");
 }

@@ -44,7 +44,7 @@ fn has_fields(code: &str, wanted: &str) -> bool {
 }
 
 #[test]
-fn every_released_log_message_has_its_fields_and_its_text_or_is_listed_as_reworded() {
+fn released_log_messages_are_unchanged_or_listed_as_reworded() {
     let sources: String = read_files(&["src", "crates"]).into_values().collect();
     let sources: String = sources.split("\\\n").map(str::trim_start).collect();
     let messages = log_messages(&sources);

@@ -53,7 +53,7 @@ fn pages() -> BTreeMap<PathBuf, String> {
 
 /// Else a voter counts as having lost its data an hour after a backup.
 #[test]
-fn every_server_that_a_page_a_chart_or_a_script_starts_keeps_its_replication_backlog() {
+fn example_servers_keep_replication_backlog() {
     let mut found = 0;
     for (path, text) in read_files(&["README.md", "docs", "charts", "deploy", "scripts"]) {
         // In YAML the options are the elements of a list.
@@ -112,7 +112,7 @@ fn normalize_path(path: &Path) -> PathBuf {
 }
 
 #[test]
-fn every_link_leads_to_a_file_and_a_heading_that_exist() {
+fn pages_have_no_dead_links() {
     let pages = pages();
     assert!(pages.len() > 20);
     assert_eq!(dead_links(repo_root(), &pages), [""; 0]);
@@ -140,7 +140,7 @@ fn dead_links(root: &Path, pages: &BTreeMap<PathBuf, String>) -> Vec<String> {
 }
 
 #[test]
-fn every_page_that_the_sources_name_exists() {
+fn pages_referenced_in_sources_exist() {
     let sources = read_files(&[
         "src",
         "crates",
@@ -176,7 +176,7 @@ fn every_page_that_the_sources_name_exists() {
 }
 
 #[test]
-fn every_function_of_the_architecture_exists() {
+fn functions_named_in_architecture_page_exist() {
     let page = fs::read_to_string(repo_root().join("docs/design/architecture.md")).unwrap();
     let mut named = 0;
     let mut missing = Vec::new();
@@ -204,7 +204,7 @@ fn inline_code(cell: &str) -> Option<&str> {
 
 /// The table explains what stands there.
 #[test]
-fn every_line_of_the_systemd_unit_that_docs_hosts_explains_is_in_it() {
+fn systemd_guide_matches_unit_file() {
     let page = fs::read_to_string(repo_root().join("docs/hosts/systemd.md")).unwrap();
     let unit = fs::read_to_string(repo_root().join("deploy/quorate@.service")).unwrap();
     let (_, table) = page.split_once("| line of the unit |").unwrap();
@@ -218,7 +218,7 @@ fn every_line_of_the_systemd_unit_that_docs_hosts_explains_is_in_it() {
 
 /// systemd.unit(5): `%i` is what stands between `@` and `.service`; `%I` is that unescaped, with `/` for each `-`.
 #[test]
-fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign() {
+fn systemd_instance_name_is_election_name() {
     let unit = fs::read_to_string(repo_root().join("deploy/quorate@.service")).unwrap();
     let unit = unit.replace("%i", "orders-writer").replace("%I", "orders/writer");
     for setting in ["Description=", "EnvironmentFile=", "ExecStart="] {
@@ -229,7 +229,7 @@ fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign
 }
 
 #[test]
-fn every_test_that_tries_what_cannot_happen_exists() {
+fn tests_named_in_proof_readme_exist() {
     let page = fs::read_to_string(repo_root().join("proof/README.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with("What cannot happen")).unwrap();
     let sources: String = read_files(&["src", "crates", "tests", "proof/tests"]).into_values().collect();

@@ -12,7 +12,7 @@ fn is_in_manual(path: &Path) -> bool {
 
 /// The site has only the pages that these two list.
 #[test]
-fn the_contents_list_every_page() {
+fn table_of_contents_lists_every_page() {
     let listed_in = |folder| {
         let links = links(&page(&format!("../{folder}/README.md")));
         links.into_iter().map(move |link| normalize_path(&Path::new(folder).join(link)))
@@ -24,7 +24,7 @@ fn the_contents_list_every_page() {
 }
 
 #[test]
-fn a_test_compares_every_example_of_output_with_the_program() {
+fn every_output_example_is_tested() {
     let tests = read_files(&["tests", "python/tests"]);
     let mut found = 0;
     for (path, text) in pages().iter().filter(|(path, _)| is_in_manual(path) || *path == "README.md") {
@@ -52,7 +52,7 @@ fn a_test_compares_every_example_of_output_with_the_program() {
 }
 
 #[test]
-fn the_comparison_ignores_times_and_terms_and_nothing_else() {
+fn output_comparison_ignores_only_times_and_terms() {
     let shown = DocumentedOutput::on("operate/pause-and-switchover.md", "switchover");
     let printed = "election orders: host-2 leads term 1800000000002, after host-1 with term 1800000000001; nobody led for 1.2 s\n";
     assert!(shown.is(printed));
@@ -67,7 +67,7 @@ fn the_comparison_ignores_times_and_terms_and_nothing_else() {
 
 /// Alerts and messages of earlier releases lead there, too.
 #[test]
-fn every_heading_that_a_message_names_exists() {
+fn headings_referenced_in_messages_exist() {
     let pages = pages();
     let mut named = 0;
     for (path, text) in read_files(&["src", "crates", "charts", "deploy", "go", "python/package"]) {

@@ -36,7 +36,7 @@ fn impurities(tokens: TokenStream, is_in_std: bool) -> Vec<String> {
 }
 
 #[test]
-fn the_core_uses_nothing_impure_of_the_standard_library() {
+fn core_uses_no_impure_std_items() {
     let sources = read_files(&["crates/library/proto/src"]);
     assert!(sources.len() > 20);
     for (path, source) in sources.iter().filter(|(path, _)| !path.ends_with("tests.rs")) {
@@ -46,14 +46,14 @@ fn the_core_uses_nothing_impure_of_the_standard_library() {
 }
 
 #[test]
-fn the_core_has_no_dependencies() {
+fn core_has_no_dependencies() {
     let manifest = fs::read_to_string(repo_root().join("crates/library/proto/Cargo.toml")).unwrap();
     let tables: Vec<&str> = manifest.lines().filter(|line| line.starts_with('[')).collect();
     assert_eq!(tables, ["[package]", "[features]", "[dev-dependencies]", "[lints]"]);
 }
 
 #[test]
-fn an_impurity_is_found_however_it_is_written() {
+fn purity_check_handles_all_import_styles() {
     let found = |source: &str| impurities(source.parse().unwrap(), false);
     assert_eq!(found("use std::time::{Duration, Instant};"), ["Instant"]);
     assert_eq!(found("use std::{fmt, fs};"), ["fs"]);

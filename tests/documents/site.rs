@@ -18,7 +18,7 @@ fn output_dir_of(script: &str) -> TempDir {
 
 #[test]
 #[ignore = "slow"]
-fn the_installed_manual_has_no_dead_link() {
+fn installed_manual_has_no_dead_links() {
     let folder = output_dir_of("scripts/manual.sh");
     let mut pages = read_files_below(folder.path(), &[""]);
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "md"));
@@ -28,7 +28,7 @@ fn the_installed_manual_has_no_dead_link() {
 
 #[test]
 #[ignore = "needs mdBook and a browser"]
-fn the_site_has_no_dead_link_and_its_search_finds_the_guides() {
+fn site_links_and_search_work() {
     let site = output_dir_of("scripts/site.sh");
     let mut pages = read_files_below(site.path(), &[""]);
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "html"));

@@ -34,7 +34,7 @@ fn finish_and_count_data_losses(fixture: &ExecFixture, agent: Agent, term: Optio
 
 #[test]
 #[ignore = "slow"]
-fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_together() {
+fn work_survives_sequential_and_concurrent_voter_backups() {
     let fixture = ExecFixture::new(TTL);
     let servers = &fixture.voters.servers;
     let agent = fixture.exec("one", &[], "echo ran >> runs; exec sleep 600");
@@ -56,7 +56,7 @@ fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_toge
 
 /// The line of docs/reference/redis.md, typed when the servers have started.
 #[test]
-fn no_backup_counts_if_each_server_was_copied_once_before() {
+fn backup_after_initial_copy_is_not_data_loss() {
     let fixture = ExecFixture::new(LONG_TTL);
     let page = std::fs::read_to_string("docs/reference/redis.md").unwrap();
     assert!(page.contains("`redis-cli --pass SECRET --rdb - >/dev/null`"), "what is tried here");

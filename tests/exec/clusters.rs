@@ -60,7 +60,7 @@ fn wait_for_other_cluster_counts(agent: &Agent, able: u8, unable: u8) {
 
 #[test]
 #[ignore = "slow"]
-fn a_release_leaves_the_leader_of_another_cluster_alone_and_rotated_credentials_are_read_again() {
+fn trial_skips_other_cluster_until_rotated_credentials_match() {
     if !can_mount() {
         return;
     }
@@ -80,7 +80,7 @@ fn a_release_leaves_the_leader_of_another_cluster_alone_and_rotated_credentials_
 
 #[test]
 #[ignore = "slow"]
-fn pods_that_may_be_of_one_cluster_get_their_trial_and_a_warning_only_if_they_seem_not_to_be() {
+fn ambiguous_cluster_identity_allows_trial_and_warns_on_mismatch() {
     if !can_mount() {
         return;
     }
@@ -111,7 +111,7 @@ fn pods_that_may_be_of_one_cluster_get_their_trial_and_a_warning_only_if_they_se
 
 #[test]
 #[ignore = "slow"]
-fn each_cluster_reports_whether_the_other_could_lead() {
+fn metrics_count_eligible_candidates_of_other_cluster() {
     let fixture = ExecFixture::new(LONG_TTL);
     let east =
         |name| Launch::new(name, fixture.voters.urls(), LONG_TTL).environment("QUORATE_CLUSTER", "east");
@@ -138,7 +138,7 @@ fn each_cluster_reports_whether_the_other_could_lead() {
 
 #[test]
 #[ignore = "slow"]
-fn the_passive_cluster_sees_the_leader_while_they_share_only_the_third_voter() {
+fn passive_cluster_sees_leader_through_one_shared_voter() {
     let fixture = ExecFixture::new(LONG_TTL);
     let start = |name, far: usize| {
         let links: Vec<_> =

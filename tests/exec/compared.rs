@@ -13,8 +13,8 @@ use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, boot_time, children, count, eventually, log_lines, since};
 use quorate_testkit::process::Process;
 
+use crate::containers::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, TAG_VARIABLE, isolation_modes, send_signal};
-use crate::under::UNSHARE_AS_PID_1;
 
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 

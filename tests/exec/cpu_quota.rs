@@ -56,7 +56,7 @@ impl Drop for CpuGroup {
 
 #[test]
 #[ignore = "needs root"]
-fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
+fn work_is_reniced_only_under_unshared_cpu_quota() {
     let usual = stdout_of(&mut Command::new("nice"));
     for isolation in isolation_modes() {
         let Some(group) = CpuGroup::new("nice") else { return };
@@ -78,7 +78,7 @@ fn the_work_gets_a_low_priority_only_under_a_quota_that_no_stranger_shares() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_quota_that_is_set_later_counts_too() {
+fn cpu_quota_set_after_start_renices_work() {
     for isolation in isolation_modes() {
         let Some(group) = CpuGroup::new("resize") else { return };
         let fixture = ExecFixture::new(LONG_TTL);
@@ -94,7 +94,7 @@ fn a_quota_that_is_set_later_counts_too() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
+fn voter_timeout_log_mentions_cpu_throttling() {
     let Some(group) = CpuGroup::new("log") else { return };
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = group.exec(&fixture, &PROCESS_GROUP, "echo >begun; while :; do :; done");
@@ -112,7 +112,7 @@ fn a_throttled_candidate_names_its_cpu_limit_when_requests_time_out() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_throttled_exec_that_wakes_late_kills_at_once() {
+fn throttled_exec_skips_stop_grace_after_late_wakeup() {
     let Some(group) = CpuGroup::new("late") else { return };
     let mut fixture = ExecFixture::new(LONG_TTL);
     fixture.grace = Duration::from_secs(4);
@@ -135,7 +135,7 @@ fn a_throttled_exec_that_wakes_late_kills_at_once() {
 
 #[test]
 #[ignore = "needs root"]
-fn one_scan_lowers_the_priority_of_all_commands_of_a_set() {
+fn one_scan_renices_all_set_commands() {
     for is_limited_later in [false, true] {
         let Some(group) = CpuGroup::new("set") else { return };
         let fixture = ExecFixture::new(LONG_TTL);

@@ -6,7 +6,7 @@ use crate::LONG_TTL;
 use crate::harness::ExecFixture;
 
 #[test]
-fn the_debug_log_explains_a_kill_and_shows_no_argument_or_variable_of_the_command() {
+fn debug_log_explains_kill_without_leaking_secrets() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--health-cmd", "true", "--health-interval", "100ms", "--health-timeout", "1m"];
     let agent = fixture

@@ -63,7 +63,7 @@ fn start_leader_and_standby(fixture: &ExecFixture, options: &[&str]) -> [Agent; 
 
 #[test]
 #[ignore = "slow"]
-fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
+fn crashed_command_is_demoted_before_next_promotion() {
     for (isolation, on_exit) in
         isolation_modes().into_iter().flat_map(|isolation| [(isolation, "release"), (isolation, "exit")])
     {
@@ -90,7 +90,7 @@ fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
 }
 
 #[test]
-fn a_demotion_goes_on_if_the_command_ends_during_it() {
+fn demotion_continues_after_command_exits() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [one, _two] = start_leader_and_standby(&fixture, &[]);
     one.signal(Signal::SIGTERM);
@@ -105,7 +105,7 @@ fn a_demotion_goes_on_if_the_command_ends_during_it() {
 
 #[test]
 #[ignore = "slow"]
-fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
+fn hung_demotion_is_killed_and_lease_released() {
     let fixture = ExecFixture::new(TTL);
     let [one, _two] = start_leader_and_standby(&fixture, &[]);
     crash_server(&fixture, "one");
@@ -121,7 +121,7 @@ fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
 }
 
 #[test]
-fn a_demotion_that_failed_runs_again_after_the_command_was_killed() {
+fn failed_demotion_is_retried_after_killing_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = start(&fixture, "one", &[], "test $QUORATE_TERM = 0 || ! mkdir failed 2>/dev/null || exit 1");
     wait_for_step(&fixture, "one promoted");
@@ -132,7 +132,7 @@ fn a_demotion_that_failed_runs_again_after_the_command_was_killed() {
 }
 
 #[test]
-fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs() {
+fn restarted_exec_demotes_before_starting_command() {
     let fixture = ExecFixture::new(TTL);
     let [one, _two] = start_leader_and_standby(&fixture, &[]);
     send_signal(elector(&one), Signal::SIGKILL);
@@ -144,7 +144,7 @@ fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs(
 }
 
 #[test]
-fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
+fn campaign_waits_for_startup_demotion_even_if_failing() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = start_with_long_drain(&fixture, "until test -e go; do sleep 0.05; done; exit 3");
     let two = start(&fixture, "two", &[], "true");
@@ -158,7 +158,7 @@ fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
+fn no_campaign_while_retrying_demotion() {
     let fixture = ExecFixture::new(LONG_TTL);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";
     let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
@@ -173,7 +173,7 @@ fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
 }
 
 #[test]
-fn a_demotion_whose_program_is_missing_is_logged_as_that() {
+fn missing_demote_program_is_logged() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = start(&fixture, "one", &[], "exec ./missing 2>/dev/null");
     wait_for_step(&fixture, "one promoted");

@@ -90,7 +90,7 @@ impl ProcessTree {
 
 #[test]
 #[ignore = "slow"]
-fn an_elector_that_is_stopped_takes_its_work_along_before_until() {
+fn work_dies_within_lease_when_elector_is_suspended() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
         tree.stop(elector(&tree.agent));
@@ -101,7 +101,7 @@ fn an_elector_that_is_stopped_takes_its_work_along_before_until() {
 
 #[test]
 #[ignore = "needs python3"]
-fn an_elector_that_is_killed_takes_its_work_along_at_once() {
+fn work_dies_immediately_when_elector_is_killed() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
         tree.fixture.wait_for_renewal("one");
@@ -121,7 +121,7 @@ fn an_elector_that_is_killed_takes_its_work_along_at_once() {
 /// Nobody of ours is left to kill: the kernel ends the command, and in a namespace all of it.
 #[test]
 #[ignore = "needs python3"]
-fn a_guardian_and_an_elector_that_are_killed_together_take_along_what_the_kernel_ends() {
+fn kernel_kills_command_when_guardian_and_elector_die() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
         let until = tree.fixture.lease_deadline("one").unwrap();
@@ -145,7 +145,7 @@ fn a_guardian_and_an_elector_that_are_killed_together_take_along_what_the_kernel
 /// Its guardian gone, an elector ends as if it had been told so.
 #[test]
 #[ignore = "slow"]
-fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
+fn elector_stops_work_and_releases_when_guardian_dies() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
         send_signal(tree.agent.pid(), Signal::SIGKILL);
@@ -157,7 +157,7 @@ fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
 /// As the entry point of a container is: there the kernel drops the SIGKILL of a timer.
 #[test]
 #[ignore = "slow"]
-fn as_pid_1_of_a_namespace_the_fence_falls_as_well() {
+fn watchdog_fires_when_exec_is_pid_1() {
     // Without a /proc of its own, whose numbers are then others than those of the namespace; and with one.
     if !isolation_modes().contains(&PID_NAMESPACE) {
         return;
@@ -216,7 +216,7 @@ fn start_frozen(
 
 #[test]
 #[ignore = "slow"]
-fn if_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
+fn command_dies_within_lease_when_all_processes_are_suspended() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[], None);
         let all_pids = all_pids(&tree);
@@ -244,7 +244,7 @@ fn if_all_of_us_and_the_work_are_stopped_the_command_dies_in_time_and_in_a_names
 
 #[test]
 #[ignore = "slow"]
-fn an_elector_that_is_frozen_takes_its_work_along_before_until() {
+fn work_dies_within_lease_when_elector_is_frozen() {
     for isolation in isolation_modes() {
         let Some((_freezer, tree)) =
             start_frozen(V2, "elector", isolation, |tree| vec![elector(&tree.agent)])
@@ -259,7 +259,7 @@ fn an_elector_that_is_frozen_takes_its_work_along_before_until() {
 /// A freezer of version 1 keeps the kill of the elector's own timer back.
 #[test]
 #[ignore = "slow"]
-fn an_elector_that_is_frozen_by_version_1_has_its_work_killed_by_its_guardian_before_until() {
+fn guardian_kills_work_when_cgroup_v1_freezes_elector() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V1, "elector", isolation, |tree| vec![elector(&tree.agent)])
         else {
@@ -274,7 +274,7 @@ fn an_elector_that_is_frozen_by_version_1_has_its_work_killed_by_its_guardian_be
 /// The same wherever there is no such freezer.
 #[test]
 #[ignore = "slow"]
-fn an_elector_without_a_timer_has_its_work_killed_by_its_guardian_before_until() {
+fn guardian_kills_work_when_elector_has_no_timer() {
     for isolation in isolation_modes() {
         let tree = ProcessTree::start(&isolation, &[("PLANTED_FENCE_WITHOUT_TIMER", "1")], None);
         // Moved in time, the fence does not fall.
@@ -288,7 +288,7 @@ fn an_elector_without_a_timer_has_its_work_killed_by_its_guardian_before_until()
 
 #[test]
 #[ignore = "slow"]
-fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw() {
+fn work_frozen_by_cgroup_v1_dies_at_thaw() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V1, "tree", isolation, all_pids) else { return };
         let until = tree.fixture.lease_deadline("one");
@@ -303,7 +303,7 @@ fn if_all_of_us_and_the_work_are_frozen_by_version_1_all_of_it_dies_at_the_thaw(
 
 #[test]
 #[ignore = "slow"]
-fn if_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namespace_all_of_it() {
+fn command_dies_within_lease_when_all_processes_are_frozen() {
     for isolation in isolation_modes() {
         let Some((freezer, tree)) = start_frozen(V2, "tree", isolation, all_pids) else { return };
         if isolation == PID_NAMESPACE {
@@ -319,7 +319,7 @@ fn if_all_of_us_and_the_work_are_frozen_the_command_dies_in_time_and_in_a_namesp
 
 #[test]
 #[ignore = "needs python3"]
-fn without_a_watchdog_nothing_falls_while_we_are_stopped() {
+fn without_watchdog_work_outlives_lease_of_suspended_elector() {
     let fixture = ExecFixture::new(TTL);
     let agent =
         fixture.exec("one", &["--hard-fence", "none", "--pid-namespace", "never"], &heartbeat_command(""));
@@ -338,7 +338,7 @@ fn without_a_watchdog_nothing_falls_while_we_are_stopped() {
 
 /// `run` with a hard fence: who runs stays and campaigns again, who does not is killed.
 #[test]
-fn a_candidate_without_a_command_can_be_fenced_as_well() {
+fn run_supports_kill_and_exit_watchdogs() {
     let fixture = ExecFixture::new(TTL);
     let candidate = |fence: &str| {
         let launch = Launch::new(fence, fixture.voters.urls().into_iter().take(3), TTL);
@@ -373,7 +373,7 @@ fn a_candidate_without_a_command_can_be_fenced_as_well() {
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_that_could_not_start_its_command_survives_as_a_standby() {
+fn candidate_survives_as_standby_after_spawn_failure() {
     let fixture = ExecFixture::new(TTL);
     // The program starts each command through itself, which fails once its file is not executable.
     let program = fixture.path("quorate");

@@ -13,7 +13,7 @@ use crate::{LONG_TTL, TTL};
 /// Each would keep a channel of ours open, or let the work wait for signals in our stead.
 #[test]
 #[ignore = "slow"]
-fn the_command_inherits_no_descriptor_of_ours() {
+fn command_inherits_no_extra_file_descriptors() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let list = r#"python3 -c 'import os; print([n for n in range(256) if os.path.exists(f"/proc/self/fd/{n}")])'"#;
@@ -28,7 +28,7 @@ fn the_command_inherits_no_descriptor_of_ours() {
 /// Before it listens, before it has handlers: nothing has begun that would have to be distinguished from a failure.
 #[test]
 #[ignore = "slow"]
-fn a_standby_that_is_told_to_end_at_once_ends_well() {
+fn standby_signalled_during_startup_exits_0() {
     for (isolation, signal) in isolation_modes()
         .into_iter()
         .flat_map(|isolation| [(isolation, Signal::SIGTERM), (isolation, Signal::SIGQUIT)])
@@ -51,7 +51,7 @@ fn a_standby_that_is_told_to_end_at_once_ends_well() {
 
 /// Container engines hide parts of it, which a new one would show.
 #[test]
-fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
+fn masked_proc_disables_default_pid_namespace() {
     if isolation_modes().len() < 2 {
         return;
     }
@@ -69,7 +69,7 @@ fn if_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
 /// As a careless supervisor leaves it: the kernel then reaps children itself, and nobody hears how they ended.
 #[test]
 #[ignore = "slow"]
-fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children() {
+fn exit_code_is_propagated_when_parent_ignores_sigchld() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -83,7 +83,7 @@ fn how_a_command_ended_is_known_also_if_the_parent_ignores_the_end_of_children()
 /// The elector is not a foreground process of the terminal that it logs to.
 #[test]
 #[ignore = "needs python3"]
-fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_election() {
+fn terminal_with_tostop_does_not_block_election() {
     let fixture = ExecFixture::new(LONG_TTL);
     let terminal = "import os, pty, sys; os.dup2(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND), 1); \
                     pty.spawn(['sh', '-c', 'stty tostop; exec \"$0\" \"$@\"'] + sys.argv[2:])";

@@ -36,7 +36,7 @@ fn fail_check_and_assert_backoff(fixture: &ExecFixture, agent: &Agent, pause_s: 
 }
 
 #[test]
-fn a_check_by_command_that_fails_too_often_in_a_row_makes_its_leader_stand_back_longer_each_time() {
+fn failing_health_command_hands_over_with_growing_backoff() {
     let fixture = ExecFixture::new(LONG_TTL);
     let check = format!("test ! -e {} || {{ echo the database is gone >&2; exit 1; }}", fixture.file("ill"));
     let options = [&["--health-cmd", &check, "--health-backoff", "1s"], &FAST_HEALTH_CHECKS[..]].concat();
@@ -70,7 +70,7 @@ fn start_health_server(failure_file: PathBuf) -> SocketAddr {
 }
 
 #[test]
-fn a_check_by_http_handles_the_answer() {
+fn http_health_check_fails_on_503() {
     let fixture = ExecFixture::new(LONG_TTL);
     let url = format!("http://{}/healthz", start_health_server(fixture.path("ill")));
     let options = [&["--health-http", &url, "--health-backoff", "1s"], &FAST_HEALTH_CHECKS[..]].concat();
@@ -84,7 +84,7 @@ fn a_check_by_http_handles_the_answer() {
 }
 
 #[test]
-fn a_check_by_http_that_nobody_answers_is_a_failure() {
+fn http_health_check_fails_on_refused_connection() {
     let fixture = ExecFixture::new(LONG_TTL);
     let nobody = ReservedPort::new().unwrap();
     let url = format!("http://{}/healthz", nobody.address());
@@ -99,7 +99,7 @@ fn a_check_by_http_that_nobody_answers_is_a_failure() {
 }
 
 #[test]
-fn a_check_by_tcp_passes_until_the_port_is_closed() {
+fn tcp_health_check_passes_until_port_closes() {
     let fixture = ExecFixture::new(LONG_TTL);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -120,7 +120,7 @@ fn a_check_by_tcp_passes_until_the_port_is_closed() {
 }
 
 #[test]
-fn a_check_that_hangs_is_a_failure_and_is_ended() {
+fn hung_health_check_fails_and_is_killed() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [
         &["--health-cmd", "sleep 1000", "--health-timeout", "100ms", "--health-backoff", "30s"],
@@ -139,7 +139,7 @@ fn a_check_that_hangs_is_a_failure_and_is_ended() {
 }
 
 #[test]
-fn failures_at_the_start_do_not_count_until_the_work_was_healthy_once() {
+fn start_period_ignores_failures_until_first_pass() {
     let fixture = ExecFixture::new(LONG_TTL);
     let well = fixture.file("well");
     let check = format!("--health-cmd=test -e {well} && echo >> {}", fixture.file("passed"));
@@ -156,7 +156,7 @@ fn failures_at_the_start_do_not_count_until_the_work_was_healthy_once() {
 
 /// Its time-out is longer than the drain, which it must not use up.
 #[test]
-fn a_check_that_hangs_keeps_nobody_who_is_to_end() {
+fn hung_health_check_does_not_block_shutdown() {
     let fixture = ExecFixture::new(LONG_TTL);
     let check = format!("trap '' TERM; touch {}; sleep 1000", fixture.file("checking"));
     let options = [&["--health-cmd", &check, "--health-timeout", "1h"], &FAST_HEALTH_CHECKS[..]].concat();
@@ -170,7 +170,7 @@ fn a_check_that_hangs_keeps_nobody_who_is_to_end() {
 }
 
 #[test]
-fn a_check_finds_the_environment_of_the_command_and_is_in_no_more_hurry_than_it() {
+fn health_check_shares_environment_and_niceness_of_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let check = format!("echo $QUORATE_TERM $(nice) > {0}.new && mv {0}.new {0}", fixture.file("check"));
     let options = [&["--health-cmd", &check], &FAST_HEALTH_CHECKS[..]].concat();
@@ -183,7 +183,7 @@ fn a_check_finds_the_environment_of_the_command_and_is_in_no_more_hurry_than_it(
 }
 
 #[test]
-fn a_check_by_http_sends_only_the_host_follows_no_redirect_and_reads_no_body() {
+fn http_health_check_sends_only_host_and_ignores_redirects() {
     let fixture = ExecFixture::new(LONG_TTL);
     for path in ["/to-down", "/short"] {
         let (port, requests) = crate::probes::server(None);

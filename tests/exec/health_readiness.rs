@@ -32,7 +32,7 @@ fn recover(fixture: &ExecFixture, agent: &Agent) {
 }
 
 #[test]
-fn early_checks_make_the_work_ready_and_never_count_as_failures() {
+fn early_health_checks_set_readiness_without_counting_failures() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [
         &check(&fixture),
@@ -49,7 +49,7 @@ fn early_checks_make_the_work_ready_and_never_count_as_failures() {
 }
 
 #[test]
-fn an_early_pass_does_not_end_the_start_period() {
+fn early_health_pass_does_not_end_start_period() {
     let fixture = ExecFixture::new(LONG_TTL);
     let passes_once = format!("--health-cmd=mkdir {}", fixture.file("checked"));
     let options = [
@@ -65,7 +65,7 @@ fn an_early_pass_does_not_end_the_start_period() {
 }
 
 #[test]
-fn a_hung_early_check_does_not_delay_the_regular_one() {
+fn hung_early_check_does_not_delay_regular_check() {
     let fixture = ExecFixture::new(LONG_TTL);
     let hangs_once = format!("--health-cmd=! mkdir {} || sleep 600", fixture.file("checked"));
     let agent =
@@ -75,7 +75,7 @@ fn a_hung_early_check_does_not_delay_the_regular_one() {
 }
 
 #[test]
-fn a_probe_or_a_promotion_does_not_replace_the_health_check() {
+fn readiness_needs_health_check_despite_probe_or_promotion() {
     let fixture = ExecFixture::new(LONG_TTL);
     let probe = file_probe(&fixture, "", 1);
     for ([first, second], message) in [
@@ -97,7 +97,7 @@ fn a_probe_or_a_promotion_does_not_replace_the_health_check() {
 }
 
 #[test]
-fn a_health_check_does_not_replace_a_probe() {
+fn readiness_needs_probe_despite_passing_health_check() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(fixture.path("well"), "").unwrap();
     let probe = file_probe(&fixture, "ready", 1);
@@ -111,7 +111,7 @@ fn a_health_check_does_not_replace_a_probe() {
 }
 
 #[test]
-fn a_set_gets_early_requests_but_no_early_commands() {
+fn set_runs_network_health_checks_early_but_not_commands() {
     let fixture = ExecFixture::new(LONG_TTL);
     let start = |check: &str| {
         fixture.launch("one", &[check, LONG_HEALTH_INTERVAL], WORK_SCRIPT).election("shard-{0..1}").start()
@@ -128,7 +128,7 @@ fn a_set_gets_early_requests_but_no_early_commands() {
 }
 
 #[test]
-fn a_restart_waits_for_the_check_unless_the_last_run_ended_without_a_pass() {
+fn restart_awaits_health_check_unless_last_run_never_passed() {
     let fixture = ExecFixture::new(LONG_TTL);
     let work = "until rm end 2>/dev/null; do sleep 0.05; done";
     let agent = fixture.exec(
@@ -152,7 +152,7 @@ fn a_restart_waits_for_the_check_unless_the_last_run_ended_without_a_pass() {
 
 #[test]
 #[ignore = "slow"]
-fn work_in_its_start_period_is_neither_handed_over_nor_paged_for() {
+fn start_period_suppresses_handover_and_unready_metric() {
     let fixture = ExecFixture::new(LONG_TTL);
     let closed = ReservedPort::new().unwrap();
     let check = format!("--health-tcp={}", closed.address());
@@ -167,7 +167,7 @@ fn work_in_its_start_period_is_neither_handed_over_nor_paged_for() {
 
 #[test]
 #[ignore = "slow"]
-fn a_run_that_succeeds_before_its_first_pass_proves_its_revision() {
+fn exit_0_before_first_health_pass_proves_revision() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], WORK_SCRIPT));
     start_ready(pod(&fixture, "new", &["--health-cmd=false", LONG_HEALTH_INTERVAL], "true"));

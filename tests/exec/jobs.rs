@@ -15,7 +15,7 @@ const CRON_OPTIONS: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", 
 
 #[test]
 #[ignore = "slow"]
-fn a_short_job_of_several_crontabs_runs_once_and_again_the_next_time() {
+fn short_cron_job_runs_once_per_period_across_hosts() {
     // Shorter than the hold, so the lease has to be renewed meanwhile.
     let fixture = ExecFixture::new(TTL);
     for nights in 1..=2 {
@@ -41,7 +41,7 @@ fn nightly_job_options() -> String {
 /// They need a ttl before they may vote, and a job that gives up before that never runs if they restart every day.
 #[test]
 #[ignore = "slow"]
-fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_their_data() {
+fn help_example_job_runs_once_on_empty_voters() {
     let mut fixture = ExecFixture::new(TTL);
     fixture.voters = Voters::new(3);
     // The stage gives this flag, too.
@@ -66,7 +66,7 @@ fn the_nightly_job_of_the_help_runs_once_on_new_voters_and_after_they_have_lost_
 
 #[test]
 #[ignore = "slow"]
-fn a_lease_that_is_kept_for_longer_is_released_at_a_stop() {
+fn stop_signal_releases_lease_during_min_hold() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     for (on_exit, signal, expected) in [
         ("exit", Signal::SIGTERM, 7),
@@ -86,7 +86,7 @@ fn a_lease_that_is_kept_for_longer_is_released_at_a_stop() {
 }
 
 #[test]
-fn a_command_that_took_long_enough_is_not_waited_for() {
+fn command_outlasting_min_hold_releases_immediately() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--on-exit", "exit", "--hold-at-least", "300ms"];
     let (code, log) = fixture.exec("one", &options, "sleep 0.3").wait_for_exit();
@@ -94,7 +94,7 @@ fn a_command_that_took_long_enough_is_not_waited_for() {
 }
 
 #[test]
-fn a_lease_that_is_lost_while_it_is_kept_ends_exec_if_that_was_wanted() {
+fn on_lost_exit_applies_during_min_hold() {
     let fixture = ExecFixture::new(TTL);
     let options = ["--hold-at-least", "1h", "--on-lost", "exit"];
     let job = fixture.exec("one", &options, "touch done");
@@ -110,7 +110,7 @@ const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do slee
 
 #[test]
 #[ignore = "slow"]
-fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
+fn interrupted_job_never_starts_twice() {
     for cause in ["quorum", "resign", "health"] {
         let fixture = if cause == "quorum" {
             ExecFixture::with_wide_fence_margin()
@@ -138,7 +138,7 @@ fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
 }
 
 #[test]
-fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
+fn on_lost_restandby_reruns_interrupted_job() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let job =
         fixture.exec("one", &["--acquire-timeout=1m", "--on-exit=exit", "--on-lost=restandby"], LONG_JOB);
@@ -156,7 +156,7 @@ fn end_reasons(fixture: &ExecFixture) -> Vec<String> {
 
 #[test]
 #[ignore = "slow"]
-fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
+fn history_distinguishes_completed_failed_and_interrupted_jobs() {
     let fixture = ExecFixture::new(LONG_TTL);
     let job = ["--acquire-timeout=10s", "--on-exit=exit"];
     assert_eq!(fixture.exec("one", &job, "sleep 0.2").wait_for_exit().0, Some(0));
@@ -177,7 +177,7 @@ fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
 
 #[test]
 #[ignore = "slow"]
-fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
+fn conflict_exit_code_applies_only_when_other_host_leads() {
     let mut fixture = ExecFixture::new(LONG_TTL);
     let options = ["--acquire-timeout=0", "--on-exit=exit", "--conflict-exit-code=0"];
     let first = fixture.exec("first", &options, LONG_JOB);
@@ -199,7 +199,7 @@ fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
 }
 
 #[test]
-fn a_job_that_was_cut_off_does_not_get_the_conflict_exit_code_when_it_campaigns_again() {
+fn interrupted_job_does_not_get_conflict_exit_code() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--acquire-timeout=1s", "--on-exit=exit", "--on-lost=restandby", "--conflict-exit-code=0"];
     let job = fixture.exec("job", &options, LONG_JOB);
@@ -213,7 +213,7 @@ fn a_job_that_was_cut_off_does_not_get_the_conflict_exit_code_when_it_campaigns_
 }
 
 #[test]
-fn a_run_that_meets_the_lease_of_the_run_before_warns() {
+fn job_blocked_by_previous_run_warns() {
     const WARNING: &str = "this run may be skipped on every host";
     let fixture = ExecFixture::new(LONG_TTL);
     let options = |hold| ["--acquire-timeout=0", "--on-exit=exit", hold];

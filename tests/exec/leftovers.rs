@@ -11,15 +11,15 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::stdout_of;
 
 use crate::LONG_TTL;
+use crate::containers::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, TREE_MEMBERS, heartbeat_command, isolation_modes};
-use crate::under::UNSHARE_AS_PID_1;
 
 const JOB: [&str; 2] = ["--acquire-timeout=0", "--on-exit=exit"];
 const WARNING: &str = "stopping the processes that the command left behind";
 
 #[test]
 #[ignore = "slow"]
-fn the_archive_of_a_job_is_whole_although_its_script_ends_first() {
+fn job_waits_for_children_after_script_exits() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let line =
@@ -42,7 +42,7 @@ fn the_archive_of_a_job_is_whole_although_its_script_ends_first() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_that_leaves_a_daemon_behind_ends_with_a_warning_and_does_not_look_complete() {
+fn job_leaving_daemon_warns_and_is_recorded_as_interrupted() {
     for isolation in isolation_modes() {
         for limit in [&["--children-timeout=200ms"][..], &["--children-timeout=1h", "--hold-at-most=3s"]] {
             let fixture = ExecFixture::new(LONG_TTL);
@@ -59,7 +59,7 @@ fn a_job_that_leaves_a_daemon_behind_ends_with_a_warning_and_does_not_look_compl
 
 #[test]
 #[ignore = "slow"]
-fn the_orphans_of_a_service_and_of_a_container_do_not_get_the_time_of_a_job() {
+fn services_and_containers_get_short_children_timeout() {
     for (on_exit, code, is_contained) in [("release", 0, false), ("exit", 3, false), ("exit", 0, true)] {
         if is_contained && isolation_modes().len() < 2 {
             continue;
@@ -86,7 +86,7 @@ fn the_orphans_of_a_service_and_of_a_container_do_not_get_the_time_of_a_job() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_or_a_signal_ends_the_wait_and_the_command_is_not_run_again() {
+fn pause_or_signal_ends_wait_for_children() {
     for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGHUP)] {
         let fixture = ExecFixture::new(LONG_TTL);
         let job = fixture.exec("one", &["--on-exit=exit", "--children-timeout=1h"], "sleep 600 &");
@@ -103,7 +103,7 @@ fn a_pause_or_a_signal_ends_the_wait_and_the_command_is_not_run_again() {
 
 #[test]
 #[ignore = "slow"]
-fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
+fn leftover_children_die_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
         let options = [&isolation[..], &["--children-timeout=1h"]].concat();
@@ -118,7 +118,7 @@ fn children_that_are_waited_for_are_dead_before_the_lease_ends() {
 
 #[test]
 #[ignore = "slow"]
-fn a_cron_job_does_not_succeed_if_the_end_of_its_lease_cuts_its_children_off() {
+fn cron_job_exits_75_when_lease_end_interrupts_children() {
     for is_paused in [true, false] {
         let fixture =
             if is_paused { ExecFixture::new(LONG_TTL) } else { ExecFixture::with_wide_fence_margin() };
@@ -136,7 +136,7 @@ fn a_cron_job_does_not_succeed_if_the_end_of_its_lease_cuts_its_children_off() {
 }
 
 #[test]
-fn a_leader_that_holds_without_its_command_serves_while_the_children_finish() {
+fn on_exit_hold_leader_is_ready_while_children_finish() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec(
         "one",
@@ -148,7 +148,7 @@ fn a_leader_that_holds_without_its_command_serves_while_the_children_finish() {
 }
 
 #[test]
-fn the_orphans_of_a_server_with_roles_are_stopped_with_a_warning() {
+fn orphans_of_promotable_server_are_stopped_with_warning() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec("one", &["--promote=true", "--demote=true"], "sleep 600 &");
     assert_eq!(one.wait_for_log(WARNING)[0]["reason"], "server_ended");
@@ -171,7 +171,7 @@ fn worker_below_a_shell(fixture: &ExecFixture, isolation: [&str; 2], on_term: &s
 
 #[test]
 #[ignore = "slow"]
-fn a_worker_below_a_shell_is_asked_to_stop_once_and_may_let_its_task_finish() {
+fn worker_under_shell_is_signalled_once_and_finishes_task() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let agent = worker_below_a_shell(&fixture, isolation, "");
@@ -184,7 +184,7 @@ fn a_worker_below_a_shell_is_asked_to_stop_once_and_may_let_its_task_finish() {
 
 #[test]
 #[ignore = "slow"]
-fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
+fn subtask_is_signalled_when_orphaned_or_at_stop_grace() {
     for isolation in isolation_modes() {
         for (on_term, last_call) in [("exit", 0), ("", 1)] {
             let mut fixture = ExecFixture::new(LONG_TTL);
@@ -198,7 +198,7 @@ fn a_task_gets_the_signal_when_it_is_orphaned_or_when_only_the_grace_is_left() {
 
 #[test]
 #[ignore = "slow"]
-fn worker_below_traps_is_signalled_halfway_and_their_cleanup_is_not() {
+fn halfway_signal_reaches_worker_under_traps_but_spares_cleanup() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let scripts = [

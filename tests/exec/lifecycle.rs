@@ -28,7 +28,7 @@ pub fn is_ready_leader(agent: &Agent) -> bool {
 }
 
 #[test]
-fn a_failed_readiness_probe_takes_the_traffic_and_leaves_the_work() {
+fn failed_readiness_probe_marks_unready_without_stopping_work() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = fixture.exec("one", &["--readiness-probe", &file_probe(&fixture, "ready", 1)], WORK_SCRIPT);
     fixture.wait_for_file("events");
@@ -43,7 +43,7 @@ fn a_failed_readiness_probe_takes_the_traffic_and_leaves_the_work() {
 }
 
 #[test]
-fn liveness_waits_for_the_startup_probe_and_its_failure_ends_the_process_after_the_hook() {
+fn liveness_failure_after_startup_runs_pre_stop_and_exits() {
     let fixture = ExecFixture::new(LONG_TTL);
     let startup = file_probe(&fixture, "started", 600);
     let liveness = file_probe(&fixture, "alive", 1);
@@ -69,7 +69,7 @@ fn liveness_waits_for_the_startup_probe_and_its_failure_ends_the_process_after_t
 }
 
 #[test]
-fn hooks_run_at_each_start_and_stop_and_never_on_a_standby() {
+fn lifecycle_hooks_run_only_on_leader() {
     let fixture = ExecFixture::new(LONG_TTL);
     let note = |word: &str| hook(&fixture, &format!("echo {word} $QUORATE_IDENTITY >> hooks"));
     let post_start = note("started");
@@ -90,7 +90,7 @@ fn hooks_run_at_each_start_and_stop_and_never_on_a_standby() {
 }
 
 #[test]
-fn a_hook_that_hangs_leaves_the_work_its_signal() {
+fn work_gets_stop_signal_despite_hung_pre_stop_hook() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = fixture.exec("one", &["--pre-stop", &hook(&fixture, "sleep 600")], WORK_SCRIPT);
     fixture.wait_for_file("events");
@@ -101,7 +101,7 @@ fn a_hook_that_hangs_leaves_the_work_its_signal() {
 }
 
 #[test]
-fn without_renewals_the_work_is_stopped_without_its_hook() {
+fn failed_renewals_skip_pre_stop_hook() {
     let fixture = ExecFixture::with_long_stop_grace();
     let agent = fixture.exec("one", &["--pre-stop", &hook(&fixture, "touch hook; sleep 600")], WORK_SCRIPT);
     fixture.wait_for_file("events");
@@ -112,7 +112,7 @@ fn without_renewals_the_work_is_stopped_without_its_hook() {
 }
 
 #[test]
-fn a_crash_ends_the_process_with_its_code_and_the_fourth_process_stays_up() {
+fn exec_exits_on_three_crashes_then_backs_off() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--on-failure=exit", "--state-dir", &fixture.file("")];
     for _ in 0..3 {
@@ -126,7 +126,7 @@ fn a_crash_ends_the_process_with_its_code_and_the_fourth_process_stays_up() {
 }
 
 #[test]
-fn a_broken_revision_hands_back_and_a_good_one_stays() {
+fn broken_revision_hands_back_and_good_revision_keeps_lease() {
     let fixture = ExecFixture::new(LONG_TTL);
     let ready = file_probe(&fixture, "ready", 1);
     let pod = |revision: &str, more: &[&str]| {
@@ -152,7 +152,7 @@ fn a_broken_revision_hands_back_and_a_good_one_stays() {
 }
 
 #[test]
-fn a_process_that_is_killed_leaves_no_count_of_crashes() {
+fn killed_process_resets_crash_count() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--on-failure=exit", "--state-dir", &fixture.file("")];
     fs::write(fixture.path("crashes"), "3").unwrap();
@@ -166,7 +166,7 @@ fn a_process_that_is_killed_leaves_no_count_of_crashes() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_that_fails_a_probe_or_hook_ends_with_an_error_and_does_not_run_again() {
+fn failed_probe_or_hook_fails_job_without_rerun() {
     for (flag, election) in [
         ("--post-start", "orders"),
         ("--startup-probe", "orders"),
@@ -186,7 +186,7 @@ fn a_job_that_fails_a_probe_or_hook_ends_with_an_error_and_does_not_run_again() 
 }
 
 #[test]
-fn probes_and_hooks_run_where_there_is_no_shell() {
+fn probes_and_hooks_run_without_shell() {
     // Only root can hide the shells.
     if isolation_modes().len() < 2 {
         return;

@@ -26,7 +26,7 @@ fn start_running(fixture: &ExecFixture, identity: &str, options: &[&str]) -> Age
 }
 
 #[test]
-fn a_job_that_hangs_is_asked_to_stop_and_killed_and_its_lease_is_released() {
+fn hold_at_most_stops_hung_job_and_exits_124() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = ["--on-exit", "exit", "--acquire-timeout", "0", "--hold-at-most", "1s"];
     // One that ends well when it is asked to has not finished its work either.
@@ -41,7 +41,7 @@ fn a_job_that_hangs_is_asked_to_stop_and_killed_and_its_lease_is_released() {
 }
 
 #[test]
-fn each_command_of_a_set_is_stopped_at_its_limit_and_runs_again() {
+fn hold_at_most_applies_to_each_set_command() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let agent = fixture
         .launch("one", &["--hold-at-most", "100ms"], "exec sleep 600")
@@ -56,7 +56,7 @@ fn each_command_of_a_set_is_stopped_at_its_limit_and_runs_again() {
 }
 
 #[test]
-fn a_limit_admits_so_many_commands_and_a_waiter_gets_the_slot_that_is_released() {
+fn limit_caps_commands_and_waiter_gets_released_slot() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let once = ["--limit", "3", "--on-exit", "exit", "--acquire-timeout", "0", "--conflict-exit-code", "9"];
     // Without a limit it has slot 0.
@@ -87,7 +87,7 @@ fn a_limit_admits_so_many_commands_and_a_waiter_gets_the_slot_that_is_released()
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
+fn pause_resign_and_backoff_apply_to_all_slots() {
     let fixture = ExecFixture::new(LONG_TTL);
     let operate = |words: &[&str]| {
         let output = quorate_with_long_timeout(&[words, &["--election=orders"]].concat(), &fixture.voters)
@@ -115,7 +115,7 @@ fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
 
 #[test]
 #[ignore = "slow"]
-fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself() {
+fn nested_exec_on_same_election_fails_instead_of_deadlocking() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let voters: Vec<_> =
         fixture.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
@@ -151,7 +151,7 @@ fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself(
 }
 
 #[test]
-fn limits_that_cannot_be_kept_are_refused() {
+fn invalid_or_conflicting_limits_are_rejected() {
     let roles = "--promote=true --demote=true";
     for (options, code, why) in [
         ("--limit=0".to_owned(), 2, "must be 1 to 64"),

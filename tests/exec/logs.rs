@@ -10,7 +10,7 @@ use crate::harness::{ExecFixture, STDERR_FILE};
 use crate::{LONG_TTL, TTL};
 
 #[test]
-fn a_lapsed_lease_is_logged_with_the_failing_voters_after_its_jeopardy() {
+fn lapsed_lease_log_names_failing_voters() {
     let fixture = ExecFixture::new(TTL);
     let leader = fixture.exec("one", &[], "exec sleep 600");
     leader.wait_for_log("command started");
@@ -23,7 +23,7 @@ fn a_lapsed_lease_is_logged_with_the_failing_voters_after_its_jeopardy() {
 }
 
 #[test]
-fn a_flushed_voter_is_logged_as_the_cause_and_so_is_the_wait_for_the_next_election() {
+fn log_explains_loss_and_wait_after_voter_flush() {
     let voters = Voters::warmed_up(1, LONG_TTL);
     let leader = Launch::exec("one", voters.urls(), LONG_TTL, &[], &["sleep", "600"]).start();
     leader.wait_for_log("command started");
@@ -38,7 +38,7 @@ fn a_flushed_voter_is_logged_as_the_cause_and_so_is_the_wait_for_the_next_electi
 }
 
 #[test]
-fn only_the_debug_log_says_what_a_freeze_would_do() {
+fn freeze_protection_is_logged_only_at_debug() {
     let fixture = ExecFixture::new(LONG_TTL);
     for level in ["info", "debug"] {
         let candidate = fixture
@@ -53,7 +53,7 @@ fn only_the_debug_log_says_what_a_freeze_would_do() {
 }
 
 #[test]
-fn lines_have_a_priority_only_if_standard_error_is_the_stream_that_systemd_names() {
+fn syslog_priority_prefix_requires_matching_journal_stream() {
     let fixture = ExecFixture::new(LONG_TTL);
     let file = fixture.stderr_file().metadata().unwrap();
     for inode in [file.ino() + 1, file.ino()] {
@@ -72,7 +72,7 @@ fn lines_have_a_priority_only_if_standard_error_is_the_stream_that_systemd_names
 /// A journald in namespaces of its own. The shell sets the variable, as systemd does for a service.
 #[test]
 #[ignore = "needs systemd-journald and root"]
-fn journalctl_finds_warnings_and_a_refused_configuration_by_their_priority() {
+fn journalctl_filters_warnings_and_config_errors_by_priority() {
     const SCRIPT: &str = r#"
         for folder in /run /var/log /etc; do mount -t tmpfs tmpfs $folder; done
         mkdir /etc/systemd; printf '[Journal]\nReadKMsg=no\nAudit=\n' >/etc/systemd/journald.conf

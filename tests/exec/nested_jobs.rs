@@ -29,7 +29,7 @@ fn job_ignores_service_variables_and_reports_the_time_limit() {
 }
 
 #[test]
-fn only_a_job_leaves_an_inherited_port_that_is_in_use() {
+fn only_jobs_fall_back_from_busy_inherited_port() {
     let fixture = ExecFixture::new(LONG_TTL);
     let service = fixture.exec("service", &[], "exec sleep 600");
     let address = service.address.to_string();
@@ -50,7 +50,7 @@ fn only_a_job_leaves_an_inherited_port_that_is_in_use() {
 }
 
 #[test]
-fn job_does_not_write_the_status_file_of_another_election() {
+fn job_does_not_write_other_elections_status_file() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(
         fixture.path("config"),
@@ -68,7 +68,7 @@ fn job_does_not_write_the_status_file_of_another_election() {
 
 #[test]
 #[ignore = "slow"]
-fn inherited_on_lost_keeps_a_waiting_job_from_starting_twice() {
+fn inherited_on_lost_prevents_second_job_start() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let job = migration(&fixture, &[], "exec sleep 600").environment("QUORATE_ON_LOST", "exit").start();
     job.wait_for_log("command started");

@@ -29,7 +29,7 @@ fn cron(fixture: &ExecFixture, options: &[&str], line: &str) -> Command {
 }
 
 #[test]
-fn a_healthy_run_is_silent_and_ends_with_0_everywhere_with_any_number_of_voters() {
+fn successful_job_exits_0_silently_on_all_hosts() {
     let mut fixture = ExecFixture::new(VERY_LONG_TTL);
     for (nights, voters) in (1..).zip([1, 3, 5]) {
         fixture.voters = Voters::warmed_up(voters, VERY_LONG_TTL);
@@ -48,7 +48,7 @@ fn a_healthy_run_is_silent_and_ends_with_0_everywhere_with_any_number_of_voters(
 }
 
 #[test]
-fn its_defaults_replace_the_file_and_yield_to_flags_and_variables() {
+fn once_defaults_override_file_but_not_flags_or_variables() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let job = || cron(&fixture, &["--hold-at-least=0"], "echo $QUORATE_ADDRESS > address");
     stdout_of(&mut job());
@@ -62,7 +62,7 @@ fn its_defaults_replace_the_file_and_yield_to_flags_and_variables() {
 }
 
 #[test]
-fn a_job_that_has_failed_under_cron_does_not_run_on_a_later_host() {
+fn failed_cron_job_does_not_rerun_on_later_host() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let first = fixture.exec("first", &["--once", "--hold-at-least=1h"], "exit 7");
     eventually("it keeps the lease", || count(&first.log(), "keeping the lease") == 1);
@@ -74,7 +74,7 @@ fn a_job_that_has_failed_under_cron_does_not_run_on_a_later_host() {
 }
 
 #[test]
-fn a_job_that_was_cut_off_a_pause_and_missing_voters_keep_their_exit_codes() {
+fn once_exits_nonzero_on_interruption_pause_or_lost_quorum() {
     let mut fixture = ExecFixture::new(LONG_TTL);
     let first = fixture.exec("first", &["--once"], LONG_JOB);
     fixture.wait_for_file("runs");
@@ -116,7 +116,7 @@ fn pod(fixture: &ExecFixture, name: &str, job_uid: &str, line: &str) -> Agent {
 
 #[test]
 #[ignore = "slow"]
-fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
+fn failed_job_retries_immediately_and_success_blocks_other_cluster() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     // So many crashes would delay a service.
     for _ in 0..3 {
@@ -132,7 +132,7 @@ fn a_failed_job_retries_at_once_and_its_success_keeps_the_other_cluster_out() {
 
 #[test]
 #[ignore = "slow"]
-fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() {
+fn job_retry_waits_for_lease_of_previous_pod() {
     for has_crashed in [false, true] {
         let fixture = ExecFixture::new(LONG_TTL);
         let first = pod(&fixture, "a", "east", LONG_JOB);
@@ -153,7 +153,7 @@ fn a_retry_waits_for_the_lease_of_a_pod_that_has_crashed_or_is_still_stopping() 
 
 #[test]
 #[ignore = "needs jq"]
-fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
+fn cron_guide_check_reports_overdue_job() {
     let fixture = ExecFixture::new(VERY_LONG_TTL);
     let check = blocks("hosts/cron.md", "sh").into_iter().find(|block| block.contains("| jq")).unwrap();
     let voters: Vec<_> =
@@ -179,7 +179,7 @@ fn the_check_of_the_manual_reports_a_job_that_has_not_completed_lately() {
 
 #[test]
 #[ignore = "slow"]
-fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
+fn job_is_skipped_when_one_voter_shows_holder() {
     let fixture = ExecFixture::new(LONG_TTL);
     let site = |name: &str, cut_off: usize| {
         let mut urls = fixture.voters.urls();
@@ -194,7 +194,7 @@ fn a_site_that_sees_the_holder_at_one_voter_stands_back() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_waits_for_its_voters_and_then_runs_unless_another_host_has_done_so() {
+fn job_waits_out_voter_outage_and_runs_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     // The first outage is longer than half a ttl.
     for (host, outage) in [("first", LONG_TTL * 3 / 5), ("second", LONG_TTL / 5)] {

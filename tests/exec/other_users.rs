@@ -55,7 +55,7 @@ fn assert_work_ends_within_its_lease(fixture: &ExecFixture, agent: Agent, fault:
 
 #[test]
 #[ignore = "slow"]
-fn a_container_that_loses_its_voters_exits_before_its_lease_ends() {
+fn container_exits_within_lease_after_quorum_loss() {
     if !is_root() {
         return;
     }
@@ -75,7 +75,7 @@ fn a_container_that_loses_its_voters_exits_before_its_lease_ends() {
 
 #[test]
 #[ignore = "slow"]
-fn a_container_whose_elector_is_suspended_exits_before_its_lease_ends() {
+fn container_exits_within_lease_when_elector_is_suspended() {
     if !is_root() {
         return;
     }
@@ -94,7 +94,7 @@ fn a_container_whose_elector_is_suspended_exits_before_its_lease_ends() {
 
 #[test]
 #[ignore = "slow"]
-fn process_1_ends_a_handover_by_exiting_and_does_not_release() {
+fn pid_1_with_unkillable_work_exits_without_release() {
     if !is_root() {
         return;
     }
@@ -113,7 +113,7 @@ fn process_1_ends_a_handover_by_exiting_and_does_not_release() {
 }
 
 #[test]
-fn in_a_pid_namespace_of_its_own_such_work_is_killed_and_exec_goes_on() {
+fn pid_namespace_kills_work_of_other_user() {
     if !is_root() {
         return;
     }
@@ -127,7 +127,7 @@ fn in_a_pid_namespace_of_its_own_such_work_is_killed_and_exec_goes_on() {
 
 /// As an ordinary user has it with sudo.
 #[test]
-fn on_a_host_the_remedy_is_logged_while_all_is_well_and_exec_exits_when_the_lease_ends() {
+fn unkillable_work_warns_early_and_exits_at_lease_end() {
     if !is_root() {
         return;
     }
@@ -150,7 +150,7 @@ fn on_a_host_the_remedy_is_logged_while_all_is_well_and_exec_exits_when_the_leas
 
 #[test]
 #[ignore = "slow"]
-fn a_job_that_leaves_such_a_daemon_behind_ends_with_its_own_code_after_its_hold() {
+fn job_leaving_unkillable_daemon_keeps_exit_code_and_hold() {
     if !is_root() {
         return;
     }

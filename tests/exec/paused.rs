@@ -36,7 +36,7 @@ fn pause(fixture: &ExecFixture, subject: &str) -> Command {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_waits_for_the_work_in_every_slot() {
+fn pause_waits_for_work_in_every_slot() {
     for subject in ["--election=orders", "--all"] {
         let fixture = ExecFixture::new(LONG_TTL);
         let agents = [("quick", 0), ("slow", 2)]
@@ -50,7 +50,7 @@ fn a_pause_waits_for_the_work_in_every_slot() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_names_the_leaders_of_all_slots_and_waits_although_the_first_slot_is_free() {
+fn pause_lists_and_awaits_leaders_beyond_first_slot() {
     let fixture = ExecFixture::new(LONG_TTL);
     let first = start_working(&fixture, "first", &[], &work(0));
     let _second = start_working(&fixture, "second", &["--limit=2"], &work(2));
@@ -68,7 +68,7 @@ fn a_pause_names_the_leaders_of_all_slots_and_waits_although_the_first_slot_is_f
 /// A lock stands for a candidate that does not know of the pause yet.
 #[test]
 #[ignore = "slow"]
-fn a_pause_waits_for_a_slot_that_is_taken_while_it_waits() {
+fn pause_waits_for_slot_acquired_meanwhile() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     for subject in ["--election=orders", "--all"] {
         let fixture = ExecFixture::new(LONG_TTL);
@@ -93,7 +93,7 @@ fn a_pause_waits_for_a_slot_that_is_taken_while_it_waits() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_of_all_waits_for_every_command_of_a_set() {
+fn pause_all_waits_for_every_set_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let names = ["shard-0", "shard-1", "shard-2"];
     let _agent = fixture.launch("one", &[], &work(1)).election("shard-{0..2}").start();
@@ -105,7 +105,7 @@ fn a_pause_of_all_waits_for_every_command_of_a_set() {
 }
 
 #[test]
-fn a_pause_waits_for_the_demotion_of_a_server() {
+fn pause_waits_for_demotion() {
     let fixture = ExecFixture::new(LONG_TTL);
     let file = fixture.file("works.one.orders");
     let promote = format!("--promote=echo yes > {file}");

@@ -6,9 +6,9 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, children, count, eventually};
 
 use crate::LONG_TTL;
+use crate::containers::UNSHARE_AS_PID_1;
 use crate::harness::{ExecFixture, PROCESS_GROUP, isolation_modes, send_signal};
 use crate::lifecycle::{WORK_SCRIPT, hook};
-use crate::under::UNSHARE_AS_PID_1;
 
 /// Notes its signals, and does not end.
 const IGNORE_SIGTERM_SCRIPT: &str = r#"for name in HUP QUIT TERM; do trap "echo $name >> events" $name; done
@@ -34,7 +34,7 @@ fn start_as_pid_1(fixture: &ExecFixture, options: &[&str], line: &str, drain_tim
 
 #[test]
 #[ignore = "slow"]
-fn the_stop_signal_of_an_image_ends_with_a_release_and_a_reload_ends_nothing() {
+fn image_stop_signal_releases_and_sighup_only_reloads() {
     for (options, wanted) in [(&[][..], "HUP\nQUIT\n"), (&["--stop-signal=TERM"], "HUP\nTERM\n")] {
         let fixture = ExecFixture::new(LONG_TTL);
         let Some(agent) = start_as_pid_1(&fixture, options, IGNORE_SIGTERM_SCRIPT, "4s") else { return };
@@ -48,7 +48,7 @@ fn the_stop_signal_of_an_image_ends_with_a_release_and_a_reload_ends_nothing() {
 }
 
 #[test]
-fn a_hook_that_signals_the_candidate_of_a_deleted_pod_is_not_a_second_stop() {
+fn signal_from_pre_stop_hook_does_not_force_exit() {
     let fixture = ExecFixture::new(LONG_TTL);
     // The guardian and the elector, as `pkill -f` finds them.
     let pre_stop = hook(&fixture, "kill 1 $PPID; sleep 0.3; kill 1 $PPID; sleep 0.3; echo hook >> events");
@@ -61,7 +61,7 @@ fn a_hook_that_signals_the_candidate_of_a_deleted_pod_is_not_a_second_stop() {
 
 #[test]
 #[ignore = "slow"]
-fn if_renewals_fail_during_the_hook_the_deadline_wins() {
+fn lease_deadline_interrupts_pre_stop_hook() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch =
         fixture.launch("one", &["--pre-stop", &hook(&fixture, "touch hook; sleep 600")], WORK_SCRIPT);
@@ -75,7 +75,7 @@ fn if_renewals_fail_during_the_hook_the_deadline_wins() {
 }
 
 #[test]
-fn a_terminating_member_of_a_set_runs_each_hook_and_takes_no_election_back() {
+fn terminating_set_member_runs_hooks_and_stops_campaigning() {
     let fixture = ExecFixture::new(LONG_TTL);
     let line = "echo hook >> $QUORATE_ELECTION; until test $QUORATE_ELECTION = shard-0 -o -e go; do sleep 0.05; done";
     let work = WORK_SCRIPT.replace("events", "$QUORATE_ELECTION");

@@ -72,7 +72,7 @@ pub fn assert_probe_passes(fixture: &ExecFixture, probe: Value) {
 }
 
 #[test]
-fn an_http_probe_sends_its_headers_and_follows_redirects_on_its_host() {
+fn http_probe_sends_headers_and_follows_same_host_redirects() {
     let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = server(None);
     let headers =
@@ -97,7 +97,7 @@ fn an_http_probe_sends_its_headers_and_follows_redirects_on_its_host() {
 }
 
 #[test]
-fn an_https_probe_accepts_any_certificate_and_a_close_without_notice() {
+fn https_probe_accepts_any_certificate_and_missing_close_notify() {
     let (port, _) = server(Some(Arc::new(self_signed())));
     assert_probe_passes(
         &ExecFixture::new(LONG_TTL),
@@ -106,7 +106,7 @@ fn an_https_probe_accepts_any_certificate_and_a_close_without_notice() {
 }
 
 #[test]
-fn a_tcp_probe_passes_once_its_port_listens() {
+fn tcp_probe_passes_once_port_listens() {
     let fixture = ExecFixture::new(LONG_TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
     let _entered = runtime.enter();
@@ -121,7 +121,7 @@ fn a_tcp_probe_passes_once_its_port_listens() {
 }
 
 #[test]
-fn work_is_ready_only_after_its_success_threshold() {
+fn readiness_waits_for_success_threshold() {
     let (port, requests) = server(None);
     assert_probe_passes(
         &ExecFixture::new(LONG_TTL),
@@ -131,7 +131,7 @@ fn work_is_ready_only_after_its_success_threshold() {
 }
 
 #[test]
-fn a_missing_program_and_a_response_that_breaks_off_do_not_end_the_work() {
+fn inconclusive_liveness_probe_does_not_stop_work() {
     let fixture = ExecFixture::new(LONG_TTL);
     let (port, _) = server(None);
     for probe in [
@@ -146,7 +146,7 @@ fn a_missing_program_and_a_response_that_breaks_off_do_not_end_the_work() {
 }
 
 #[test]
-fn the_grace_period_of_a_probe_shortens_the_time_to_stop() {
+fn probe_grace_period_shortens_drain_timeout() {
     let fixture = ExecFixture::new(LONG_TTL);
     let probe = json!({
         "exec": {"command": ["test", "!", "-e", fixture.file("deaf")]},
@@ -160,7 +160,7 @@ fn the_grace_period_of_a_probe_shortens_the_time_to_stop() {
 }
 
 #[test]
-fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
+fn unknown_probe_field_is_ignored_and_unknown_value_disables() {
     let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = server(None);
     let readiness = json!({"httpGet": {"port": port, "path": "/up", "protocol": "HTTP1", "later": "sesame"}, "jitter": 1});
@@ -189,7 +189,7 @@ fn an_unknown_field_is_ignored_and_a_probe_with_an_unknown_value_is_not_run() {
 
 #[test]
 #[ignore = "slow"]
-fn a_slow_command_is_not_repeated_without_a_pause_while_the_work_starts() {
+fn slow_exec_startup_probe_pauses_between_attempts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("begun");

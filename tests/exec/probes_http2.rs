@@ -63,7 +63,7 @@ async fn respond(stream: impl AsyncRead + AsyncWrite + Unpin) -> Result<(), Box<
 }
 
 #[test]
-fn a_probe_by_h2c_sends_its_headers_and_follows_redirects() {
+fn h2c_probe_sends_headers_and_follows_redirects() {
     let fixture = ExecFixture::new(LONG_TTL);
     let port = server(false);
     let headers = json!([{"name": "Host", "value": "shop"}, {"name": "X-Key", "value": "7"}]);

@@ -13,7 +13,7 @@ fn warned_settings(launch: Launch) -> Vec<String> {
 }
 
 #[test]
-fn exec_warns_of_each_protection_that_is_turned_off() {
+fn exec_warns_of_each_disabled_protection() {
     let voters = Voters::new(3);
     for (options, expected) in [
         ("", ""),
@@ -31,7 +31,7 @@ fn exec_warns_of_each_protection_that_is_turned_off() {
 }
 
 #[test]
-fn run_and_agent_warn_of_the_voters_but_have_no_watchdog_to_lose() {
+fn run_and_agent_warn_of_voter_settings_not_watchdog() {
     let voters = Voters::new(1);
     for launch in [Launch::new("one", voters.urls(), LONG_TTL), Launch::agent("one", voters.urls(), LONG_TTL)]
     {

@@ -18,7 +18,7 @@ fn runs(fixture: &ExecFixture) -> usize {
 
 #[test]
 #[ignore = "slow"]
-fn a_worker_that_ends_with_0_keeps_its_term_alone_in_a_set_and_in_a_slot() {
+fn restart_after_exit_0_keeps_term() {
     for form in ["--limit=1", "--election=others", "--limit=2"] {
         let fixture = ExecFixture::new(LONG_TTL);
         let one = fixture.exec("one", &[RESTART, form], &format!("{RECORD_RUN}; sleep 1"));
@@ -32,7 +32,7 @@ fn a_worker_that_ends_with_0_keeps_its_term_alone_in_a_set_and_in_a_slot() {
 
 #[test]
 #[ignore = "slow"]
-fn the_next_run_waits_for_the_children_of_the_last_and_a_failure_hands_over() {
+fn restart_waits_for_children_and_failure_hands_over() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let line = "test -e events && echo second >> events && exit 3; \
@@ -55,7 +55,7 @@ fn the_next_run_waits_for_the_children_of_the_last_and_a_failure_hands_over() {
 
 #[test]
 #[ignore = "slow"]
-fn a_tight_loop_is_slowed_down_and_then_leaves_the_work_to_another_candidate() {
+fn tight_restart_loop_is_throttled_then_hands_over() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec("one", &[RESTART], RECORD_RUN);
     fixture.wait_for_file("runs.orders");
@@ -70,7 +70,7 @@ fn a_tight_loop_is_slowed_down_and_then_leaves_the_work_to_another_candidate() {
 
 #[test]
 #[ignore = "slow"]
-fn no_run_starts_after_a_pause() {
+fn pause_stops_restarts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _one = fixture.exec("one", &[RESTART], RECORD_RUN);
     eventually("it has restarted", || runs(&fixture) > 1);
@@ -83,7 +83,7 @@ fn no_run_starts_after_a_pause() {
 
 #[test]
 #[ignore = "slow"]
-fn a_later_run_is_dead_before_the_lease_ends() {
+fn restarted_command_dies_within_lease() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let one = fixture.exec("one", &[RESTART], &format!("mkdir first && exit; {}", heartbeat_command("")));
     fixture.wait_for_file("ready");
@@ -93,7 +93,7 @@ fn a_later_run_is_dead_before_the_lease_ends() {
 }
 
 #[test]
-fn a_loss_between_two_runs_ends_exec_if_that_was_wanted() {
+fn on_lost_exit_applies_between_restarts() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let one = fixture.exec("one", &[RESTART, "--on-lost=exit"], RECORD_RUN);
     fixture.wait_for_file("runs.orders");
@@ -104,7 +104,7 @@ fn a_loss_between_two_runs_ends_exec_if_that_was_wanted() {
 }
 
 #[test]
-fn options_that_contradict_a_restart_are_refused() {
+fn options_conflicting_with_restart_are_rejected() {
     let fixture = ExecFixture::new(LONG_TTL);
     for options in [&["--hold-at-least=1m"][..], &["--promote=true", "--demote=true"]] {
         let stderr = fixture.launch("one", &[&[RESTART], options].concat(), "true").assert_refused(64);
@@ -113,7 +113,7 @@ fn options_that_contradict_a_restart_are_refused() {
 }
 
 #[test]
-fn an_end_after_a_reload_is_followed_by_a_restart_and_one_after_sigquit_is_not() {
+fn command_restarts_after_sighup_but_not_sigquit() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec(
         "one",

@@ -9,7 +9,7 @@ use crate::harness::ExecFixture;
 const LOOP: &str = "touch ready; while :; do sleep 0.05; done";
 
 #[test]
-fn status_and_history_show_the_exit_code_of_a_failed_command_whose_exec_has_ended() {
+fn status_and_history_show_exit_code_after_exec_exits() {
     let fixture = ExecFixture::new(LONG_TTL);
     assert_eq!(fixture.exec("one", &["--on-failure=exit"], "exit 3").wait_for_exit().0, Some(3));
     let _two = fixture.exec("two", &[], LOOP);
@@ -24,7 +24,7 @@ fn status_and_history_show_the_exit_code_of_a_failed_command_whose_exec_has_ende
 
 #[test]
 #[ignore = "slow"]
-fn the_exit_code_is_shown_for_an_election_of_a_set_and_while_the_lease_is_kept() {
+fn status_shows_exit_code_for_set_and_held_lease() {
     for options in ["--election=others", "--on-exit=hold"] {
         let fixture = ExecFixture::new(LONG_TTL);
         let _one = fixture.exec("one", &[options], "exit 4");
@@ -33,7 +33,7 @@ fn the_exit_code_is_shown_for_an_election_of_a_set_and_while_the_lease_is_kept()
 }
 
 #[test]
-fn status_blames_resign_only_if_somebody_has_asked_for_it() {
+fn status_mentions_resign_only_when_requested() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = fixture.exec("one", &[], "true");
     eventually("the cause is shown", || {
@@ -47,7 +47,7 @@ fn status_blames_resign_only_if_somebody_has_asked_for_it() {
 
 #[test]
 #[ignore = "slow"]
-fn work_that_is_cut_off_gets_a_warning_and_a_mark_and_a_service_that_stops_in_time_gets_neither() {
+fn only_interrupted_work_warns_and_is_flagged_in_history() {
     const KILLED: &str = "the work was killed";
     const STOPPED: &str = "the job was stopped";
     for (on_exit, trap, drain_timeout, warning, mark) in [

@@ -39,7 +39,7 @@ fn start_count(fixture: &ExecFixture, identity: &str) -> usize {
 
 #[test]
 #[ignore = "slow"]
-fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_still_ends() {
+fn successor_is_promoted_while_demoted_command_still_stops() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let slow = "trap '' TERM; echo $$ >> node.$QUORATE_IDENTITY; while :; do sleep 0.05; done";
@@ -66,7 +66,7 @@ fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_sti
 
 #[test]
 #[ignore = "slow"]
-fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_promoted() {
+fn failed_or_hung_demotion_kills_command_before_next_promotion() {
     for demote in ["false", "sleep 1000"] {
         let fixture =
             if demote == "false" { ExecFixture::with_long_stop_grace() } else { ExecFixture::new(TTL) };
@@ -116,7 +116,7 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
 
 #[test]
 #[ignore = "slow"]
-fn a_promoted_command_is_killed_in_time_if_quorate_is_stopped_and_a_standby_goes_on() {
+fn suspended_elector_kills_promoted_command_but_not_standby() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
         let one = start(&fixture, "one", &isolation, DEMOTE, &heartbeat_command("family"));
@@ -141,7 +141,7 @@ fn a_promoted_command_is_killed_in_time_if_quorate_is_stopped_and_a_standby_goes
 /// The demotion cannot run then. A freezer of version 1 keeps the elector's own death back, too.
 #[test]
 #[ignore = "takes long"]
-fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() {
+fn command_of_frozen_elector_dies_before_next_promotion() {
     for (version, isolation) in [V1, V2]
         .into_iter()
         .flat_map(|version| isolation_modes().into_iter().map(move |isolation| (version, isolation)))
@@ -176,7 +176,7 @@ fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() 
 
 #[test]
 #[ignore = "slow"]
-fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
+fn failed_promotion_demotes_and_hands_over() {
     for (promote, options) in [("exit 3", &[][..]), ("sleep 1000", &["--promote-timeout", "200ms"])] {
         let fixture = ExecFixture::new(LONG_TTL);
         let demote = format!("test $QUORATE_TERM = 0 || touch {}", fixture.file("demoted"));
@@ -203,7 +203,7 @@ fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
 }
 
 #[test]
-fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one() {
+fn exited_server_blocks_campaign_until_restarted() {
     let fixture = ExecFixture::new(LONG_TTL);
     let one = start(&fixture, "one", &[], DEMOTE, SERVER_SCRIPT);
     let two = start(&fixture, "two", &[], DEMOTE, SERVER_SCRIPT);
@@ -238,7 +238,7 @@ fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one()
 
 #[test]
 #[ignore = "slow"]
-fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
+fn unhealthy_standby_does_not_campaign() {
     let fixture = ExecFixture::new(LONG_TTL);
     let check = format!("test ! -e {}", fixture.file("ill.$QUORATE_IDENTITY"));
     let eager = ["--health-cmd", &check, "--health-interval", "100ms", "--health-start-period", "0"];
@@ -259,7 +259,7 @@ fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
 }
 
 #[test]
-fn a_command_that_is_started_again_has_its_start_period_again() {
+fn restarted_command_gets_new_start_period() {
     let fixture = ExecFixture::new(LONG_TTL);
     // Only the first three checks succeed. Two of them may be early checks, which do not end the start period.
     let check = format!("echo >> {0}; [ $(wc -l < {0}) -le 3 ]", fixture.file("checks"));
@@ -276,7 +276,7 @@ fn a_command_that_is_started_again_has_its_start_period_again() {
 }
 
 #[test]
-fn exec_ends_with_its_command_or_its_leadership_if_that_was_chosen() {
+fn roles_respect_on_exit_and_on_lost() {
     let fixture = ExecFixture::with_long_stop_grace();
     let job = start(&fixture, "job", &["--on-exit", "exit"], DEMOTE, "sleep 0.5; exit 7");
     assert_eq!(job.wait_for_exit().0, Some(7));
@@ -289,7 +289,7 @@ fn exec_ends_with_its_command_or_its_leadership_if_that_was_chosen() {
 }
 
 #[test]
-fn what_makes_no_sense_with_roles_is_refused() {
+fn options_conflicting_with_roles_are_rejected() {
     let fixture = ExecFixture::new(TTL);
     for option in [["--on-exit", "hold"], ["--acquire-timeout", "1s"], ["--hold-at-least", "1s"]] {
         let options = [&["--promote", "true", "--demote", "true"], &option[..]].concat();
@@ -307,7 +307,7 @@ fn what_makes_no_sense_with_roles_is_refused() {
 /// examples/roles/signer.py on three hosts, one of which is asked to hand over, one stopped and one killed.
 #[test]
 #[ignore = "takes long"]
-fn of_three_signers_one_signs_whatever_happens_to_quorate() {
+fn signer_example_has_one_active_signer_under_faults() {
     let fixture = ExecFixture::new(TTL);
     let signer = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/roles/signer.py");
     let ports = ["one", "two", "three"].map(|host| (host, ReservedPort::new().unwrap()));

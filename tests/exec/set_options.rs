@@ -63,7 +63,7 @@ fn guardian_of(agent: &Agent, name: &str) -> Pid {
 
 #[test]
 #[ignore = "slow"]
-fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
+fn crash_backoff_doubles_per_election() {
     const ENDED: &str = "handing over: the command has ended";
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = start(&fixture, "one", &[]);
@@ -93,7 +93,7 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
 
 #[test]
 #[ignore = "slow"]
-fn a_name_that_fails_its_health_check_is_handed_over_for_longer_each_time() {
+fn health_backoff_doubles_per_election() {
     const UNHEALTHY: &str = "the work is unhealthy";
     let fixture = ExecFixture::new(LONG_TTL);
     // A shell gets the name only from its environment.
@@ -112,7 +112,7 @@ fn a_name_that_fails_its_health_check_is_handed_over_for_longer_each_time() {
 }
 
 #[test]
-fn the_url_of_a_health_check_gets_the_name_escaped() {
+fn health_url_escapes_election_name() {
     let fixture = ExecFixture::new(LONG_TTL);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url =
@@ -136,7 +136,7 @@ fn the_url_of_a_health_check_gets_the_name_escaped() {
 
 #[test]
 #[ignore = "slow"]
-fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
+fn on_exit_exit_stops_set_with_first_exit_code() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = start(&fixture, "one", &["--on-exit=exit"]);
     wait_until_both_run(&fixture);
@@ -154,7 +154,7 @@ fn with_on_exit_exit_the_first_command_that_ends_ends_all_with_its_code() {
 
 #[test]
 #[ignore = "slow"]
-fn a_name_stays_led_after_its_command_with_on_exit_hold_and_for_the_time_of_hold_at_least() {
+fn hold_options_keep_set_lease_after_command_exits() {
     for (option, is_run_again) in
         [("--on-exit=hold", false), ("--hold-at-least=1h", false), ("--hold-at-least=1s", true)]
     {
@@ -173,7 +173,7 @@ fn a_name_stays_led_after_its_command_with_on_exit_hold_and_for_the_time_of_hold
 }
 
 #[test]
-fn with_on_lost_exit_the_loss_of_a_name_ends_the_process() {
+fn on_lost_exit_stops_whole_set() {
     let fixture = ExecFixture::new(TTL);
     let agent = start(&fixture, "one", &["--on-lost=exit"]);
     wait_until_both_run(&fixture);
@@ -184,7 +184,7 @@ fn with_on_lost_exit_the_loss_of_a_name_ends_the_process() {
 }
 
 #[test]
-fn a_command_starts_although_the_configuration_cannot_be_read_again() {
+fn set_command_starts_without_rereading_config() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(fixture.path("names"), "shard-0\n").unwrap();
     let line = format!("cd {}; cat >> input; {WORK_SCRIPT}", fixture.file(""));
@@ -205,7 +205,7 @@ fn a_command_starts_although_the_configuration_cannot_be_read_again() {
 
 #[test]
 #[ignore = "slow"]
-fn the_lease_of_a_killed_guardian_is_not_released_before_its_deadline() {
+fn killed_guardian_delays_release_until_deadline() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = start(&fixture, "one", &PROCESS_GROUP);
     wait_until_both_run(&fixture);
@@ -239,7 +239,7 @@ fn promoted_count(fixture: &ExecFixture, identity: &str) -> usize {
 
 #[test]
 #[ignore = "slow"]
-fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
+fn set_commands_run_everywhere_and_are_promoted_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
     let one = start(&fixture, "one", &[&promote, &demote]);
@@ -262,7 +262,7 @@ fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
 
 #[test]
 #[ignore = "slow"]
-fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first() {
+fn dead_supervisor_child_is_replaced_and_demotes_first() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
     let agent = start(&fixture, "one", &[&promote, &demote]);
@@ -283,7 +283,7 @@ fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first()
 
 #[test]
 #[ignore = "slow"]
-fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
+fn removed_election_demotes_and_stops_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
     fs::write(fixture.path("names"), SET).unwrap();
@@ -305,7 +305,7 @@ fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
 
 #[test]
 #[ignore = "slow"]
-fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_roles() {
+fn set_exits_when_forwarded_signal_kills_all_commands() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [promote, demote] = role_hooks(&fixture);
     for (round, options) in [&[][..], &[promote.as_str(), &demote]].into_iter().enumerate() {
@@ -320,7 +320,7 @@ fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_r
 
 #[test]
 #[ignore = "slow"]
-fn a_child_that_reads_its_term_too_late_is_not_left_leading_without_work() {
+fn child_reading_term_late_is_eventually_promoted() {
     let fixture = ExecFixture::new(TTL);
     let [promote, demote] = role_hooks(&fixture);
     let start =

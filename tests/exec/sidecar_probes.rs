@@ -102,7 +102,7 @@ fn leads_only_while_healthy(is_https: bool, probe: fn(u16) -> Value, refusal: &s
 }
 
 #[test]
-fn a_sidecar_hands_over_if_its_https_worker_is_unhealthy_or_hangs() {
+fn sidecar_hands_over_when_https_probe_fails() {
     leads_only_while_healthy(
         true,
         |port| json!({"httpGet": {"port": port, "scheme": "HTTPS"}}),
@@ -111,12 +111,12 @@ fn a_sidecar_hands_over_if_its_https_worker_is_unhealthy_or_hangs() {
 }
 
 #[test]
-fn a_sidecar_hands_over_if_its_grpc_worker_is_unhealthy_or_hangs() {
+fn sidecar_hands_over_when_grpc_probe_fails() {
     leads_only_while_healthy(false, |port| json!({"grpc": {"port": port}}), "NOT_SERVING");
 }
 
 #[test]
-fn a_sidecar_sends_the_headers_of_a_probe_to_its_host_and_does_not_log_them() {
+fn sidecar_sends_probe_headers_without_logging_values() {
     let fixture = ExecFixture::new(LONG_TTL);
     let (port, requests) = probes::server(Some(Arc::new(self_signed())));
     let headers = json!([{"name": "X-Key", "value": "sesame"}]);

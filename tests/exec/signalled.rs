@@ -38,7 +38,7 @@ fn assert_graceful_exit(fixture: &ExecFixture, agent: Agent) {
 /// As systemd and Heroku do.
 #[test]
 #[ignore = "slow"]
-fn a_stop_that_every_process_gets_counts_once() {
+fn sigterm_to_all_processes_counts_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     for isolation in isolation_modes() {
         for is_guardian_first in [true, false] {
@@ -60,7 +60,7 @@ fn a_stop_that_every_process_gets_counts_once() {
 /// `timeout` signals its child, and then the group that both are in.
 #[test]
 #[ignore = "slow"]
-fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
+fn sigterm_to_child_and_process_group_counts_once() {
     let fixture = ExecFixture::new(LONG_TTL);
     for _ in 0..5 {
         let agent =
@@ -74,7 +74,7 @@ fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
 /// A script may start it while it ignores signals, and shells let their background jobs ignore SIGINT and SIGQUIT.
 #[test]
 #[ignore = "slow"]
-fn sigterm_ends_it_and_the_command_also_if_the_parent_ignores_signals_and_others_stay_ignored() {
+fn inherited_ignored_signals_stay_ignored_except_sigterm() {
     let fixture = ExecFixture::new(LONG_TTL);
     let ignoring = ["-c", "trap '' TERM INT HUP QUIT; exec \"$@\"", "sh"];
     for isolation in isolation_modes() {
@@ -104,7 +104,7 @@ fn has_no_pending_signals(pid: Pid) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn a_second_stop_of_any_process_ends_at_once() {
+fn second_sigterm_to_guardian_or_elector_exits_immediately() {
     let fixture = ExecFixture::new(TTL);
     for is_guardian_second in [true, false] {
         for is_sent_to_both in [true, false] {

@@ -14,7 +14,7 @@ use crate::{LONG_TTL, TTL};
 /// the lock.
 #[test]
 #[ignore = "slow"]
-fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
+fn work_evading_signals_dies_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_long_stop_grace();
         let agent = fixture.exec("one", &isolation, &heartbeat_command("family"));
@@ -33,7 +33,7 @@ fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
 
 #[test]
 #[ignore = "slow"]
-fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
+fn suspended_work_dies_within_lease() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_wide_fence_margin();
         // Stopped again whenever it goes on: SIGCONT alone does not make it handle SIGTERM.
@@ -46,7 +46,7 @@ fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
 }
 
 #[test]
-fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
+fn cooperative_work_gets_one_stop_signal_and_no_kill() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::with_long_stop_grace();
         let line = "trap 'echo asked >> asked; exit 0' INT; touch ready; while :; do sleep 0.02; done";
@@ -65,7 +65,7 @@ fn work_that_handles_the_signal_is_asked_once_at_soft_and_not_killed() {
 /// SIGTERM to the wrapper left the lease behind.
 #[test]
 #[ignore = "slow"]
-fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released() {
+fn lease_is_renewed_during_drain_then_released() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(TTL);
         // Takes longer than a ttl.
@@ -108,7 +108,7 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
 /// graylog2-server#27382: the drain had no bound, and the lease was held for 50 minutes.
 #[test]
 #[ignore = "slow"]
-fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
+fn drain_timeout_kills_work_and_releases() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let agent = fixture
@@ -130,7 +130,7 @@ fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
 /// `npm start`, or a shell that has more to do afterwards: it dies of the signal and has not passed it on.
 #[test]
 #[ignore = "slow"]
-fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_got() {
+fn work_under_shell_gets_same_signal_and_full_drain() {
     assert!(STOP_GRACE * 3 < DRAIN_TIMEOUT);
     for isolation in isolation_modes() {
         for (signal, name) in [(Signal::SIGTERM, "TERM"), (Signal::SIGQUIT, "QUIT")] {
@@ -152,7 +152,7 @@ fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_
 
 /// Under `exec` soft is final: work that was told to stop cannot be told to go on.
 #[test]
-fn a_renewal_after_soft_does_not_bring_leadership_back() {
+fn renewal_after_soft_deadline_does_not_restore_leadership() {
     let fixture = ExecFixture::with_long_stop_grace();
     let line = "trap 'echo asked >> asked' TERM; touch ready; while :; do sleep 0.02; done";
     let agent = fixture.exec("one", &[], line);
@@ -176,7 +176,7 @@ fn a_renewal_after_soft_does_not_bring_leadership_back() {
 
 /// The next worker starts only when nothing of the last one is left.
 #[test]
-fn what_a_command_leaves_behind_is_ended_before_the_lease_is_released() {
+fn leftover_processes_are_killed_before_release() {
     for isolation in isolation_modes() {
         let fixture = ExecFixture::new(LONG_TTL);
         let line = "setsid sh -c 'trap \"\" TERM; touch left; while :; do sleep 0.05; done' & \
@@ -197,7 +197,7 @@ fn what_a_command_leaves_behind_is_ended_before_the_lease_is_released() {
 }
 
 #[test]
-fn who_is_asked_to_hand_over_stops_and_lets_others_lead() {
+fn sigterm_stops_work_and_hands_over_promptly() {
     let fixture = ExecFixture::new(TTL * 5);
     let first = fixture.exec("first", &[], "touch first; exec sleep 60");
     fixture.wait_for_file("first");
@@ -212,7 +212,7 @@ fn who_is_asked_to_hand_over_stops_and_lets_others_lead() {
 /// kuberhealthy#1533: after one loss nobody campaigned again. Here: after each.
 #[test]
 #[ignore = "needs python3"]
-fn the_work_ends_by_the_time_alone_and_runs_again_as_often_as_the_voters_come_back() {
+fn work_stops_and_restarts_with_each_voter_outage() {
     let fixture = ExecFixture::with_wide_fence_margin();
     let line = format!("echo $QUORATE_TERM >> terms; {}", heartbeat_command(""));
     let agent = fixture.exec("one", &[], &line);

@@ -66,7 +66,7 @@ fn assert_stuck(agent: &Agent, cause: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_file_system() {
+fn hung_status_file_expires_lease_and_candidate_recovers() {
     for is_exec in [false, true] {
         let fixture = ExecFixture::new(TTL);
         let one = start(if is_exec { fixture.launch("one", &[], WORK_SCRIPT) } else { run(&fixture, "one") });
@@ -93,7 +93,7 @@ fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_f
 
 #[test]
 #[ignore = "slow"]
-fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_process_from_ending() {
+fn hung_status_file_expires_set_leases_without_blocking_exit() {
     for is_exec in [false, true] {
         let fixture = ExecFixture::new(TTL);
         let one = start(
@@ -125,7 +125,7 @@ fn with_long_timeouts(launch: Launch) -> Agent {
 
 #[test]
 #[ignore = "slow"]
-fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_again() {
+fn stale_status_file_gives_up_leadership_until_writable() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let fixture = ExecFixture::new(TTL);
         let one = with_long_timeouts(run(&fixture, "one"));
@@ -146,7 +146,7 @@ fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_ag
 
 #[test]
 #[ignore = "slow"]
-fn a_set_whose_status_file_lapses_hands_over_all_elections() {
+fn stale_status_file_hands_over_whole_set() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let fixture = ExecFixture::new(TTL);
         let one = with_long_timeouts(run(&fixture, "one").election(SET));
@@ -163,7 +163,7 @@ fn a_set_whose_status_file_lapses_hands_over_all_elections() {
 
 #[test]
 #[ignore = "slow"]
-fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_ended() {
+fn unwritable_status_file_stops_command_of_new_leader() {
     let fixture = ExecFixture::new(TTL);
     let two = run(&fixture, "two").start();
     eventually("the other leads", || two.leads());
@@ -177,7 +177,7 @@ fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_e
 }
 
 #[test]
-fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
+fn resign_of_stuck_leader_returns_after_lease_expiry() {
     let fixture = ExecFixture::new(TTL);
     let one = start(run(&fixture, "one"));
     eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
@@ -188,7 +188,7 @@ fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
 
 #[test]
 #[ignore = "slow"]
-fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_release() {
+fn slow_status_file_only_delays_release() {
     let fixture = ExecFixture::new(TTL);
     let one = run(&fixture, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
     eventually("the file says that it leads", || fixture.lease_deadline("one").is_some());
@@ -202,7 +202,7 @@ fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_re
 
 #[test]
 #[ignore = "slow"]
-fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
+fn hung_election_file_does_not_stop_commands() {
     let fixture = ExecFixture::new(TTL);
     fs::write(fixture.path("names"), "shard-0\n").unwrap();
     let launch = fixture.launch("one", &["--election-file", &fixture.file("names")], WORK_SCRIPT);
@@ -240,7 +240,7 @@ fn assert_unkillable_process_expires_lease(name: &str, isolation: [&str; 2], is_
 
 #[test]
 #[ignore = "slow"]
-fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
+fn process_surviving_sigkill_lets_lease_expire() {
     for isolation in isolation_modes() {
         assert_unkillable_process_expires_lease("stuck", isolation, false);
     }
@@ -248,14 +248,14 @@ fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
 
 #[test]
 #[ignore = "slow"]
-fn killed_processes_that_do_not_exit_let_the_leases_of_a_set_expire() {
+fn processes_surviving_sigkill_let_set_leases_expire() {
     for isolation in isolation_modes() {
         assert_unkillable_process_expires_lease("stuck-set", isolation, true);
     }
 }
 
 #[test]
-fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed() {
+fn job_keeps_exit_code_when_leftover_is_killed() {
     let fixture = ExecFixture::new(LONG_TTL);
     for isolation in isolation_modes() {
         let options = [&isolation[..], &["--on-exit", "exit"]].concat();
@@ -269,7 +269,7 @@ fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed()
 
 #[test]
 #[ignore = "slow"]
-fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
+fn lease_is_kept_while_kill_is_not_permitted() {
     if !isolation_modes().contains(&PID_NAMESPACE) {
         return quorate_testkit::not_tested("a command of another user: run as root");
     }
@@ -291,7 +291,7 @@ fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
 }
 
 #[test]
-fn a_candidate_ends_with_an_error_if_the_thread_of_its_status_file_has_ended() {
+fn candidate_exits_1_when_status_file_thread_dies() {
     let fixture = ExecFixture::new(TTL);
     for name in ["orders", SET] {
         let one = start(run(&fixture, "one").election(name).environment("PLANTED_STATUS_FILE_BREAKS", "1"));

@@ -39,7 +39,7 @@ fn wait_for_unready_reason(agent: &Agent, reason: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn one_crash_fails_a_revision_and_the_verdict_stays_while_its_pod_is_down() {
+fn one_crash_fails_revision_and_verdict_outlives_pod() {
     const VERDICT: &str = "in 1 try (exit code 3). `quorate switchover --to 7c9d5b6f4-a` tries it again";
     let fixture = ExecFixture::new(LONG_TTL);
     let old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
@@ -69,7 +69,7 @@ fn one_crash_fails_a_revision_and_the_verdict_stays_while_its_pod_is_down() {
 
 #[test]
 #[ignore = "slow"]
-fn the_verdict_names_the_probe_or_hook_that_failed() {
+fn trial_verdict_names_failed_probe_or_hook() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     for (name, flag, handler, cause) in [
@@ -85,7 +85,7 @@ fn the_verdict_names_the_probe_or_hook_that_failed() {
 
 #[test]
 #[ignore = "slow"]
-fn a_revision_that_has_timed_out_is_tried_again_on_request() {
+fn switchover_retries_timed_out_revision() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     let options = ["--readiness-probe", &file_probe(&fixture, "never", 1), "--trial-timeout=1s"];
@@ -97,7 +97,7 @@ fn a_revision_that_has_timed_out_is_tried_again_on_request() {
 }
 
 #[test]
-fn a_flag_asks_for_up_to_three_trials() {
+fn trials_flag_allows_one_to_three() {
     let fixture = ExecFixture::new(LONG_TTL);
     for flag in ["--trials=0", "--trials=4", "--trials=false"] {
         assert!(pod(&fixture, "new", &[flag], SLEEP_SCRIPT).assert_refused(2).contains("from 1 to 3"));
@@ -109,7 +109,7 @@ fn a_flag_asks_for_up_to_three_trials() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pod_that_is_deleted_before_it_leads_leaves_the_trial_to_the_next_one() {
+fn pod_deleted_before_leading_does_not_fail_trial() {
     let fixture = ExecFixture::new(LONG_TTL);
     let stops_slowly = "trap 'touch stopping' TERM; touch trapped; while :; do sleep 0.05; done";
     let old = pod(&fixture, "old", &[SHORT_MIN_READY], stops_slowly)
@@ -127,7 +127,7 @@ fn a_pod_that_is_deleted_before_it_leads_leaves_the_trial_to_the_next_one() {
 
 #[test]
 #[ignore = "slow"]
-fn a_trial_gets_its_timeout_from_the_start_of_the_proven_work() {
+fn trial_timeout_derives_from_proven_startup_time() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--readiness-probe", &file_probe(&fixture, "runs", 1)];
     // Work without a probe has no start time.
@@ -143,7 +143,7 @@ fn a_trial_gets_its_timeout_from_the_start_of_the_proven_work() {
 
 #[test]
 #[ignore = "slow"]
-fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
+fn exit_0_proves_revision_only_after_readiness() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     let usage =
@@ -158,7 +158,7 @@ fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
 
 #[test]
 #[ignore = "slow"]
-fn a_revision_is_proven_only_after_the_other_containers_of_its_pod_have_passed_their_probes() {
+fn trial_waits_for_probes_of_other_containers() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     let [up, down] =
@@ -176,7 +176,7 @@ fn a_revision_is_proven_only_after_the_other_containers_of_its_pod_have_passed_t
 
 #[test]
 #[ignore = "slow"]
-fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in_another_cluster() {
+fn revision_stays_proven_after_crash_with_other_cluster_standby() {
     let fixture = ExecFixture::new(LONG_TTL);
     let crashes_once = "while [ ! -e crash ]; do sleep 0.05; done; rm crash; exit 1";
     let east = pod(&fixture, "billing-east", &[SHORT_MIN_READY], crashes_once)
@@ -197,7 +197,7 @@ fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_to_an_unproven_revision_fails_if_its_work_crashes_soon() {
+fn switchover_to_crashing_unproven_revision_fails() {
     let fixture = ExecFixture::new(LONG_TTL);
     // The priority keeps the new revision from asking for a trial itself.
     let _old = start_ready(
@@ -209,7 +209,7 @@ fn a_switchover_to_an_unproven_revision_fails_if_its_work_crashes_soon() {
 }
 
 #[test]
-fn with_leader_readiness_a_release_may_lower_the_priority() {
+fn leader_readiness_allows_rollout_to_lower_priority() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--readiness=leader"];
     let preferred = pod(&fixture, "old", &options, SLEEP_SCRIPT).environment("QUORATE_PRIORITY", "1");
@@ -219,7 +219,7 @@ fn with_leader_readiness_a_release_may_lower_the_priority() {
 }
 
 #[test]
-fn a_pause_warns_that_releases_get_no_trial() {
+fn pause_warns_that_rollouts_skip_trials() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY], SLEEP_SCRIPT));
     let output = quorate_with_long_timeout(&["pause", "--election=orders", "--for=1h"], &fixture.voters)
@@ -232,7 +232,7 @@ fn a_pause_warns_that_releases_get_no_trial() {
 
 #[test]
 #[ignore = "slow"]
-fn with_a_limit_one_slot_is_the_trial() {
+fn trial_with_limit_moves_only_one_slot() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--limit=2"];
     let old = ["old-1", "old-2"].map(|name| start_ready(pod(&fixture, name, &options, SLEEP_SCRIPT)));
@@ -244,7 +244,7 @@ fn with_a_limit_one_slot_is_the_trial() {
 }
 
 #[test]
-fn a_proof_outlives_the_process_and_the_voters_in_its_file_and_a_damaged_file_is_replaced() {
+fn proven_revision_is_persisted_over_corrupt_state_file() {
     let fixture = ExecFixture::new(LONG_TTL);
     let volume = format!("--state-dir={}", fixture.file(""));
     std::fs::write(fixture.path("revisions.json"), "damaged").unwrap();
@@ -257,7 +257,7 @@ fn a_proof_outlives_the_process_and_the_voters_in_its_file_and_a_damaged_file_is
 
 #[test]
 #[ignore = "slow"]
-fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
+fn trial_counts_while_old_worker_restarts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = [SHORT_MIN_READY, "--on-exit=restart", "--readiness-probe", &file_probe(&fixture, "up", 1)];
     let line =
@@ -274,7 +274,7 @@ fn a_trial_between_two_runs_of_a_restarting_worker_counts() {
 
 #[test]
 #[ignore = "slow"]
-fn the_verdict_for_a_set_names_a_health_check_and_asks_for_one_election() {
+fn set_verdict_names_health_check_and_retry_command() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _old = start_ready(pod(&fixture, "old", &[SHORT_MIN_READY, "--election=others"], SLEEP_SCRIPT));
     let options = [

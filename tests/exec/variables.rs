@@ -8,7 +8,7 @@ use crate::LONG_TTL;
 use crate::harness::ExecFixture;
 
 #[test]
-fn variables_configure_a_service_and_its_work_does_not_inherit_them() {
+fn option_variables_apply_but_are_not_inherited_by_work() {
     let fixture = ExecFixture::new(LONG_TTL);
     let work = "env >inherited; until [ -e checked ]; do sleep 0.1; done; exit 7";
     let launch = fixture
@@ -25,7 +25,7 @@ fn variables_configure_a_service_and_its_work_does_not_inherit_them() {
 }
 
 #[test]
-fn a_flag_overrides_its_variable_and_any_other_health_check() {
+fn flags_override_option_and_health_variables() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch = fixture
         .launch("one", &["--on-exit", "exit", "--health-cmd=true"], "exit 7")
@@ -35,7 +35,7 @@ fn a_flag_overrides_its_variable_and_any_other_health_check() {
 }
 
 #[test]
-fn a_job_runs_once_in_the_environment_of_a_service() {
+fn once_ignores_service_variables() {
     let fixture = ExecFixture::new(LONG_TTL);
     let job = |identity| {
         let launch = fixture.launch(identity, &["--once", "--hold-at-least=10m"], "echo >>runs");
@@ -48,7 +48,7 @@ fn a_job_runs_once_in_the_environment_of_a_service() {
 }
 
 #[test]
-fn run_takes_its_health_check_from_the_environment_and_ignores_the_variables_of_exec() {
+fn run_reads_health_variables_and_ignores_exec_variables() {
     let fixture = ExecFixture::new(LONG_TTL);
     let _candidate = Launch::new("one", fixture.voters.urls(), LONG_TTL)
         .environment("QUORATE_HEALTH_CMD", &format!("echo >{}", fixture.file("checked")))
@@ -59,7 +59,7 @@ fn run_takes_its_health_check_from_the_environment_and_ignores_the_variables_of_
 
 /// The unit does not restart after 64.
 #[test]
-fn a_wrong_variable_is_a_refused_configuration_under_its_own_name() {
+fn invalid_variable_is_named_and_exits_64() {
     for (name, value, flag, code, expected) in [
         ("QUORATE_ON_EXIT", "again", "--limit=1", 64, "'again' for 'QUORATE_ON_EXIT"),
         ("QUORATE_PROMOTE", "true", "--limit=1", 64, "QUORATE_DEMOTE"),
@@ -82,7 +82,7 @@ fn a_wrong_variable_is_a_refused_configuration_under_its_own_name() {
 }
 
 #[test]
-fn the_help_and_the_manual_name_each_variable() {
+fn help_and_manual_list_every_variable() {
     let help = stdout_of(quorate(&["exec", "--help"], [("", ""); 0]).env("QUORATE_LIMIT", "wrong"));
     let manual = include_str!("../../docs/reference/configuration.md");
     for name in service_flags::variables() {
@@ -92,7 +92,7 @@ fn the_help_and_the_manual_name_each_variable() {
 
 #[test]
 #[ignore = "slow"]
-fn a_set_runs_more_commands_than_the_limit_of_open_files_allows_and_they_keep_that_limit() {
+fn set_raises_open_file_limit_but_not_for_commands() {
     let fixture = ExecFixture::new(LONG_TTL);
     let launch = fixture.launch("one", &[], "ulimit -Sn >>limits; exec sleep 600").election("shard-{1..24}");
     let set = launch.wrapped_in("sh", &["-c", "ulimit -Sn 56 && exec \"$@\"", "sh"]).start();

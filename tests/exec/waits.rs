@@ -24,7 +24,7 @@ fn wait_for_output(child: Child) -> (Option<i32>, String, String) {
 }
 
 #[test]
-fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
+fn wait_returns_when_expected_leader_is_elected() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let any = wait(&voters, &[]).spawn().unwrap();
     let mut myself = wait(&voters, &["--self", "--timeout=1m"]).spawn().unwrap();
@@ -46,7 +46,7 @@ fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
 }
 
 #[test]
-fn waiting_gives_up_and_says_whether_the_voters_were_there() {
+fn wait_timeout_distinguishes_no_leader_from_no_quorum() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let requested_at = boot_time();
     let (code, out, err) =
@@ -69,7 +69,7 @@ fn waiting_gives_up_and_says_whether_the_voters_were_there() {
 }
 
 #[test]
-fn an_installed_copy_is_this_very_program_and_replaces_an_older_one_whole() {
+fn install_replaces_older_binary_with_exact_copy() {
     let directory = tempfile::tempdir().unwrap();
     let target = directory.path().join("quorate");
     fs::write(&target, "older").unwrap();

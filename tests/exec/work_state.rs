@@ -37,7 +37,7 @@ fn post_switchover(address: SocketAddr, to: &str) -> String {
 }
 
 #[test]
-fn status_and_metrics_show_the_state_of_the_work() {
+fn status_and_metrics_show_work_state() {
     let fixture = ExecFixture::new(LONG_TTL);
     let agent = fixture.exec("one", &["--readiness-probe", &file_probe(&fixture, "ready", 1)], WORK_SCRIPT);
     let status = |format| {
@@ -63,7 +63,7 @@ fn status_and_metrics_show_the_state_of_the_work() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_fails_if_the_promotion_does() {
+fn switchover_fails_when_promotion_fails() {
     let fixture = ExecFixture::new(LONG_TTL);
     let options = ["--promote=test $QUORATE_IDENTITY = leader || { sleep 3; false; }", "--demote=true"];
     let [leader, _standby] = leader_and_standby(|name| fixture.launch(name, &options, WORK_SCRIPT));
@@ -79,7 +79,7 @@ fn a_switchover_fails_if_the_promotion_does() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_waits_for_ready_work_until_its_timeout() {
+fn switchover_waits_for_ready_work_until_timeout() {
     let fixture = ExecFixture::new(LONG_TTL);
     fs::write(fixture.path("leader"), "").unwrap();
     let [leader, _standby] = leader_and_standby(|name| {
@@ -100,7 +100,7 @@ fn a_switchover_waits_for_ready_work_until_its_timeout() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_switchover_over_http_is_only_accepted_while_the_work_starts() {
+fn http_switchover_returns_202_while_work_starts() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [leader, _standby] = leader_and_standby(|name| {
         fixture.launch(name, &["--readiness-probe", &file_probe(&fixture, name, 1)], WORK_SCRIPT)
@@ -115,7 +115,7 @@ fn a_switchover_over_http_is_only_accepted_while_the_work_starts() {
 
 #[test]
 #[ignore = "slow"]
-fn work_that_stays_unready_moves_to_a_standby() {
+fn unready_timeout_hands_over_to_standby() {
     let fixture = ExecFixture::new(LONG_TTL);
     let [leader, standby] = leader_and_standby(|name| {
         fs::write(fixture.path(name), "").unwrap();
@@ -133,7 +133,7 @@ fn work_that_stays_unready_moves_to_a_standby() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_that_never_gets_ready_is_not_handed_over() {
+fn unready_job_is_not_handed_over() {
     let fixture = ExecFixture::new(LONG_TTL);
     let never = file_probe(&fixture, "never", 1);
     let options =

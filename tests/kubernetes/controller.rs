@@ -20,7 +20,7 @@ use quorate_testkit::process::{Process, outcome, quorate};
 use serde_json::json;
 use tempfile::NamedTempFile;
 
-use crate::space::{TestNamespace, annotation};
+use crate::namespace::{TestNamespace, annotation};
 
 /// No step of these tests waits for a lease to expire, and no stall makes one lapse.
 const TTL: Duration = Duration::from_mins(2);
@@ -80,7 +80,7 @@ fn assert_reconciled_in_term(term: u64, namespace: &TestNamespace, text: &str) {
 }
 
 #[test]
-fn one_of_two_replicas_reconciles_and_a_switchover_and_sigterm_move_the_work() {
+fn reconciliation_follows_leader_on_switchover_and_sigterm() {
     let namespace = TestNamespace::new("controller");
     let servers = Servers::warmed_up(3, TTL);
     create_greeting(&namespace);
@@ -110,7 +110,7 @@ fn one_of_two_replicas_reconciles_and_a_switchover_and_sigterm_move_the_work() {
 }
 
 #[test]
-fn the_example_prints_what_the_page_shows() {
+fn controller_example_output_matches_manual() {
     let namespace = TestNamespace::new("printed");
     let servers = Servers::warmed_up(3, TTL);
     create_greeting(&namespace);
@@ -121,7 +121,7 @@ fn the_example_prints_what_the_page_shows() {
 
 /// Dropping the `Controller` only asks tokio to abort its reconciliations.
 #[test]
-fn a_reconciliation_that_outlives_its_controller_keeps_the_lease() {
+fn reconciliation_outliving_controller_keeps_lease() {
     let namespace = TestNamespace::new("outlives");
     let servers = Servers::warmed_up(3, TTL);
     create_greeting(&namespace);

@@ -10,7 +10,7 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use quorate_testkit::candidate::eventually;
 use serde_json::{Value, json};
 
-use crate::space::{TestNamespace, object};
+use crate::namespace::{TestNamespace, object};
 
 /// Cluster-wide, gone however the test ends.
 struct Policy<'a>(&'a TestNamespace, String);
@@ -49,7 +49,7 @@ impl Drop for Policy<'_> {
 }
 
 #[test]
-fn an_object_refuses_writes_with_an_older_term_or_none() {
+fn fencing_policy_rejects_stale_or_missing_term() {
     let namespace = TestNamespace::new("fenced");
     let policy = Policy::new(&namespace);
     let maps = namespace.api::<ConfigMap>();

@@ -14,7 +14,7 @@ use quorate_testkit::process::outcome;
 use quorate_testkit::registry::{Image, PASSWORD, Registry, RegistryOptions};
 use serde_json::{Value, json};
 
-use super::space::TestNamespace;
+use super::namespace::TestNamespace;
 use installation::{Installation, bare_pod, is_injected, template, with_input};
 
 fn workload(kind: &str, name: &str) -> Value {
@@ -73,7 +73,7 @@ fn normalized_spec(pod: &Value) -> String {
 }
 
 #[test]
-fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
+fn webhook_and_inject_command_produce_same_pods() {
     let installation = Installation::new("kinds", &[]);
     let _replica = installation.start(&[]);
     // It serves only its own namespace, so the filter's pods are made without it.
@@ -124,7 +124,7 @@ fn the_pods_of_real_controllers_are_those_that_the_filter_makes() {
 }
 
 #[test]
-fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_remedy() {
+fn annotations_set_flags_and_invalid_pods_are_rejected() {
     let installation = Installation::new("options", &[]);
     let replica = installation.start(&[]);
     let text = r#"a", "b": --voter=x `id` <%= c %>"#;
@@ -182,7 +182,7 @@ fn annotations_are_flags_and_a_pod_that_cannot_be_injected_is_refused_with_the_r
 }
 
 #[test]
-fn no_labelled_pod_is_created_without_a_candidate_and_others_do_not_depend_on_it() {
+fn injector_outage_blocks_only_labelled_pods() {
     let installation = Installation::new("closed", &[]);
     drop(installation.start(&[]));
     let labelled = |value: Value| {
@@ -216,7 +216,7 @@ fn no_labelled_pod_is_created_without_a_candidate_and_others_do_not_depend_on_it
 }
 
 #[test]
-fn kubectl_warns_of_a_misplaced_label_and_of_a_rollout_that_would_hang() {
+fn kubectl_warns_of_misplaced_label_and_hanging_rollout() {
     let installation = Installation::new("hints", &[]);
     let warnings = |object: &Value| {
         let output = with_input(
@@ -259,7 +259,7 @@ fn kubectl_warns_of_a_misplaced_label_and_of_a_rollout_that_would_hang() {
 }
 
 #[test]
-fn the_command_comes_from_a_registry_by_the_allowed_pull_secrets_of_that_pod_alone() {
+fn entrypoint_lookup_uses_only_allowed_pull_secrets_of_pod() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let registry = runtime
         .block_on(Registry::start(RegistryOptions { has_password: true, ..RegistryOptions::default() }));

@@ -6,10 +6,10 @@
 mod controller;
 mod fenced;
 mod injector;
+mod namespace;
 mod outage;
+mod publishers;
+mod rbac;
 mod repair;
-mod rights;
-mod shown;
-mod space;
 mod speed;
 mod unready;

@@ -5,7 +5,7 @@ use std::process::Command;
 use quorate_testkit::alone::ExclusiveNodes;
 use quorate_testkit::candidate::{Voters, count, eventually};
 
-use crate::space::{TTL, TestNamespace};
+use crate::namespace::{TTL, TestNamespace};
 
 /// Starts it again, however the test ends.
 struct Outage(String);
@@ -30,7 +30,7 @@ fn script(cluster: &str, verb: &str) {
 }
 
 #[test]
-fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
+fn leadership_survives_api_outage_and_is_published_afterwards() {
     let Ok(cluster) = std::env::var("CLUSTER") else {
         quorate_testkit::not_tested("an outage of the API server: only on a cluster of make cluster-up");
         return;

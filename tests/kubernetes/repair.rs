@@ -8,13 +8,13 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::json;
 
-use crate::space::{ALL_PUBLISHERS, ROLE_LABEL, TTL, TestNamespace, annotation};
+use crate::namespace::{ALL_PUBLISHERS, ROLE_LABEL, TTL, TestNamespace, annotation};
 
 /// Newer than any term of a test.
 const FUTURE_TERM: u64 = 9_007_199_254_740_000;
 
 #[test]
-fn the_next_leader_takes_the_label_of_a_crashed_one_and_dates_its_pod() {
+fn successor_removes_label_of_crashed_leader_and_records_term() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("crash");
     let (first, second) = namespace.start_leader_and_standby(&voters);
@@ -29,7 +29,7 @@ fn the_next_leader_takes_the_label_of_a_crashed_one_and_dates_its_pod() {
 }
 
 #[test]
-fn another_election_with_the_same_key_is_left_alone() {
+fn label_of_other_election_is_preserved() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("other");
     let label = namespace.account("label");
@@ -44,7 +44,7 @@ fn another_election_with_the_same_key_is_left_alone() {
 }
 
 #[test]
-fn a_candidate_that_starts_again_in_its_pod_takes_away_what_it_left_there() {
+fn restarted_candidate_clears_stale_published_state() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("restart");
     let full = namespace.account("full");
@@ -62,7 +62,7 @@ fn a_candidate_that_starts_again_in_its_pod_takes_away_what_it_left_there() {
 }
 
 #[test]
-fn a_leader_that_was_stopped_takes_nothing_back_when_it_wakes_up() {
+fn resumed_former_leader_does_not_republish() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("stopped");
     let (first, _second) = namespace.start_leader_and_standby(&voters);
@@ -79,7 +79,7 @@ fn a_leader_that_was_stopped_takes_nothing_back_when_it_wakes_up() {
 }
 
 #[test]
-fn what_a_newer_term_has_written_is_left_to_it() {
+fn state_from_newer_term_is_not_overwritten() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("newer");
     let full = namespace.account("full");
@@ -116,7 +116,7 @@ fn what_a_newer_term_has_written_is_left_to_it() {
 }
 
 #[test]
-fn a_lock_of_somebody_else_is_not_a_mirror() {
+fn mirror_does_not_overwrite_foreign_lease() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("lock");
     let mirror = namespace.account("mirror");

@@ -11,7 +11,7 @@ use kube::api::{WatchEvent, WatchParams};
 use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, boot_time, eventually, log_lines, since};
 
-use crate::space::{ALL_PUBLISHERS, TTL, TestNamespace, endpoint_pod, label};
+use crate::namespace::{ALL_PUBLISHERS, TTL, TestNamespace, endpoint_pod, label};
 
 /// Enough to see that every change arrives; `ROUNDS=60` measures (docs/design/benchmarks.md).
 const DEFAULT_ROUNDS: usize = 3;
@@ -75,7 +75,7 @@ fn await_observation(what: &mpsc::Receiver<PodObservation>, who: &str) -> System
 }
 
 #[test]
-fn a_watcher_sees_label_and_slice_after_every_hand_over() {
+fn watcher_sees_label_and_slice_after_every_handover() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("speed");
     let full = namespace.account("full");

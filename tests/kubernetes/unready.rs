@@ -6,13 +6,13 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually, throughout};
 use serde_json::json;
 
-use crate::space::{ALL_PUBLISHERS, TestNamespace};
+use crate::namespace::{ALL_PUBLISHERS, TestNamespace};
 
 /// No lease lapses here.
 const TTL: Duration = Duration::from_secs(10);
 
 #[test]
-fn label_and_slice_follow_the_readiness_of_the_work_within_one_term() {
+fn label_and_slice_follow_work_readiness() {
     let voters = Voters::warmed_up(3, TTL);
     let namespace = TestNamespace::new("unready");
     let full = namespace.account("full");
@@ -41,14 +41,14 @@ fn label_and_slice_follow_the_readiness_of_the_work_within_one_term() {
 }
 
 #[test]
-fn a_crashed_leader_loses_its_label_although_the_work_of_the_next_is_not_ready() {
-    let voters = Voters::warmed_up(3, crate::space::TTL);
+fn unready_successor_removes_label_of_crashed_leader() {
+    let voters = Voters::warmed_up(3, crate::namespace::TTL);
     let namespace = TestNamespace::new("unready-next");
     let full = namespace.account("full");
     namespace.service("orders-leader");
     namespace.start_published_leader(&voters, &namespace.pod("a"), &full).crash();
     let never = r#"--readiness-probe={"exec": {"command": ["false"]}}"#;
-    let launch = Launch::exec("b", voters.urls(), crate::space::TTL, &[never], &["sleep", "600"]);
+    let launch = Launch::exec("b", voters.urls(), crate::namespace::TTL, &[never], &["sleep", "600"]);
     let _next = namespace.in_pod(launch, &namespace.pod("b"), &full, &ALL_PUBLISHERS).start();
     eventually("the label is gone", || !namespace.has_label("a"));
     assert!(!namespace.has_label("b"));

@@ -70,7 +70,7 @@ impl Program {
 }
 
 #[test]
-fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
+fn lead_example_survives_handover_and_failover() {
     let servers = Servers::warmed_up(3, TTL);
     let mut first = Program::lead(&servers);
     let term = first.term();
@@ -88,7 +88,7 @@ fn the_example_leads_hands_over_at_sigterm_and_takes_over_after_a_crash() {
 }
 
 #[test]
-fn the_examples_print_what_the_manual_shows() {
+fn example_output_matches_manual() {
     let servers = Servers::warmed_up(3, Duration::from_secs(10));
     let lock = Program::start("lock", &servers);
     DocumentedOutput::on("libraries/rust.md", "lock")
@@ -103,7 +103,7 @@ fn the_examples_print_what_the_manual_shows() {
 
 /// The process ends as soon as others can take the lock. By then every voter was told.
 #[test]
-fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
+fn lock_example_waits_for_holder_and_releases_everywhere() {
     let servers = Servers::warmed_up(5, Duration::from_secs(10));
     let mut first = Program::start("lock", &servers);
     let term = first.line("locked: term ").parse::<u64>().unwrap();
@@ -118,7 +118,7 @@ fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
 
 #[test]
 #[ignore = "slow"]
-fn the_example_of_shards_serves_all_alone_and_gives_another_one_its_share() {
+fn shards_example_rebalances_on_join_and_exit() {
     let servers = Servers::warmed_up(3, TTL);
     let mut first = Program::start("shards", &servers);
     // On a busy machine a shard may lapse and be served again.

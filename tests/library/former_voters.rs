@@ -6,7 +6,7 @@ use quorate_testkit::candidate::{Voters as Servers, eventually, memory_field};
 use crate::{TTL, WAIT_TIMEOUT, block_on, with_timeout};
 
 #[test]
-fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
+fn locks_stay_exclusive_and_available_through_voter_change() {
     let mut old = Servers::warmed_up(1, TTL);
     let new = Servers::new(3);
     let url = old.servers[0].url();
@@ -37,7 +37,7 @@ fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
 }
 
 #[test]
-fn former_voters_that_do_not_fit_are_refused_with_what_to_do() {
+fn invalid_former_voters_are_rejected_with_remedy() {
     let builder = Voters::builder().voter("a", "redis://one").allow_single_voter();
     for (name, url, expected) in [
         ("a", "redis://one", "former_voters must differ from voters"),

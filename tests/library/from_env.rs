@@ -63,7 +63,7 @@ async fn assert_env_defaults() {
 }
 
 #[test]
-fn elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unless_the_code_has_its_own() {
+fn config_and_variables_set_defaults_that_builders_override() {
     if is_child() {
         return block_on(assert_env_defaults());
     }
@@ -77,10 +77,7 @@ fn elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unles
         ("QUORATE_TIMING_TTL", "40s"),
         ("POD_NAME", "pod-1"),
     ];
-    rerun_with_env(
-        "elections_sets_and_locks_get_the_defaults_of_the_file_and_the_variables_unless_the_code_has_its_own",
-        &variables,
-    );
+    rerun_with_env("config_and_variables_set_defaults_that_builders_override", &variables);
 }
 
 fn read(path: &str) -> String {
@@ -118,7 +115,7 @@ fn mount_documented_volumes(root: &Path) {
 }
 
 #[test]
-fn a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart() {
+fn pod_from_guide_authenticates_to_bundled_voters() {
     if is_child() {
         return block_on(async {
             with_timeout(Voters::from_env().unwrap().lock("orders").take()).await.unwrap().release().await;
@@ -138,11 +135,11 @@ fn a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart() {
         // Kubernetes sets this for the release's Service.
         ("QUORATE_PORT", "tcp://10.0.0.1:9797"),
     ];
-    rerun_with_env("a_pod_with_the_volumes_of_the_page_logs_in_at_the_voters_of_the_chart", &variables);
+    rerun_with_env("pod_from_guide_authenticates_to_bundled_voters", &variables);
 }
 
 #[test]
-fn every_problem_is_named_with_its_variable_and_no_password_is_shown() {
+fn from_env_errors_name_variables_and_hide_passwords() {
     let refusal = |variables: &[(&str, &str)]| {
         let mut command = Command::new(program("lead"));
         outcome(command.arg("orders").env_clear().envs(variables.iter().copied()).output().unwrap())

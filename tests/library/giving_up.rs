@@ -6,7 +6,7 @@ use quorate_testkit::candidate::{Voters as Servers, boot_time, eventually};
 use crate::{TTL, block_on, candidate, connect, elected, with_timeout};
 
 #[test]
-fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
+fn may_work_turns_permanently_false_before_lease_ends() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         // Twice the time to be told in: the machine may be busy.
@@ -24,7 +24,7 @@ fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
 
 /// As in a program that blocks its only thread: nobody is there to take the leadership back.
 #[test]
-fn without_voters_and_without_a_runtime_it_holds_no_longer_than_it_said() {
+fn leadership_expires_while_runtime_is_blocked() {
     let servers = Servers::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (_election, leadership) = runtime.block_on(async {
@@ -41,7 +41,7 @@ fn without_voters_and_without_a_runtime_it_holds_no_longer_than_it_said() {
 }
 
 #[test]
-fn a_record_that_is_not_ours_is_an_error_that_names_both() {
+fn campaign_reports_mismatched_voter_list_or_format() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let urls = servers.urls().into_iter().zip(["x", "y", "z"]).map(|((_, url), name)| (name, url));

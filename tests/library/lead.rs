@@ -15,7 +15,7 @@ fn long_ttl_election(identity: &str, servers: &Servers) -> Election {
 }
 
 #[test]
-fn when_it_is_dropped_or_panics_its_tasks_are_told_and_the_next_one_leads_as_soon_as_they_have_ended() {
+fn dropped_or_panicked_lead_releases_after_tasks_finish() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         for panics in [false, true] {

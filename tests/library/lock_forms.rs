@@ -27,7 +27,7 @@ async fn wait_until(condition: impl AsyncFn() -> bool) {
 }
 
 #[test]
-fn work_that_stops_when_it_is_told_still_holds_its_lock() {
+fn lock_is_still_held_when_max_hold_signals_stop() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -41,7 +41,7 @@ fn work_that_stops_when_it_is_told_still_holds_its_lock() {
 }
 
 #[test]
-fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
+fn limit_caps_holders_and_waiter_gets_released_slot() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -82,7 +82,7 @@ fn a_limit_admits_so_many_and_a_waiter_gets_the_slot_that_is_released() {
 }
 
 #[test]
-fn of_two_slots_from_one_builder_each_guard_releases_its_own_also_on_another_thread() {
+fn guard_dropped_on_other_thread_releases_only_own_slot() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let gpus = lock(&connect(&servers), "gpu", "worker").limit(2);
@@ -97,7 +97,7 @@ fn of_two_slots_from_one_builder_each_guard_releases_its_own_also_on_another_thr
 }
 
 #[test]
-fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
+fn holder_query_returns_holder_or_names_missing_voters() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let send_request = async |name: &str| lock(&connect(&servers), name, "asker").holder().await;
@@ -129,7 +129,7 @@ fn the_holder_is_known_at_the_first_call_or_the_error_names_the_voters() {
 }
 
 #[test]
-fn asking_new_servers_for_the_holder_writes_nothing() {
+fn holder_query_writes_nothing_to_new_servers() {
     let servers = Servers::new(3);
     assert_eq!(block_on(lock(&connect(&servers), "job", "").is_locked()), Ok(false));
     assert!(servers.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap().trim() == "0"));
@@ -149,7 +149,7 @@ impl std::io::Write for Log {
 }
 
 #[test]
-fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
+fn task_waiting_for_own_lock_gets_deadlock_warning() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     let log = Log::default();
     let warnings = || String::from_utf8_lossy(&log.0.lock().unwrap()).matches("possible deadlock").count();
@@ -173,7 +173,7 @@ fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
 }
 
 #[test]
-fn a_weaker_mode_of_trust_is_logged_as_a_warning() {
+fn weaker_trust_mode_logs_warning() {
     let warnings = [TrustServers::None, TrustServers::Data, TrustServers::All].map(|trust| {
         let log = Log::default();
         let writer = log.clone();
@@ -189,7 +189,7 @@ fn a_weaker_mode_of_trust_is_logged_as_a_warning() {
 }
 
 #[test]
-fn limits_out_of_range_are_refused_before_any_voter_is_asked() {
+fn out_of_range_limits_are_rejected_locally() {
     let voters = Voters::new(UNREACHABLE_VOTERS).unwrap();
     let many: Vec<_> = (0..1001).map(|number| number.to_string()).collect();
     block_on(async {

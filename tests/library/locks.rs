@@ -25,7 +25,7 @@ fn holder(error: Error) -> Option<String> {
 }
 
 #[test]
-fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
+fn lock_is_exclusive_and_error_names_holder() {
     let servers = Servers::warmed_up(3, TTL);
     let lock = |voters: &Voters, identity: &str| lock(voters, identity).ttl(LONG_TTL);
     block_on(async {
@@ -64,7 +64,7 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
 
 /// However a lock is given up, nothing stays behind that would keep others from taking it.
 #[test]
-fn a_lock_that_nobody_waits_for_any_more_is_free() {
+fn cancelled_take_leaves_lock_free() {
     // Waiting for it to lapse would take seconds also on a busy machine.
     const TTL: Duration = Duration::from_secs(20);
     let servers = Servers::warmed_up(3, TTL);
@@ -86,7 +86,7 @@ fn a_lock_that_nobody_waits_for_any_more_is_free() {
 }
 
 #[test]
-fn refused_connections_are_named_also_after_a_short_wait() {
+fn short_wait_reports_unreachable_voters() {
     let voters = Voters::new(UNREACHABLE_VOTERS).unwrap();
     // A voter has half a minute to respond.
     let lock = voters.lock(NAME).ttl(Duration::from_mins(10)).wait(Duration::from_secs(2));
@@ -95,7 +95,7 @@ fn refused_connections_are_named_also_after_a_short_wait() {
 }
 
 #[test]
-fn a_name_that_no_key_can_have_is_refused() {
+fn invalid_lock_name_is_rejected() {
     let voters = Voters::new([("a", "redis://one"), ("b", "redis://two"), ("c", "redis://x")]).unwrap();
     let long = "x".repeat(1_000);
     for (name, why) in [("", "must not be empty"), ("a\nb", "control character"), (&long, "must be at most")]

@@ -52,7 +52,7 @@ fn has_record(server: &LocalServer, number: usize) -> bool {
 }
 
 #[test]
-fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
+fn independent_elections_share_one_connection_per_voter() {
     let mut servers = Servers::warmed_up(3, TTL * 2);
     block_on(async {
         let voters = connect(&servers);
@@ -94,7 +94,7 @@ fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
 type LeaderSample = (u64, Duration, Duration);
 
 #[test]
-fn candidates_of_one_election_in_one_process_take_turns_and_never_lead_together() {
+fn candidates_in_one_process_never_lead_together() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);

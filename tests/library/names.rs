@@ -55,7 +55,7 @@ fn check_first_requests(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>
 }
 
 #[test]
-fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
+fn new_election_is_won_in_three_round_trips() {
     assert_elected_in_three_round_trips(|servers| {
         block_on(async {
             let mut election = candidate("library").ttl(MAX_TTL).start(&connect(servers)).unwrap();
@@ -77,7 +77,7 @@ fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
 }
 
 #[test]
-fn a_released_name_leaves_no_key_and_no_record() {
+fn released_election_leaves_no_key_or_record() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -94,7 +94,7 @@ fn a_released_name_leaves_no_key_and_no_record() {
 /// Of any number of names a voter keeps no more than of some thousand.
 #[test]
 #[ignore = "takes long"]
-fn names_that_are_taken_and_released_leave_a_memory_of_bounded_size() {
+fn released_names_use_bounded_voter_memory() {
     const NAMES: usize = 20_000;
     const CONNECTIONS: usize = 4;
     const AT_ONCE: usize = 400;

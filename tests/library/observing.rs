@@ -44,7 +44,7 @@ fn wait_for_series(metrics: &Metrics, lines: &[&str]) {
 }
 
 #[test]
-fn a_program_has_the_series_of_an_agent() {
+fn library_exports_same_series_as_run() {
     let servers = Servers::warmed_up(3, TTL);
     let agent = Launch::new("agent", servers.urls(), TTL).election("orders").start();
     block_on(async {
@@ -57,7 +57,7 @@ fn a_program_has_the_series_of_an_agent() {
 }
 
 #[test]
-fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_has_ended() {
+fn shared_metrics_have_no_duplicate_or_stale_series() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let metrics = Metrics::new();
@@ -98,7 +98,7 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
 }
 
 #[test]
-fn one_name_on_other_voters_is_refused_by_the_same_metrics() {
+fn metrics_reject_same_election_on_different_voters() {
     let three = Servers::new(3);
     let five = Servers::new(5);
     block_on(async {
@@ -113,7 +113,7 @@ fn one_name_on_other_voters_is_refused_by_the_same_metrics() {
 }
 
 #[test]
-fn events_begin_with_the_present_state_and_end_with_the_candidate() {
+fn events_start_with_current_state_and_end_with_election() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let mut election = candidate("first").start(&connect(&servers)).unwrap();
@@ -141,7 +141,7 @@ fn events_begin_with_the_present_state_and_end_with_the_candidate() {
 }
 
 #[test]
-fn events_are_a_stream_and_keep_their_own_method_next() {
+fn events_implement_stream_and_keep_inherent_next() {
     use futures_util::StreamExt;
 
     let servers = Servers::warmed_up(3, TTL);

@@ -59,7 +59,7 @@ fn metrics_for(voters: &Voters) -> Metrics {
 
 #[test]
 #[ignore = "needs a quiet machine"]
-fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() {
+fn try_take_burst_needs_one_attempt_per_lock() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -85,7 +85,7 @@ fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() 
 
 #[test]
 #[ignore = "slow"]
-fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_locks() {
+fn try_take_burst_survives_process_stall() {
     let servers = Servers::warmed_up(3, TTL);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
@@ -105,7 +105,7 @@ fn tries_of_a_burst_that_run_out_of_time_in_a_slow_process_still_get_their_free_
 
 #[test]
 #[ignore = "slow"]
-fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
+fn blocked_or_unpolled_waiters_hold_no_permit() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -129,7 +129,7 @@ fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
 
 #[test]
 #[ignore = "slow"]
-fn a_second_lock_passes_those_who_wait_for_their_first() {
+fn nested_lock_request_skips_admission_queue() {
     const TASKS: usize = 400;
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
@@ -153,7 +153,7 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
 
 #[test]
 #[ignore = "slow"]
-fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silent() {
+fn queue_timeout_reports_overload_unless_voters_are_down() {
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -179,7 +179,7 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
 
 #[test]
 #[ignore = "slow"]
-fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
+fn waiter_limit_applies_per_lock_name() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     block_on(async {
         let voters = connect(&servers);
@@ -204,7 +204,7 @@ fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
 
 #[test]
 #[ignore = "slow"]
-fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
+fn mass_handover_needs_few_failed_attempts() {
     const ELECTIONS: usize = 150;
     // Its voter timeout outlasts a stall of a second, which would fail all admitted attempts.
     let ttl = TTL * 3;
@@ -233,7 +233,7 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
 
 #[test]
 #[ignore = "slow"]
-fn standbys_take_turns_at_silent_voters_and_lead_when_those_return() {
+fn standbys_queue_during_voter_outage_and_lead_afterwards() {
     const ELECTIONS: usize = 400;
     let servers = Servers::warmed_up(3, TTL);
     block_on(async {

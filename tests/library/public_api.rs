@@ -19,7 +19,7 @@ use syn::{
 const SNAPSHOT_PATH: &str = "tests/library/public_api.txt";
 
 #[test]
-fn the_public_surface_is_the_one_that_was_agreed_on() {
+fn public_api_matches_snapshot() {
     let seen = render_public_api();
     let file = package().join(SNAPSHOT_PATH);
     if std::env::var_os("QUORATE_RENEW").is_some() {
@@ -41,7 +41,7 @@ fn the_public_surface_is_the_one_that_was_agreed_on() {
 
 #[test]
 #[ignore = "slow"]
-fn whatever_the_surface_names_can_be_named_by_a_program() {
+fn all_types_in_public_api_are_exported() {
     let exported = exported();
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();
     let named = identifiers(render_public_api().parse().unwrap());
@@ -70,7 +70,7 @@ fn identifiers(tokens: TokenStream) -> BTreeSet<String> {
 /// The compiler makes most of this test.
 #[test]
 #[deny(warnings)]
-fn the_released_names_are_the_same_types_and_cause_no_warning() {
+fn released_aliases_compile_without_warnings() {
     use quorate::StandingWord::Member;
     use quorate::VoterStanding::Joining;
     use quorate::{Election, Elections, Observer, Onlooker};
@@ -103,7 +103,7 @@ fn dependency_tree(arguments: &[&str]) -> String {
 
 /// cargo unifies features, so one dependency that asks for planted bugs would bring them into the product.
 #[test]
-fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
+fn shipped_builds_exclude_planted_bugs_and_test_code() {
     for arguments in [&[][..], &["--package=quorate-python"], &["--package=bench-quorate"]] {
         let tree = dependency_tree(arguments);
         assert!(tree.contains("quorate-proto"), "{tree}");
@@ -114,7 +114,7 @@ fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
 }
 
 #[test]
-fn without_default_features_nothing_of_the_binary_comes_along() {
+fn no_default_features_excludes_cli_dependencies() {
     let tree = dependency_tree(&["--package=quorate", "--no-default-features"]);
     let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(crates.contains("redis") && crates.contains("tokio"), "{tree}");
@@ -127,7 +127,7 @@ fn without_default_features_nothing_of_the_binary_comes_along() {
 
 /// The toolchain that builds and tests is the oldest one that is promised, so building is checking.
 #[test]
-fn the_oldest_rust_is_the_one_that_we_build_with_and_stated_the_same_everywhere() {
+fn msrv_matches_toolchain_and_docs() {
     let value = |file: &str, key: &str| {
         let text = read(&package().join(file));
         let line = text.lines().find_map(|line| line.strip_prefix(key)?.trim().strip_prefix('='));

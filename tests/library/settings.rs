@@ -13,7 +13,7 @@ fn three_voters(url: &str) -> Result<Voters, Error> {
 }
 
 #[test]
-fn voters_that_cannot_be_are_refused_with_what_to_do() {
+fn invalid_voters_are_rejected_with_remedy() {
     let none: [(&str, &str); 0] = [];
     let urls = |count: usize| (0..count).map(|n| (format!("v{n}"), format!("redis://host-{n}")));
     let builder = || Voters::builder().voter("a", "redis://one").voter("b", "redis://two");
@@ -47,7 +47,7 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
 }
 
 #[test]
-fn elections_that_cannot_be_are_refused_with_what_to_do() {
+fn invalid_election_settings_are_rejected_with_remedy() {
     let voters = three_voters("redis://one").unwrap();
     let builder = || Election::builder("orders");
     for (refused, expected) in [
@@ -72,7 +72,7 @@ fn elections_that_cannot_be_are_refused_with_what_to_do() {
 
 /// The election's task lives where it was started, no matter who asks it later.
 #[test]
-fn an_election_whose_runtime_is_gone_says_so() {
+fn campaign_fails_after_runtime_is_dropped() {
     let urls = [1, 2, 3].map(|port| (format!("v{port}"), format!("redis://127.0.0.1:{port}")));
     let voters = Voters::new(urls).unwrap();
     let mut election = block_on(async { Election::builder("orders").start(&voters) }).unwrap();
@@ -82,7 +82,7 @@ fn an_election_whose_runtime_is_gone_says_so() {
 }
 
 #[test]
-fn no_password_is_shown() {
+fn debug_output_and_errors_hide_passwords() {
     let url = format!("redis://me:{SECRET}@one");
     let shown = [
         format!("{:?}", three_voters(&url).unwrap()),

@@ -79,7 +79,7 @@ fn logged_waits(job: Agent) -> Vec<serde_json::Value> {
 }
 
 #[test]
-fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
+fn first_try_after_ttl_succeeds_on_crashed_holders_host() {
     let servers = Servers::warmed_up(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
     std::thread::sleep(TTL);
@@ -92,7 +92,7 @@ fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
 
 #[test]
 #[ignore = "slow"]
-fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_says_how_long_it_waits() {
+fn job_on_other_host_resumes_wait_of_previous_job() {
     // The first job has to find the lease key.
     const TTL: Duration = Duration::from_secs(8);
     if !can_fake_other_host() {
@@ -123,7 +123,7 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
 /// Its turn in the queue comes at about the moment at which it gives up, so a single try would seldom show a fault.
 #[test]
 #[ignore = "takes long"]
-fn a_job_that_gives_up_always_says_when_to_try_again() {
+fn skipped_job_always_logs_retry_time() {
     const TTL: Duration = Duration::from_mins(1);
     let servers = Servers::warmed_up(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL), &servers);
@@ -149,7 +149,7 @@ fn on_unused_servers(count: usize, succeeds_without_wait: impl Fn(&[(&str, Strin
 
 #[test]
 #[ignore = "slow"]
-fn the_first_job_on_unused_servers_does_not_wait_also_after_status_and_check() {
+fn first_job_on_unused_servers_does_not_wait() {
     on_unused_servers(3, |urls| {
         for command in ["status", "check"] {
             let output = quorate(&[command, "--election=orders"], urls.iter().cloned()).output().unwrap();
@@ -161,7 +161,7 @@ fn the_first_job_on_unused_servers_does_not_wait_also_after_status_and_check() {
 
 #[test]
 #[ignore = "slow"]
-fn the_first_lock_on_five_unused_servers_needs_no_ttl() {
+fn first_lock_on_unused_servers_skips_ttl_wait() {
     on_unused_servers(5, |urls| {
         let lock = Voters::new(urls.iter().cloned()).unwrap().lock("first").ttl(TTL);
         block_on(lock.wait(TTL * 3 / 4).take()).is_ok()
@@ -170,16 +170,16 @@ fn the_first_lock_on_five_unused_servers_needs_no_ttl() {
 
 /// Run by the next test, in other namespaces.
 #[test]
-fn this_process_shows_its_clock_id() {
+fn print_clock_id_for_parent_test() {
     println!("clock id {:016x}", quorate_host::clock::now().clock.0);
 }
 
 #[test]
-fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unknown() {
+fn clock_id_is_shared_only_within_same_time_namespace() {
     let id_under = |program: &str, arguments: &[&str]| {
         let mut command = Command::new(program);
         command.args(arguments).arg(std::env::current_exe().unwrap());
-        let output = command.args(["--nocapture", "this_process_shows_its_clock_id"]).output().unwrap();
+        let output = command.args(["--nocapture", "print_clock_id_for_parent_test"]).output().unwrap();
         let said = String::from_utf8_lossy(&output.stdout);
         said.split_once("clock id ").unwrap_or_else(|| panic!("{output:?}")).1[..16].to_owned()
     };
@@ -199,7 +199,7 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
 }
 
 #[test]
-fn an_explained_refusal_is_passed_on_as_its_error() {
+fn not_acquired_converts_into_error() {
     let servers = Servers::warmed_up(3, TTL);
     let pass_on = || -> Result<(), Error> { Ok(try_once(&servers, "", TTL)?) };
     assert_eq!(pass_on().unwrap_err(), try_once(&servers, "", TTL).unwrap_err().error);

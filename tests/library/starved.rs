@@ -14,7 +14,7 @@ fn renewing_runtime() -> Runtime {
 }
 
 #[test]
-fn a_leadership_lapses() {
+fn leadership_lapses_while_renewing_runtime_is_starved() {
     let servers = Servers::warmed_up(3, TTL);
     let renewing = renewing_runtime();
     let mut election = renewing.block_on(async { candidate("alone").start(&connect(&servers)).unwrap() });
@@ -23,7 +23,7 @@ fn a_leadership_lapses() {
 }
 
 #[test]
-fn a_lock_reaches_its_hold_limit() {
+fn max_hold_fires_while_renewing_runtime_is_starved() {
     let servers = Servers::warmed_up(3, LONG_TTL);
     let renewing = renewing_runtime();
     let lock = renewing.block_on(async {
@@ -34,7 +34,7 @@ fn a_lock_reaches_its_hold_limit() {
 }
 
 #[test]
-fn a_set_reports_the_stop_once() {
+fn starved_set_reports_stop_once() {
     let servers = Servers::warmed_up(3, TTL);
     let renewing = renewing_runtime();
     let set = Elections::builder(["orders"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));

@@ -84,7 +84,7 @@ fn wait_until_balanced(consumers: &mut [&mut Consumer]) {
 
 #[test]
 #[ignore = "takes long"]
-fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_or_stopped() {
+fn stream_example_handles_messages_once_in_order_under_faults() {
     let servers = Servers::warmed_up(3, TTL);
     let mut stream = Stream { server: Version::Redis70.start(), written: 0 };
     let url = stream.server.url();

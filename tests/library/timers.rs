@@ -43,13 +43,13 @@ async fn assert_renews_and_stops_in_time(servers: &Servers, voters: &Voters) {
 }
 
 #[test]
-fn a_leader_is_told_in_time_although_tokios_timers_have_stopped() {
+fn leader_is_notified_in_time_without_tokio_timers() {
     let servers = Servers::warmed_up(3, TTL * 2);
     block_on(assert_renews_and_stops_in_time(&servers, &connect(&servers)));
 }
 
 #[test]
-fn on_the_portable_timer_a_lock_passes_on_and_a_leader_renews_and_is_told_in_time() {
+fn portable_timer_drives_locks_renewals_and_deadlines() {
     let servers = Servers::warmed_up(3, TTL * 2);
     block_on(async {
         let _portable = DeadlineTimer::portable().unwrap();

@@ -21,7 +21,7 @@ fn connect(server: &LocalServer, trust: TrustServers) -> Voters {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
+fn trust_all_grants_lock_immediately_after_data_loss() {
     for version in [Version::Redis62, Version::Redis70, Version::Valkey81] {
         let server = without_info(version);
         block_on(async {
@@ -43,7 +43,7 @@ fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn data_elects_without_info_and_other_modes_get_an_error_that_names_both() {
+fn trust_data_elects_without_info_and_rejects_other_modes() {
     let server = without_info(Version::Valkey81);
     block_on(async {
         let voters = connect(&server, TrustServers::Data);

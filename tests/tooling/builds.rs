@@ -19,7 +19,7 @@ fn names(packages: &BTreeSet<String>) -> BTreeSet<&str> {
 }
 
 #[test]
-fn the_tests_change_the_features_of_few_packages_that_the_demo_has_compiled() {
+fn test_build_reuses_demo_dependencies() {
     let changed = &packages(&["--edges=no-dev", "--features=test-features"]) - &packages(&[]);
     // The first has that feature. The other two get planted bugs, which the demo's program must not have.
     assert_eq!(
@@ -30,7 +30,7 @@ fn the_tests_change_the_features_of_few_packages_that_the_demo_has_compiled() {
 }
 
 #[test]
-fn plain_cargo_test_covers_every_crate_of_the_product() {
+fn plain_cargo_test_covers_all_product_crates() {
     let mut product = packages(&["--edges=no-dev"]);
     product.retain(|line| line.starts_with("quorate"));
     let default_members = packages(&["--depth=0"]);

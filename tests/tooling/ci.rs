@@ -35,7 +35,7 @@ fn assert_ci_run(checkout: &Checkout, line: &str, passes: bool, stages: &str) ->
 
 #[test]
 #[ignore = "slow"]
-fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
+fn passed_stage_is_skipped_only_with_unchanged_inputs() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
     let summary = assert_ci_run(&checkout, ".ci/run", true, "lint test");
@@ -47,7 +47,7 @@ fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
 
 #[test]
 #[ignore = "slow"]
-fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
+fn changes_are_detected_despite_nested_repository_or_stale_lock() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
     assert_ci_run(&checkout, "git init scratch; touch go/one.go; .ci/run", true, ALL_STAGES);
@@ -56,7 +56,7 @@ fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
 
 #[test]
 #[ignore = "needs make"]
-fn nothing_runs_if_the_files_cannot_be_listed() {
+fn ci_aborts_if_files_cannot_be_listed() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
     assert_ci_run(&checkout, "touch ../ran; echo damaged >.git/index; .ci/run", false, "");
@@ -64,7 +64,7 @@ fn nothing_runs_if_the_files_cannot_be_listed() {
 
 #[test]
 #[ignore = "needs make"]
-fn a_run_writes_nothing_into_the_repository() {
+fn ci_adds_no_files_to_git_directory() {
     let checkout = repository();
     let before = checkout.run("find .git -type f");
     assert_ci_run(&checkout, "echo new >go/new.go; .ci/run", true, ALL_STAGES);
@@ -73,7 +73,7 @@ fn a_run_writes_nothing_into_the_repository() {
 
 #[test]
 #[ignore = "slow"]
-fn a_failed_run_resumes_at_its_failure() {
+fn failed_run_resumes_at_failed_stage() {
     let checkout = repository();
     assert_ci_run(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL_STAGES);
     assert_ci_run(&checkout, "rm ../test-go.sh; .ci/run", true, "lint test test-go");
@@ -81,7 +81,7 @@ fn a_failed_run_resumes_at_its_failure() {
 
 #[test]
 #[ignore = "slow"]
-fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
+fn stage_fails_on_skipped_case_or_changed_file() {
     let checkout = repository();
     assert_ci_run(
         &checkout,
@@ -95,7 +95,7 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 
 #[test]
 #[ignore = "slow"]
-fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
+fn background_proof_stage_runs_once_and_can_fail() {
     let checkout = repository();
     let makefile = MAKEFILE.replace("test-go", "test-proof spin");
     fs::write(checkout.path("Makefile"), makefile).unwrap();
@@ -110,7 +110,7 @@ fn a_proof_that_runs_alongside_other_stages_runs_once_and_can_fail() {
 
 #[test]
 #[ignore = "slow"]
-fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
+fn full_run_resumes_independently_of_default_run() {
     let checkout = repository();
     assert_ci_run(&checkout, ".ci/run", true, ALL_STAGES);
     assert_ci_run(&checkout, ".ci/run --all deny test-go", true, "deny+ test-go+");
@@ -122,13 +122,13 @@ fn the_full_run_resumes_stage_by_stage_and_takes_no_pass_from_a_landing() {
 
 #[test]
 #[ignore = "needs make"]
-fn variables_do_not_narrow_a_run() {
+fn environment_variables_do_not_change_test_selection() {
     assert_ci_run(&repository(), "TESTS=none FULL=yes MAKEFLAGS=-n .ci/run", true, ALL_STAGES);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_summary_has_the_processor_time_of_each_stage() {
+fn summary_shows_cpu_time_per_stage() {
     let busy = "echo '(ulimit -t 2; while :; do :; done) || :' >../test-go.sh; .ci/run";
     let summary = assert_ci_run(&repository(), busy, true, ALL_STAGES);
     let row = summary.lines().find(|line| line.ends_with("passed  test-go")).unwrap();
@@ -138,7 +138,7 @@ fn the_summary_has_the_processor_time_of_each_stage() {
 
 #[test]
 #[ignore = "needs make"]
-fn the_output_of_a_failed_stage_outlasts_the_checkout() {
+fn failed_stage_log_survives_checkout_removal() {
     let checkout = repository();
     let summary = assert_ci_run(
         &checkout,
@@ -153,7 +153,7 @@ fn the_output_of_a_failed_stage_outlasts_the_checkout() {
 
 #[test]
 #[ignore = "needs make"]
-fn a_process_that_a_failed_stage_leaves_behind_does_not_hold_the_run() {
+fn leaked_process_does_not_block_ci() {
     let checkout = repository();
     checkout.run("echo 'sleep 60 & echo $! >../pid; exit 1' >../test-go.sh");
     assert_ci_run(&checkout, ".ci/run", false, ALL_STAGES);

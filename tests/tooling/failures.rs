@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Launch, Voters};
 use quorate_testkit::logs;
 
 #[test]
-fn a_failed_test_keeps_the_logs_of_running_and_of_ended_processes() {
+fn failed_test_keeps_logs_of_all_processes() {
     let failing = || {
         let mut voters = Voters::new(3);
         let start = |identity| Launch::new(identity, voters.urls(), Duration::from_secs(4)).start();

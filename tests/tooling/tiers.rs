@@ -48,7 +48,7 @@ fn run(checkout: &Checkout, line: &str) -> Result<String, String> {
 
 #[test]
 #[ignore = "slow"]
-fn an_ignored_test_runs_at_a_landing_unless_the_profile_moves_it_to_the_full_run() {
+fn make_targets_select_expected_test_tiers() {
     let checkout = workspace();
     for (target, names) in [
         ("test", "campaigns::first first"),
@@ -65,7 +65,7 @@ fn an_ignored_test_runs_at_a_landing_unless_the_profile_moves_it_to_the_full_run
 
 #[test]
 #[ignore = "slow"]
-fn make_test_names_only_failed_tests_with_nextest_and_without() {
+fn make_test_lists_only_failed_tests() {
     let checkout = workspace();
     checkout.run("ln -s /bin/false bin/cargo-nextest");
     for make in ["make test", "PATH=$PWD/bin:$PATH make test"] {
@@ -79,7 +79,7 @@ fn make_test_names_only_failed_tests_with_nextest_and_without() {
 
 /// On a cluster, a landing runs only the tests that the profile names. So a renamed one would drop out.
 #[test]
-fn the_tests_that_a_landing_runs_on_a_cluster_exist() {
+fn cluster_tests_named_in_nextest_profile_exist() {
     let lines = include_str!("../../.config/nextest.toml").lines();
     let names: Vec<_> =
         lines.filter_map(|line| line.trim().strip_prefix("- test(=")?.strip_suffix(')')).collect();

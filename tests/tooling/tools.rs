@@ -15,7 +15,7 @@ fn install(checkout: &Checkout, tool: &str) -> Result<String, String> {
 }
 
 #[test]
-fn a_missing_tool_is_named_with_its_remedy() {
+fn missing_tool_is_reported_with_remedy() {
     let checkout = non_debian_checkout();
     checkout.run("ln -s /bin/false bin/dnf; ln -s /bin/false bin/python3");
     for (tool, remedy) in [
@@ -32,7 +32,7 @@ fn a_missing_tool_is_named_with_its_remedy() {
 }
 
 #[test]
-fn a_tool_in_the_path_is_used() {
+fn tool_in_path_is_used() {
     let checkout = non_debian_checkout();
     checkout.run("echo 'echo v3.1.0' >bin/helm; echo 'echo v4.1.0' >bin/helm-4; chmod +x bin/helm*");
     install(&checkout, "helm").unwrap();
@@ -40,7 +40,7 @@ fn a_tool_in_the_path_is_used() {
 }
 
 #[test]
-fn all_that_make_test_lacks_is_named_at_once() {
+fn missing_basic_tools_are_reported_together() {
     let checkout = non_debian_checkout();
     checkout.run("ln -s $(type -P id) bin");
     let message = install(&checkout, "basics").unwrap_err();
@@ -48,7 +48,7 @@ fn all_that_make_test_lacks_is_named_at_once() {
 }
 
 #[test]
-fn without_the_target_for_macos_its_check_passes_and_says_that_it_has_checked_nothing() {
+fn macos_check_reports_skip_without_target() {
     let checkout = Checkout::with(&["scripts/tools.sh", "scripts/check-macos.sh"]);
     checkout.run(
         "mkdir bin; ln -s $(type -P bash dirname flock grep mkdir tee) bin; ln -s /bin/false bin/rustup",

@@ -48,7 +48,7 @@ impl Administer for VoterFixture {
 }
 
 on_every_server! {
-    async fn a_survey_shows_all_elections_of_a_prefix_no_matter_who_wrote_them_and_changes_nothing(version) {
+    async fn survey_lists_all_elections_without_writing(version) {
         let mut rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         rig.switch_election("billing");
@@ -72,7 +72,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn only_what_was_surveyed_is_removed(version) {
+    async fn removal_is_refused_if_data_changed_since_survey(version) {
         let mut rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         rig.switch_election("billing");
@@ -103,7 +103,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn without_the_right_to_list_elections_any_write_counts_as_a_change(version) {
+    async fn any_write_invalidates_survey_without_hscan_permission(version) {
         let rights = ACL_RULES.replace("+hscan ", "");
         let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {rights}")));
         rig.join(100).await;
@@ -131,7 +131,7 @@ on_every_server! {
 
 on_every_server! {
     #[ignore = "takes long"]
-    async fn a_hundred_thousand_names_are_read_and_removed_without_a_long_command(version) {
+    async fn hundred_thousand_names_are_removed_without_blocking_server(version) {
         let rig = VoterFixture::joined(version).await;
         let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
         // In parts, each of which takes less than a command may, also on a busy machine.
@@ -154,7 +154,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_foreign_lease_key_outlives_a_removal(version) {
+    async fn removal_preserves_foreign_lease_key(version) {
         let rig = VoterFixture::joined(version).await;
         let key = rig.scope.lease_key();
         rig.redis(&["SET", key, "redlock", "PX", "60000"]);
@@ -170,7 +170,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_replica_is_neither_surveyed_nor_robbed(version) {
+    async fn replica_rejects_survey_and_removal(version) {
         let primary = VoterFixture::joined(version).await;
         let rig = VoterFixture::joined(version).await;
         let survey = rig.survey().await;
@@ -184,7 +184,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn what_somebody_wrote_by_hand_can_be_shown_and_removed(version) {
+    async fn malformed_data_can_be_surveyed_and_removed(version) {
         let rig = VoterFixture::new(version);
         let memory = rig.scope.memory_key();
         rig.redis(&["HSET", memory, ":highest", "many", ":voters", "\u{1b}[2J", "=orders", "?", "x", "y"]);
@@ -198,7 +198,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn anyone_who_listens_to_notifications_is_counted(version) {
+    async fn notification_subscribers_are_counted(version) {
         let rig = VoterFixture::new(version);
         let (sender, _notifications) = tokio::sync::mpsc::channel(1);
         assert_eq!(rig.voter.admin(&rig.scope, TEST_TIMEOUT).listeners(["billing", "orders"]).await.unwrap().own, 0);
@@ -225,7 +225,7 @@ async fn inspect_with_permissions(version: Version, rights: &str) -> Inspection 
 }
 
 on_every_server! {
-    async fn an_inspection_writes_nothing_and_finds_nothing_wrong_with_the_documented_rights(version) {
+    async fn inspection_is_read_only_and_accepts_documented_permissions(version) {
         let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
         rig.join(100).await;
         rig.grant_and_observe(1).await;
@@ -247,7 +247,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn each_right_that_is_missing_is_reported_by_its_name(version) {
+    async fn inspection_names_each_missing_permission(version) {
         for right in [
             "+hmget", "+hset", "+persist", "+set", "+get", "+del", "+pttl", "+pexpire", "+time", "+info",
             "+publish",
@@ -266,7 +266,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn rights_on_just_these_keys_and_this_channel_are_enough(version) {
+    async fn permissions_on_exact_keys_and_channel_suffice(version) {
         let places = "~quorate:memory ~quorate:{orders}:record ~quorate:{orders}:lease resetchannels &quorate:{orders}:hint";
         let narrow = ACL_RULES.replace("~quorate:* resetchannels &quorate:*", places);
         assert_ne!(narrow, ACL_RULES);

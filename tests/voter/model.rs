@@ -516,38 +516,38 @@ fn assert_model_matches_script(version: Version, trust: TrustServers) {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_on_redis_6_2() {
+fn model_matches_script_on_redis_6_2() {
     assert_model_matches_script(Version::Redis62, TrustServers::None);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn the_model_answers_as_the_script_does_on_redis_7_0() {
+fn model_matches_script_on_redis_7_0() {
     assert_model_matches_script(Version::Redis70, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_on_valkey_8_1() {
+fn model_matches_script_on_valkey_8_1() {
     assert_model_matches_script(Version::Valkey81, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs the simulated server"]
-fn the_model_answers_as_the_script_does_on_the_simulated_server() {
+fn model_matches_script_on_simulated_server() {
     assert_model_matches_script(Version::Simulated, TrustServers::None);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_if_data_is_trusted() {
+fn model_matches_script_in_trust_mode_data() {
     assert_model_matches_script(Version::Redis62, TrustServers::Data);
     assert_model_matches_script(Version::Valkey81, TrustServers::Data);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_if_all_is_trusted() {
+fn model_matches_script_in_trust_mode_all() {
     assert_model_matches_script(Version::Redis62, TrustServers::All);
     assert_model_matches_script(Version::Redis70, TrustServers::All);
 }

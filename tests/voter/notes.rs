@@ -32,7 +32,7 @@ fn pairs(notes: &[(&str, &str)]) -> Vec<(String, String)> {
 }
 
 on_real_and_simulated! {
-    async fn a_note_is_replaced_by_the_next_of_its_name_and_ends_by_itself(version) {
+    async fn notes_are_replaced_by_name_and_expire(version) {
         let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         assert_eq!(write(&rig, NotesScope::Election, None).await, pairs(&[]));
@@ -48,7 +48,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn notes_are_bounded_and_what_is_too_long_is_refused(version) {
+    async fn note_count_and_size_are_limited(version) {
         let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         for number in 0..MAX_NOTES + 5 {
@@ -63,7 +63,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_group_may_have_a_thousand_members_and_those_that_leave_are_gone(version) {
+    async fn group_holds_thousand_members_and_removes_leavers(version) {
         let rig = VoterFixture::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
         let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, TEST_TIMEOUT).await;
@@ -85,7 +85,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn several_notes_are_written_and_several_kinds_read_in_one_request(version) {
+    async fn one_request_writes_and_reads_several_notes(version) {
         let rig = VoterFixture::new(version);
         let minute = Duration::from_mins(1);
         let (listener, mut notifications) = tokio::sync::mpsc::channel(4);
@@ -127,7 +127,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn switchovers_do_not_push_out_a_pause(version) {
+    async fn switchovers_do_not_evict_pause(version) {
         let request = |name: &str| note(name, r#"{"number":1,"wish":{}}"#, Duration::from_hours(1));
         let mut notes = vec![request("pause orders")];
         notes.extend((0..300).map(|number| request(&format!("switchover {number}"))));
@@ -137,7 +137,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_request_is_not_replaced_by_an_earlier_one(version) {
+    async fn older_request_does_not_replace_newer_request(version) {
         let rig = VoterFixture::new(version);
         let keys = [rig.scope.notes(NotesScope::Prefix, "present").with_retention(Retention::Requests)];
         let [earlier, later] = [r#"{"number":1800000000000001}"#, r#"{"number":1800000000000002}"#];
@@ -158,7 +158,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn the_history_has_the_newest_hundred_and_the_last_of_each_election(version) {
+    async fn history_keeps_newest_hundred_and_latest_per_election(version) {
         let rig = VoterFixture::new(version);
         let entry = |term: usize, election: &str| note(&format!("{term} {election}"), "x", Duration::from_hours(1));
         let runs = |election: &str, count| (0..count).map(|term| entry(term, election)).collect::<Vec<_>>();
@@ -191,7 +191,7 @@ fn select_election(election: &str, latest: usize) -> Selection {
 }
 
 on_real_and_simulated! {
-    async fn a_read_of_the_history_returns_the_largest_terms_of_the_selected_elections(version) {
+    async fn history_read_returns_latest_terms_of_selected_elections(version) {
         let rig = VoterFixture::new(version);
         let notes = [tenures("a b", [9, 100, 10]), tenures("7", 0..120)].concat();
         assert_eq!(by_election(&rig, select_election("a b", 2), &notes).await, ["100 a b", "10 a b"]);
@@ -205,7 +205,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn in_a_full_group_the_largest_history_shrinks_first_and_then_the_oldest(version) {
+    async fn full_history_group_evicts_largest_then_oldest(version) {
         let rig = VoterFixture::new(version);
         let in_group_0 = |name: &String| name.bytes().fold(0, |hash, byte| (hash * 131 + u32::from(byte)) % 1_000_003) % 64 == 0;
         let names: Vec<_> = (0..10_000).map(|number| format!("job-{number}")).filter(in_group_0).take(30).collect();

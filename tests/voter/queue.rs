@@ -23,7 +23,7 @@ async fn is_called(ticket: &Ticket) -> bool {
 }
 
 on_real_and_simulated! {
-    async fn only_the_next_waiter_is_called_and_nothing_is_left(version) {
+    async fn queue_wakes_only_next_waiter_and_cleans_up(version) {
         let rig = VoterFixture::joined(version).await;
         let [a, b, c, d] = &tickets(&rig);
         assert_eq!(a.visit(QueueOperation::Peek, TEST_TIMEOUT).await.unwrap(), None, "nothing to wait for");
@@ -46,7 +46,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn only_a_waiter_that_moves_up_to_the_second_place_is_told_so(version) {
+    async fn waiter_is_notified_on_reaching_second_place(version) {
         let rig = VoterFixture::joined(version).await;
         let all @ [a, _, c, ..] = &tickets::<5>(&rig);
         let reported = async || {
@@ -67,7 +67,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_first_waiter_is_passed_over_only_if_it_leaves_a_free_lease_untaken(version) {
+    async fn first_waiter_is_skipped_only_if_lease_stays_free(version) {
         let rig = VoterFixture::joined(version).await;
         let [a, b, c] = &tickets(&rig);
         rig.grant_and_observe(1).await;
@@ -87,7 +87,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn tickets_of_processes_that_have_ended_go_at_once_and_other_text_is_not_a_queue(version) {
+    async fn queue_discards_dead_tickets_and_malformed_data(version) {
         let rig = VoterFixture::joined(version).await;
         let [a, b] = &tickets(&rig);
         let ended: String = (100..2100).flat_map(|process| [format!(" {process:016x}"), "00000000".into()]).collect();

@@ -67,7 +67,7 @@ fn failing_in(program: &Path, bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<St
 }
 
 #[test]
-fn without_a_planted_bug_the_directed_tests_pass() {
+fn directed_tests_pass_without_planted_bug() {
     let tests: BTreeSet<String> = directed().into_values().flatten().collect();
     assert_eq!(PROGRAMS.len(), 2, "the unit tests and tests/rules");
     for program in &*PROGRAMS {
@@ -76,7 +76,7 @@ fn without_a_planted_bug_the_directed_tests_pass() {
 }
 
 #[test]
-fn each_planted_bug_is_caught_as_the_documentation_says() {
+fn each_planted_bug_is_caught_as_readme_lists() {
     let measured = std::env::var(SEEDS).ok().map(|seeds| seeds.parse().unwrap());
     let rows = documented::rule_rows("planted bugs");
     let directed = directed();

@@ -43,7 +43,7 @@ fn at_least(state: Packed) -> impl Iterator<Item = Packed> {
 
 /// The search stores one state for all equivalent ones. So whatever follows from any of them must follow from that one.
 #[test]
-fn the_state_that_stands_for_others_leads_to_what_they_lead_to() {
+fn canonical_state_preserves_successors_and_violations() {
     let whole = Bounds::ALL.map(|bounds| (Variant::Whole, bounds));
     let broken = Variant::BROKEN.map(|variant| (variant, Bounds { heals: true, ..variant.bounds() }));
     for (variant, bounds) in whole.into_iter().chain(broken) {

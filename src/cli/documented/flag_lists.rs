@@ -19,7 +19,7 @@ pub const SERVICE_FLAGS: &[&str] = &[
 ";
 
 #[test]
-fn the_configuration_knows_each_flag_with_a_variable() {
+fn generated_service_flags_match_exec_flags() {
     let exec = ExecArguments::augment_args(Command::new("exec"));
     let mut text = SERVICE_FLAGS_START.to_owned();
     for argument in exec.get_arguments().filter(|argument| !is_shared(argument)) {
@@ -33,7 +33,7 @@ fn the_configuration_knows_each_flag_with_a_variable() {
 }
 
 #[test]
-fn the_charts_know_the_variables_and_versions_of_the_flags() {
+fn chart_template_matches_flag_variables_and_versions() {
     let of_keys = KEYS.iter().filter_map(|key| Some((key.flag?.to_owned(), environment_name(key.path))));
     let variables = of_keys.chain([("--config".to_owned(), CONFIG_ENVIRONMENT.to_owned())]);
     let versions =

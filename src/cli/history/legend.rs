@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn legend_has_the_reasons_of_the_manual() {
+    fn history_legend_matches_manual() {
         let page = include_str!("../../../docs/reference/commands.md");
         let table = page.lines().skip_while(|line| !line.starts_with("| `ENDED`")).skip(2);
         let cells = table.map_while(|row| row.split('|').nth(1));

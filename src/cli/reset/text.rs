@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_many_names_the_first_few_are_listed_and_the_others_counted() {
+    fn long_name_list_is_abbreviated() {
         let held = |count: usize| (0..count).map(|number| format!("name-{number:06}")).collect();
         assert_eq!(abbreviate_names(&held(2)), "name-000000 and name-000001");
         assert_eq!(

@@ -9,7 +9,7 @@ use super::table::{line, table};
 use crate::cli::style::ColourMode;
 
 #[test]
-fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
+fn status_table_shows_leader_age_and_margin() {
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 4_000), held(3, 1, 8_000)]);
     let text = table(&report, WALL_US, ColourMode::Plain);
     assert!(text.contains("orders-1 (eu, 10.1.2.3:9797)\n"), "{text}");
@@ -19,7 +19,7 @@ fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
 }
 
 #[test]
-fn the_table_says_whose_lease_has_expired() {
+fn status_table_names_holder_of_expired_lease() {
     let ended = observed(&[expired(1, 2), expired(2, 2), released(3, 1)]);
     let text = table(&ended, WALL_US, ColourMode::Plain);
     assert!(
@@ -29,7 +29,7 @@ fn the_table_says_whose_lease_has_expired() {
 }
 
 #[test]
-fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
+fn status_table_escapes_ansi_codes_in_identities() {
     let report = led_by(r#"{"identity":"\u001b[31mred"}"#);
     assert!(!table(&report, WALL_US, ColourMode::Plain).contains('\x1b'));
     assert!(table(&report, WALL_US, ColourMode::Plain).contains(r"\u{1b}[31mred"));
@@ -37,7 +37,7 @@ fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
 }
 
 #[test]
-fn voters_read_as_new_only_if_all_are_empty_or_wait_with_a_floor() {
+fn status_table_distinguishes_new_voters_from_data_loss() {
     let joining = |has_floor| {
         let memory = Memory { has_floor, age: Duration::ZERO, ..held(1, 1, 0).memory };
         VoterResponse::Observed(Observation::without_record(memory, held(1, 1, 0).run))

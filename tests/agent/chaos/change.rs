@@ -7,7 +7,7 @@ use quorate_testkit::lockers::{LockHistory, Locker};
 use quorate_testkit::process::{Process, quorate, stdout_of};
 
 use crate::chaos::faults::{FaultCounts, Rng};
-use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL, VOTERS};
+use crate::chaos::fixture::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 
 const REDUCED_VOTERS: usize = 3;
 

@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 use quorate_local_redis::RestartData;
 use quorate_testkit::candidate::{boot_time, eventually, since};
 
-use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL, VOTERS};
+use crate::chaos::fixture::{CANDIDATES, ChaosFixture, TTL, VOTERS};
 
 /// A fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,8 +6,8 @@ use quorate_proto::observer_wait;
 use quorate_testkit::candidate::{boot_time, since};
 use quorate_testkit::{TEST_TIMEOUT, poll_interval};
 
+use crate::chaos::fixture::{CANDIDATES, ChaosFixture, TTL};
 use crate::chaos::stalls::Stalls;
-use crate::chaos::world::{CANDIDATES, ChaosFixture, TTL};
 
 pub const VIOLATION: &str = "no leader while a majority is healthy";
 

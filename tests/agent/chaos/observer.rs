@@ -11,9 +11,9 @@ use std::time::Duration;
 use quorate_testkit::candidate::{boot_time, eventually, send, send_request, since};
 use quorate_testkit::onlookers::{LeaderEndpoint, LeaderSample, LeaderSampler, assert_single_leader};
 
+use crate::chaos::fixture::TTL;
 use crate::chaos::readiness::{self, ReadinessLoss};
 use crate::chaos::resource::{FencedWrite, Resource};
-use crate::chaos::world::TTL;
 
 /// A watch is begun anew after so long: its first event is computed between request and response.
 const WATCH_DURATION: Duration = Duration::from_millis(500);

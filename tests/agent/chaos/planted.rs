@@ -22,22 +22,22 @@ fn assert_detected(test: &str, bug: &str, violation: &str) {
 
 #[test]
 #[ignore = "needs network namespaces"]
-fn a_validity_that_is_too_long_is_noticed() {
+fn chaos_detects_overlong_validity() {
+    assert_detected("chaos_detects_overlong_validity", "PLANTED_VALIDITY_TOO_LONG", validity::VIOLATION);
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn chaos_detects_flapping_readiness() {
+    assert_detected("chaos_detects_flapping_readiness", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn chaos_detects_standbys_that_stop_campaigning() {
     assert_detected(
-        "a_validity_that_is_too_long_is_noticed",
-        "PLANTED_VALIDITY_TOO_LONG",
-        validity::VIOLATION,
+        "chaos_detects_standbys_that_stop_campaigning",
+        "PLANTED_STANDBY_GIVES_UP",
+        liveness::VIOLATION,
     );
-}
-
-#[test]
-#[ignore = "needs network namespaces"]
-fn readiness_that_flaps_is_noticed() {
-    assert_detected("readiness_that_flaps_is_noticed", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
-}
-
-#[test]
-#[ignore = "needs network namespaces"]
-fn standbys_that_give_up_are_noticed() {
-    assert_detected("standbys_that_give_up_are_noticed", "PLANTED_STANDBY_GIVES_UP", liveness::VIOLATION);
 }

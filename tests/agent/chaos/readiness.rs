@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, boot_time, send_request};
 
+use crate::chaos::fixture::{ChaosFixture, TTL};
 use crate::chaos::stalls::Stalls;
-use crate::chaos::world::{ChaosFixture, TTL};
 
 pub const VIOLATION: &str = "readiness flaps without a fault";
 

@@ -61,7 +61,7 @@ impl Resource {
 }
 
 #[test]
-fn who_leads_is_not_refused_and_what_comes_late_is() {
+fn resource_refuses_late_writes_and_detects_two_leaders() {
     let act = |identity: &str, term, requested_at| FencedWrite {
         identity: identity.to_owned(),
         term,

@@ -10,7 +10,7 @@ use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot_time, eventually};
 
-use crate::chaos::world::TTL;
+use crate::chaos::fixture::TTL;
 
 const TICK: Duration = Duration::from_millis(10);
 /// A request to a voter and its response wake up about this many threads, and each may be delayed.
@@ -77,7 +77,7 @@ fn time_without_stalls(period: &Range<Duration>, mut stalls: Vec<Range<Duration>
 }
 
 #[test]
-fn a_stall_and_the_recovery_from_it_count_once() {
+fn overlapping_stalls_and_recovery_are_subtracted_once() {
     let ms = Duration::from_millis;
     let period = ms(10_000)..ms(20_000);
     assert_eq!(time_without_stalls(&period, vec![ms(0)..ms(100), ms(21_000)..ms(22_000)]), ms(10_000));

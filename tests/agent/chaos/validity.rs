@@ -42,7 +42,7 @@ pub fn check(seen: &[LeaderSample], released_early: &BTreeSet<u64>) -> usize {
 }
 
 #[test]
-fn a_successor_may_be_early_after_a_handover_but_not_after_a_crash_or_a_lapse() {
+fn validity_check_allows_early_successor_only_after_handover() {
     let sample = |identity: &str, term, second| LeaderSample {
         identity: identity.to_owned(),
         endpoint: LeaderEndpoint::Status,

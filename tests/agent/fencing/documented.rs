@@ -8,7 +8,7 @@ use quorate_testkit::manual::DocumentedOutput;
 use crate::fencing::resource::example;
 
 #[test]
-fn every_piece_of_code_in_the_documentation_is_part_of_an_example_that_is_run() {
+fn fencing_guide_snippets_come_from_tested_examples() {
     let text =
         fs::read_to_string(format!("{}/docs/libraries/fencing.md", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let lines: Vec<&str> = text.lines().collect();
@@ -42,7 +42,7 @@ fn every_piece_of_code_in_the_documentation_is_part_of_an_example_that_is_run() 
 }
 
 #[test]
-fn the_file_refuses_the_older_term_as_the_page_shows() {
+fn file_example_output_matches_guide() {
     let shown = DocumentedOutput::on("libraries/fencing.md", "refused");
     let folder = tempfile::tempdir().unwrap();
     let mut shell = Command::new("sh");

@@ -6,7 +6,7 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Launch, Voters, boot_time, count, eventually, log_lines, logged_us};
 use serde_json::{Value, json};
 
-use crate::gates::stand_in::{
+use crate::gates::mock_api_server::{
     MockApiServer, OVERLOADED, RETRY_AFTER_SECONDS, Request, kubeconfig, pod_handler, refusal,
 };
 
@@ -30,7 +30,7 @@ fn removes_label(write: &Request) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn an_api_server_that_hangs_delays_neither_leading_nor_releasing() {
+fn hung_api_server_delays_neither_election_nor_release() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|_| None);
     let candidate = api_server.candidate(&voters, TTL, &LABEL);
@@ -55,7 +55,7 @@ fn an_api_server_that_hangs_delays_neither_leading_nor_releasing() {
 /// As on a network file system that is gone.
 #[test]
 #[ignore = "slow"]
-fn a_token_that_takes_for_ever_to_read_keeps_nobody_from_leading_or_ending() {
+fn hung_token_read_blocks_neither_election_nor_exit() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(pod_handler());
     api_server.hang_token();
@@ -82,7 +82,7 @@ fn a_token_that_takes_for_ever_to_read_keeps_nobody_from_leading_or_ending() {
 }
 
 #[test]
-fn one_that_comes_back_is_told_and_so_are_people() {
+fn api_server_recovery_sets_label_and_is_logged() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|_| refusal(503, &Value::Null));
     let candidate = api_server.candidate(&voters, TTL, &LABEL);
@@ -98,7 +98,7 @@ fn one_that_comes_back_is_told_and_so_are_people() {
 }
 
 #[test]
-fn one_that_is_asked_too_much_is_left_alone_for_as_long_as_it_says() {
+fn throttled_request_waits_for_retry_after_seconds() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|_| refusal(429, &json!({"retryAfterSeconds": 1})));
     let candidate = api_server.candidate(&voters, TTL, &LABEL);
@@ -112,7 +112,7 @@ fn one_that_is_asked_too_much_is_left_alone_for_as_long_as_it_says() {
 
 /// A real API server cannot be made to refuse one client for a chosen time.
 #[test]
-fn the_header_retry_after_is_obeyed() {
+fn retry_after_header_is_obeyed() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|_| Some((429, OVERLOADED.to_owned())));
     let candidate = api_server.candidate(&voters, TTL, &LABEL);
@@ -126,7 +126,7 @@ fn the_header_retry_after_is_obeyed() {
 }
 
 #[test]
-fn nonsense_is_reported_in_one_short_line() {
+fn malformed_api_response_logs_one_short_line() {
     let voters = Voters::warmed_up(3, TTL);
     let endless = "x".repeat(100_000);
     let api_server = MockApiServer::new(move |_| Some((200, endless.clone())));
@@ -139,7 +139,7 @@ fn nonsense_is_reported_in_one_short_line() {
 }
 
 #[test]
-fn a_token_that_was_replaced_is_read_again_after_one_refusal() {
+fn rotated_token_is_reloaded_after_one_401() {
     let voters = Voters::warmed_up(3, TTL);
     let mut pod = pod_handler();
     let mut is_revoked = false;
@@ -161,7 +161,7 @@ fn a_token_that_was_replaced_is_read_again_after_one_refusal() {
 }
 
 #[test]
-fn the_label_is_asked_away_at_soft_while_nobody_else_can_lead_yet() {
+fn label_removal_is_requested_at_soft_deadline() {
     // Between soft and hard is nearly a third of it, for a busy machine.
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);
@@ -187,7 +187,7 @@ fn the_label_is_asked_away_at_soft_while_nobody_else_can_lead_yet() {
 }
 
 #[test]
-fn an_api_server_on_this_host_is_asked_although_the_environment_names_a_proxy() {
+fn loopback_api_server_bypasses_proxy() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(pod_handler());
     let proxy = ("HTTPS_PROXY", "http://user:s3cret@127.0.0.1:1");
@@ -198,7 +198,7 @@ fn an_api_server_on_this_host_is_asked_although_the_environment_names_a_proxy() 
 }
 
 #[test]
-fn one_behind_a_proxy_is_reported_as_such_and_not_as_a_matter_of_tokens() {
+fn proxied_api_server_error_suggests_no_proxy() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(pod_handler());
     let launch = api_server.launch(Launch::new("a", voters.urls(), TTL), &LABEL);
@@ -215,7 +215,7 @@ fn one_behind_a_proxy_is_reported_as_such_and_not_as_a_matter_of_tokens() {
 }
 
 #[test]
-fn a_command_that_fails_is_an_event() {
+fn failed_command_emits_kubernetes_event() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(|request| Some((201, request.body.to_string())));
     let launch = Launch::exec("a", voters.urls(), TTL, &[], &["sh", "-c", "exit 3"]);

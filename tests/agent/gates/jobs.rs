@@ -5,12 +5,12 @@ use std::net::TcpListener;
 use quorate_testkit::TTL;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 
-use crate::gates::stand_in::{MockApiServer, pod_handler};
+use crate::gates::mock_api_server::{MockApiServer, pod_handler};
 
 const POD: [(&str, &str); 2] = [("QUORATE_ELECTION", "orders"), ("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
 
 #[test]
-fn job_publishes_gates_only_if_the_election_and_the_port_are_its_own() {
+fn job_labels_pod_only_with_own_election_and_port() {
     let voters = Voters::warmed_up(3, TTL);
     let api_server = MockApiServer::new(pod_handler());
     let job = |seconds| {

@@ -5,14 +5,14 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::gates::stand_in::{MockApiServer, Request, pod_handler, refusal};
+use crate::gates::mock_api_server::{MockApiServer, Request, pod_handler, refusal};
 
 const TTL: Duration = Duration::from_secs(10);
 const PUBLISHER_ENV: [(&str, &str); 2] =
     [("QUORATE_GATES_LEASE_MIRROR_ENABLED", "true"), ("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
 
 #[test]
-fn the_lease_has_a_name_made_from_the_election_s_and_annotations_have_the_whole() {
+fn lease_name_is_sanitized_and_annotations_keep_election_name() {
     let voters = Voters::warmed_up(3, TTL);
     for (name, lease) in [("Заказ 7", "7-1fa358e5cb"), ("my_resource_lock", "my-resource-lock-56059b8cfd")]
     {

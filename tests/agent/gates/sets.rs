@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::Value;
 
-use super::stand_in::{MockApiServer, pod_handler};
+use super::mock_api_server::{MockApiServer, pod_handler};
 
 const TTL: Duration = Duration::from_secs(4);
 const EVENTS: [(&str, &str); 1] = [("QUORATE_GATES_EVENTS_ENABLED", "true")];
@@ -25,7 +25,7 @@ fn notes(server: &MockApiServer, reason: &str) -> Vec<String> {
 }
 
 #[test]
-fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
+fn set_emits_events_per_election_but_one_per_outage() {
     let voters = Voters::warmed_up(3, TTL);
     let server = api_server();
     let launch = Launch::new("a", voters.urls(), TTL).election("shard-{0..2}");
@@ -55,7 +55,7 @@ fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
 
 #[test]
 #[ignore = "slow"]
-fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
+fn large_set_suppresses_and_counts_excess_events() {
     let voters = Voters::warmed_up(3, TTL);
     let server = api_server();
     // With a short ttl, renewals and repeated requests of so many may be more than a busy machine can do.
@@ -74,7 +74,7 @@ fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
 }
 
 #[test]
-fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
+fn failed_set_command_emits_event_naming_election() {
     let voters = Voters::warmed_up(3, TTL);
     let server = api_server();
     let command = ["sh", "-c", r#"[ "$QUORATE_ELECTION" = shard-1 ] && exit 3; exec sleep 600"#];
@@ -85,7 +85,7 @@ fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
 }
 
 #[test]
-fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
+fn single_leader_publishers_are_rejected_for_sets() {
     let voters = Voters::new(3);
     let server = MockApiServer::new(pod_handler());
     for (gate, reason) in [
@@ -104,7 +104,7 @@ fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
 }
 
 #[test]
-fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
+fn candidate_releases_and_exits_when_kubernetes_thread_dies() {
     let voters = Voters::warmed_up(3, TTL);
     let server = api_server();
     for election in ["orders", "shard-{0..0}"] {

@@ -48,7 +48,7 @@ fn assert_loads_or_is_rejected(directory: &Path, text: &[u8]) {
 }
 
 #[test]
-fn every_file_of_the_corpus_is_a_configuration_or_refused_soon() {
+fn corpus_configs_load_or_are_rejected_promptly() {
     let directory = tempfile::tempdir().unwrap();
     for text in corpus() {
         assert_loads_or_is_rejected(directory.path(), &text);
@@ -139,7 +139,7 @@ fn edited(mut text: Vec<u8>, edits: &[Edit]) -> Vec<u8> {
 
 #[test]
 #[ignore = "slow"]
-fn every_change_of_a_file_is_a_configuration_or_refused_soon() {
+fn mutated_configs_load_or_are_rejected_promptly() {
     let directory = tempfile::tempdir().unwrap();
     let corpus = corpus().into_iter().filter(|text| text.len() < 4096).collect::<Vec<_>>();
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };

@@ -48,7 +48,7 @@ fn response_to(agent: &Agent, request: &[u8]) -> String {
 }
 
 #[test]
-fn requests_that_are_too_large_or_none_are_refused() {
+fn oversized_or_malformed_requests_are_rejected() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
@@ -74,7 +74,7 @@ fn requests_that_are_too_large_or_none_are_refused() {
 
 #[test]
 #[ignore = "slow"]
-fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
+fn slow_clients_do_not_affect_leadership() {
     allow_many_descriptors();
     let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
@@ -110,7 +110,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
 
 #[test]
 #[ignore = "slow"]
-fn clients_that_ask_without_reading_cost_the_election_nothing() {
+fn non_reading_clients_do_not_affect_leadership() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();

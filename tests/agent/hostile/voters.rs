@@ -129,7 +129,7 @@ async fn assert_silent_within_timeout(voter: &Voter, what: &[u8]) {
 
 #[test]
 #[ignore = "takes long"]
-fn whatever_a_voter_answers_is_silence_within_the_limit() {
+fn garbage_voter_response_counts_as_no_response() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
     let payload = Arc::new(Mutex::new(Vec::new()));
@@ -146,7 +146,7 @@ fn whatever_a_voter_answers_is_silence_within_the_limit() {
 
 #[test]
 #[ignore = "slow"]
-fn two_voters_of_five_that_mean_harm_harm_nobody() {
+fn leader_tolerates_two_hostile_voters_of_five() {
     let flood = [b"$999999999999\r\n".to_vec(), vec![b'x'; 64 * 1024]].concat();
     let pairs: [[(Misbehaviour, &[u8]); 2]; 2] = [
         [(Misbehaviour::Floods, &flood), (Misbehaviour::Trickles, b"*100000\r\n$100000\r\n")],

@@ -32,7 +32,7 @@ fn legacy_client_results(agent: &Agent) -> [String; 2] {
 
 #[test]
 #[ignore = "needs curl"]
-fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controllers_run_unchanged() {
+fn leader_elector_clients_and_metric_readers_work_unchanged() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || one.leads());
@@ -49,7 +49,7 @@ fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controlle
 
 #[test]
 #[ignore = "needs curl"]
-fn such_a_worker_may_ask_as_soon_as_exec_starts_it() {
+fn leader_name_is_served_when_exec_starts_worker() {
     let voters = Voters::warmed_up(3, TTL);
     let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];
     let (code, log) =

@@ -34,7 +34,7 @@ fn crash(agent: Agent) -> TcpSocket {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_itself() {
+fn page_shows_leader_and_voters_and_follows_handover() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
     eventually("it leads", || one.leads());
@@ -83,7 +83,7 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_sees_that_the_work_of_the_leader_is_not_ready() {
+fn page_shows_unready_work() {
     let voters = Voters::warmed_up(3, TTL);
     let never = r#"--readiness-probe={"exec": {"command": ["false"]}}"#;
     let options = [never, "--workload=shop/deployment/billing", "--revision=v2"];
@@ -96,7 +96,7 @@ fn a_browser_sees_that_the_work_of_the_leader_is_not_ready() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_browser_sees_the_exit_code_of_a_failed_command() {
+fn page_shows_exit_code_of_failed_command() {
     let voters = Voters::warmed_up(3, TTL);
     let one = Launch::exec("one", voters.urls(), TTL, &[], &["sh", "-c", "sleep 600 & exit 3"]).start();
     open(&one).wait_for_text("failed (exit code 3, cut off: children)");
@@ -134,7 +134,7 @@ fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_page_fits_every_window_and_what_others_wrote_stays_text() {
+fn page_fits_all_viewports_and_escapes_html() {
     const ATTACK: &str = "<img src=x>";
     let voters = Voters::warmed_up(3, TTL);
     let name = "<img src=x onerror=document.title=1> orders-7c9f8d6b5-x2x4v";
@@ -216,7 +216,7 @@ fn assert_fits_all_viewports(page: &mut Browser, name: &str) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
+fn set_row_links_to_election_page() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
     let mut page = open(&agent);
@@ -232,7 +232,7 @@ fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
 /// The document is that of docs/reference/http-api.md; nothing replaces it, because the agent has ended.
 #[test]
 #[ignore = "needs Chromium"]
-fn many_elections_are_a_table_to_filter() {
+fn set_page_has_filterable_table() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("orders-1", voters.urls(), TTL).start();
     let mut page = open(&agent);
@@ -268,7 +268,7 @@ fn many_elections_are_a_table_to_filter() {
 /// The voters are marked by hand, because the command stays at no stage for long.
 #[test]
 #[ignore = "needs Chromium"]
-fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_missed() {
+fn page_status_and_metrics_follow_voter_change() {
     let mut former = Voters::warmed_up(3, TTL);
     let present = Voters::new(3);
     let urls =

@@ -38,7 +38,7 @@ impl Drop for MemoryLimit {
 
 #[test]
 #[ignore = "slow"]
-fn an_agent_refuses_the_leases_that_would_not_fit_into_its_memory() {
+fn agent_refuses_leases_beyond_memory_limit() {
     let Some(limit) = MemoryLimit::new(MEMORY) else {
         return not_tested("a limit of memory: run as root on a host with the memory controller of cgroups");
     };
@@ -57,7 +57,7 @@ fn an_agent_refuses_the_leases_that_would_not_fit_into_its_memory() {
 }
 
 #[test]
-fn the_waiters_for_one_name_leave_places_to_other_names() {
+fn waiters_for_one_name_cannot_exhaust_max_waiting() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--max-waiting", "4"));
     let _held = a.take(&lock());

@@ -29,7 +29,7 @@ fn held(host: &Host) -> u64 {
 }
 
 #[test]
-fn a_lease_whose_response_is_lost_is_deleted_by_the_id_that_its_client_chose() {
+fn lease_is_deletable_by_client_id_after_lost_response() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let uuid = "3F2C1B9E-7A41-4D0C-9B57-E1D2A6C08F13";
@@ -41,7 +41,7 @@ fn a_lease_whose_response_is_lost_is_deleted_by_the_id_that_its_client_chose() {
 }
 
 #[test]
-fn a_deletion_ends_a_request_that_waits_and_one_that_arrives_later() {
+fn delete_cancels_waiting_and_late_requests() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let mut lease = a.take(&lock());
@@ -59,7 +59,7 @@ fn a_deletion_ends_a_request_that_waits_and_one_that_arrives_later() {
 }
 
 #[test]
-fn an_id_serves_one_request() {
+fn lease_id_cannot_be_reused() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let error = |id: &str| request_with_id(&a, id, &json!({ "name": "other" })).response().unwrap().text;
@@ -72,7 +72,7 @@ fn an_id_serves_one_request() {
 }
 
 #[test]
-fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
+fn delete_takes_effect_after_client_disconnects() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let mut lease = a.take(&json!({ "name": "orders", "ttlMs": LONG_TTL_MS }));
@@ -88,7 +88,7 @@ fn a_deletion_counts_even_if_its_client_hangs_up_at_once() {
 
 #[test]
 #[ignore = "slow"]
-fn a_request_that_is_given_up_at_any_moment_leaves_its_name_free() {
+fn request_cancelled_at_any_moment_leaves_name_free() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     a.take(&lock()).delete();

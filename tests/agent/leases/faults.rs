@@ -6,7 +6,7 @@ use quorate_host::clock;
 use super::*;
 
 #[test]
-fn a_hung_agent_promises_nothing_more_when_it_wakes_up() {
+fn resumed_agent_does_not_extend_expired_leases() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
     let waiter_for = |name: &str| b.waiter(&json!({ "name": name }));
@@ -28,7 +28,7 @@ fn a_hung_agent_promises_nothing_more_when_it_wakes_up() {
 }
 
 #[test]
-fn a_restarted_agent_waits_for_the_clients_of_the_killed_one() {
+fn restarted_agent_waits_for_earlier_leases_to_expire() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let Host { agent, client, directory } = Host::new("a", &voters, SHORT_TTL);
     let lease_request = [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })];
@@ -49,7 +49,7 @@ fn a_restarted_agent_waits_for_the_clients_of_the_killed_one() {
 }
 
 #[test]
-fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_not_help() {
+fn frozen_client_loses_lease_despite_late_keep_response() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let mut lease = a.take(&campaign());
@@ -68,7 +68,7 @@ fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_
 }
 
 #[test]
-fn a_client_that_drains_for_ever_loses_its_lease_after_the_drain_timeout() {
+fn draining_client_loses_lease_after_drain_timeout() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let launch =
         Launch::agent("a", voters.urls(), SHORT_TTL).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1s");
@@ -87,7 +87,7 @@ fn a_client_that_drains_for_ever_loses_its_lease_after_the_drain_timeout() {
 }
 
 #[test]
-fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
+fn quorum_loss_stops_client_and_blocks_new_leases() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
     let mut lease = a.take(&campaign());
@@ -108,7 +108,7 @@ fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
 
 /// The voters grant the name again at once, so only the agent keeps the two clients apart.
 #[test]
-fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
+fn agent_keeps_lease_exclusive_after_voter_data_loss() {
     let ttl = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, ttl);
     let a = Host::new("a", &voters, ttl);
@@ -132,7 +132,7 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
 
 #[test]
 #[ignore = "slow"]
-fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
+fn idle_agent_reports_voter_data_loss_once() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let of = |family: &str, labels: &str| a.agent.metric(&format!("quorate_voter_{family}{{{labels}}}"));

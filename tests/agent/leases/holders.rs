@@ -9,7 +9,7 @@ fn get_holder(host: &Host, query: &str) -> Response {
 }
 
 #[test]
-fn any_agent_names_the_holder_of_a_lock_or_an_election_and_takes_nothing() {
+fn any_agent_reports_holder_without_acquiring() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let query = "name=cafe%CC%81+%26%2F";
@@ -36,7 +36,7 @@ fn any_agent_names_the_holder_of_a_lock_or_an_election_and_takes_nothing() {
 }
 
 #[test]
-fn a_wrong_query_and_silent_voters_are_errors_and_not_a_free_name() {
+fn holder_query_fails_on_bad_input_or_unreachable_voters() {
     let a = Host::of(Launch::agent("a", UNREACHABLE_VOTERS, TTL));
     for (query, words) in [
         ("", "/holder?name="),
@@ -56,7 +56,7 @@ fn a_wrong_query_and_silent_voters_are_errors_and_not_a_free_name() {
 
 #[test]
 #[ignore = "slow"]
-fn an_agent_warns_once_of_each_name_that_another_namespace_holds_unless_the_sharing_is_declared() {
+fn agent_warns_once_of_undeclared_cross_namespace_holder() {
     const WARNING: &str = "a pod of another namespace holds this name";
     let voters = Voters::warmed_up(3, TTL);
     let pod = |name: &str, namespace: &str, is_shared: &str| {

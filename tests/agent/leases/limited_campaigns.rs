@@ -34,7 +34,7 @@ fn wait_for_refusal(host: &Host, code: &str, words: &str) {
 
 #[test]
 #[ignore = "slow"]
-fn a_refusal_names_its_cause_and_nothing_is_won_after_it() {
+fn timed_out_campaign_reports_cause_and_never_wins() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
@@ -63,7 +63,7 @@ fn a_refusal_names_its_cause_and_nothing_is_won_after_it() {
 }
 
 #[test]
-fn waits_that_are_shorter_than_the_ttl_follow_a_crashed_leader_also_with_a_low_priority() {
+fn repeated_short_campaigns_take_over_from_crashed_leader() {
     let ttl = Duration::from_secs(6);
     let voters = Voters::warmed_up(3, ttl);
     let a = Host::of(Launch::agent("a", voters.urls(), ttl).flag("--priority", "100"));
@@ -75,7 +75,7 @@ fn waits_that_are_shorter_than_the_ttl_follow_a_crashed_leader_also_with_a_low_p
 }
 
 #[test]
-fn waits_that_are_shorter_than_the_delay_of_a_failback_take_the_lease_back() {
+fn repeated_short_campaigns_trigger_failback() {
     let ttl = Duration::from_secs(6);
     let voters = Voters::warmed_up(3, ttl);
     let a = Host::new("a", &voters, ttl);
@@ -89,7 +89,7 @@ fn waits_that_are_shorter_than_the_delay_of_a_failback_take_the_lease_back() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_reaches_a_client_that_asks_again() {
+fn switchover_reaches_retrying_client() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());

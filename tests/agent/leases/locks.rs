@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use super::*;
 
 #[test]
-fn a_held_name_is_refused_with_its_holder_until_it_is_deleted() {
+fn held_lock_is_refused_with_holder_until_deleted() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let mut lease = a.take(&json!({ "name": "cafe\u{301}", "waitMs": 20_000.0, "ttlMs": 20_000 }));
@@ -36,7 +36,7 @@ fn a_held_name_is_refused_with_its_holder_until_it_is_deleted() {
 }
 
 #[test]
-fn clients_of_one_agent_and_of_two_never_work_at_once() {
+fn clients_never_overlap_within_or_across_agents() {
     let voters = Voters::warmed_up(3, TTL);
     let hosts = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let work = Mutex::new(Vec::new());
@@ -64,7 +64,7 @@ fn clients_of_one_agent_and_of_two_never_work_at_once() {
 }
 
 #[test]
-fn a_limit_lets_so_many_clients_hold_a_name() {
+fn limit_caps_concurrent_lease_holders() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease_request = json!({ "name": "exports", "limit": 2 });
@@ -83,7 +83,7 @@ fn a_limit_lets_so_many_clients_hold_a_name() {
 }
 
 #[test]
-fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
+fn disconnected_waiter_is_cleaned_up() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
@@ -104,7 +104,7 @@ fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
 }
 
 #[test]
-fn the_id_of_a_lease_is_shown_to_its_client_alone() {
+fn lease_id_is_visible_only_to_owner() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(
         Launch::agent("a", voters.urls(), TTL)

@@ -13,7 +13,7 @@ fn with_min_hold(duration: Duration, mut lease_request: Value) -> Value {
 }
 
 #[test]
-fn the_name_is_kept_beyond_the_ttl_without_its_client() {
+fn min_hold_keeps_lease_beyond_ttl_after_delete() {
     let ttl = Duration::from_secs(5);
     let hold = Duration::from_secs(7);
     let voters = Voters::warmed_up(3, ttl);
@@ -27,7 +27,7 @@ fn the_name_is_kept_beyond_the_ttl_without_its_client() {
 }
 
 #[test]
-fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
+fn min_hold_ends_on_request_pause_or_shutdown() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&with_min_hold(HOUR, lock()));
@@ -56,7 +56,7 @@ fn the_hold_ends_on_request_at_a_pause_and_with_the_agent() {
 }
 
 #[test]
-fn a_client_that_dies_gets_no_hold() {
+fn dead_client_gets_no_min_hold() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let a = Host::new("a", &voters, SHORT_TTL);
     let lease = a.take(&with_min_hold(HOUR, lock()));

@@ -35,7 +35,7 @@ pub fn is_eligible(voters: &Voters, identity: &str) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_waiting() {
+fn resign_waits_for_drain_and_blocks_next_local_client() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
@@ -53,7 +53,7 @@ fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_wait
 }
 
 #[test]
-fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
+fn delete_waits_for_verify_promise() {
     let voters = Voters::warmed_up(3, TTL);
     let host = Host::new("a", &voters, TTL);
     let lease = host.take(&campaign());
@@ -69,7 +69,7 @@ fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
+fn switchover_picks_agent_and_is_recorded_in_history() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));
     let lease = a.take(&campaign());
@@ -89,7 +89,7 @@ fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
 }
 
 #[test]
-fn a_pause_stops_a_campaign_until_it_is_resumed_and_no_lock() {
+fn pause_stops_campaigns_but_not_locks() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, TTL);
     let lease = a.take(&campaign());
@@ -104,7 +104,7 @@ fn a_pause_stops_a_campaign_until_it_is_resumed_and_no_lock() {
 }
 
 #[test]
-fn an_agent_with_a_higher_priority_takes_the_lease_back() {
+fn higher_priority_agent_fails_back() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::new("a", &voters, Duration::from_secs(6));
     let preferred = Launch::agent("b", voters.urls(), Duration::from_secs(6)).flag("--priority", "100");
@@ -116,7 +116,7 @@ fn an_agent_with_a_higher_priority_takes_the_lease_back() {
 }
 
 #[test]
-fn sigterm_waits_for_a_client_that_drains_for_longer_than_a_ttl() {
+fn sigterm_waits_for_client_draining_beyond_ttl() {
     let ttl = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, ttl);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, ttl));
@@ -134,7 +134,7 @@ fn sigterm_waits_for_a_client_that_drains_for_longer_than_a_ttl() {
 }
 
 #[test]
-fn sigterm_releases_the_lease_of_a_silent_client_only_after_its_end() {
+fn sigterm_waits_for_lease_of_unresponsive_client() {
     let voters = Voters::warmed_up(3, SHORT_TTL);
     let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
     let lease = a.take(&campaign());

@@ -13,7 +13,7 @@ fn without_voters() -> Launch {
 }
 
 #[test]
-fn a_wrong_request_is_told_what_is_wrong() {
+fn invalid_lease_request_gets_specific_error() {
     let a = Host::of(without_voters());
     let long = json!({ "name": "x".repeat(201) }).to_string();
     let deep = "[".repeat(4000);
@@ -58,7 +58,7 @@ fn a_wrong_request_is_told_what_is_wrong() {
 }
 
 #[test]
-fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
+fn excess_requests_get_429_while_leases_still_renew() {
     let voters = Voters::warmed_up(3, TTL);
     let a =
         Host::of(Launch::agent("a", voters.urls(), TTL).flag("--max-leases", "3").flag("--max-waiting", "1"));
@@ -78,7 +78,7 @@ fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
 }
 
 #[test]
-fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
+fn waiting_requests_leave_file_descriptors_for_probes() {
     let a = Host::of(without_voters().wrapped_in("sh", &["-c", r#"ulimit -n 300 && exec "$0" "$@""#]));
     let _waiting: Vec<_> =
         (0..22).map(|number| a.request(&json!({ "name": format!("orders-{}", number % 2) }))).collect();
@@ -89,7 +89,7 @@ fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
 }
 
 #[test]
-fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() {
+fn limit_1_means_lock_and_resign_covers_later_campaigns() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--election", "unused"));
     eventually("it says so", || a.agent.log().contains("election is ignored"));
@@ -104,7 +104,7 @@ fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() 
 }
 
 #[test]
-fn an_agent_that_does_not_fit_the_data_of_the_voters_says_so_instead_of_waiting() {
+fn trust_mode_mismatch_is_refused_without_waiting() {
     let voters = Voters::warmed_up(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--trust-servers", "data"));
     for lease_request in [lock(), campaign()] {
@@ -113,7 +113,7 @@ fn an_agent_that_does_not_fit_the_data_of_the_voters_says_so_instead_of_waiting(
 }
 
 #[test]
-fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
+fn lease_api_requires_local_client_or_token() {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("token");
     fs::write(&file, "sesame\n").unwrap();
@@ -150,7 +150,7 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
 }
 
 #[test]
-fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
+fn documented_lease_metrics_match_exported_series() {
     let page = include_str!("../../../docs/reference/metrics.md");
     let metrics = Host::of(without_voters()).agent.send_request("/metrics").1;
     let families = metrics.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' '));
@@ -167,7 +167,7 @@ fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
 }
 
 #[test]
-fn a_connection_stays_open_between_polls_at_the_default_ttl() {
+fn connection_stays_open_between_default_ttl_polls() {
     use std::io::{Read, Write};
 
     let voters = Voters::warmed_up(3, TTL);

@@ -13,7 +13,7 @@ fn launch() -> Launch {
 }
 
 #[test]
-fn the_socket_has_its_mode_whatever_the_umask() {
+fn socket_mode_ignores_umask() {
     for (umask, launch, mode) in
         [("0", launch(), 0o600), ("077", launch().flag("--socket-mode", "0660"), 0o660)]
     {
@@ -23,7 +23,7 @@ fn the_socket_has_its_mode_whatever_the_umask() {
 }
 
 #[test]
-fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
+fn agent_never_replaces_live_socket_or_regular_file() {
     let a = Host::of(launch());
     let socket = socket_in(&a.directory);
     let file = a.directory.path().join("notes");
@@ -41,7 +41,7 @@ fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
 }
 
 #[test]
-fn an_agent_that_ends_leaves_the_socket_of_its_successor() {
+fn exiting_agent_keeps_socket_of_successor() {
     let Host { agent, directory, .. } = Host::of(launch());
     fs::remove_file(socket_in(&directory)).unwrap();
     let next = Host::at(launch(), directory);

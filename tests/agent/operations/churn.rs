@@ -50,7 +50,7 @@ fn without_history(identity: &str, voters: &Voters) -> Launch {
 }
 
 #[test]
-fn a_rollout_is_ignored_and_the_eviction_after_it_counts() {
+fn eviction_counts_as_churn_but_rollout_does_not() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let pod =
         |name, revision| Launch::new(name, voters.urls(), LONG_TTL).environment("POD_REVISION", revision);
@@ -68,7 +68,7 @@ fn a_rollout_is_ignored_and_the_eviction_after_it_counts() {
 }
 
 #[test]
-fn a_rollout_is_ignored_if_it_keeps_the_revision_of_the_trials() {
+fn rollout_with_pinned_revision_is_not_churn() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let options = ["--revision=v1", "--workload=shop/deployment/web"];
     let pod = |name| {
@@ -83,7 +83,7 @@ fn a_rollout_is_ignored_if_it_keeps_the_revision_of_the_trials() {
 
 #[test]
 #[ignore = "slow"]
-fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() {
+fn restart_loop_counts_as_churn_even_after_history_loss() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let restart = |agent: Agent, _| {
         agent.terminate();
@@ -103,7 +103,7 @@ fn a_restart_loop_on_a_host_counts_beyond_ten_and_after_the_history_is_erased() 
 
 #[test]
 #[ignore = "slow"]
-fn crashes_count_without_a_history_and_the_successor_records_a_leader_that_wrote_nothing() {
+fn crashes_count_as_churn_without_history_access() {
     let voters = Voters::warmed_up(3, TTL);
     let first = wait_until_leading(without_history("a", &voters).start());
     let second = standby_of(&first, without_history("b", &voters));
@@ -135,7 +135,7 @@ fn a_passive_cluster_reports_no_churn() {
 
 #[test]
 #[ignore = "slow"]
-fn a_program_that_dies_behind_its_agent_counts() {
+fn dead_agent_client_counts_as_churn() {
     let voters = Voters::warmed_up(3, TTL);
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("socket");

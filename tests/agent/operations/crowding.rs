@@ -34,7 +34,7 @@ fn run_for_election(election: &str, voters: &Voters, words: &[&str]) -> CliOutpu
 
 #[test]
 #[ignore = "slow"]
-fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
+fn resumed_pauses_neither_block_requests_nor_evict_pauses() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     assert_eq!(run_for_election("reports", &voters, &["pause", "--for=1h"]).code, Some(0));
     prepend_notes(&voters, REQUESTS_KEY, tenant_pauses(250, &Value::Null));
@@ -54,7 +54,7 @@ fn resumed_pauses_neither_block_requests_nor_push_out_a_pause() {
 
 #[test]
 #[ignore = "slow"]
-fn the_most_pauses_can_be_extended_and_leave_room_for_a_switchover() {
+fn pause_limit_still_allows_extension_and_switchover() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     prepend_notes(
         &voters,
@@ -70,7 +70,7 @@ fn the_most_pauses_can_be_extended_and_leave_room_for_a_switchover() {
 }
 
 #[test]
-fn a_frequent_job_leaves_the_history_of_others() {
+fn frequent_job_does_not_evict_other_history() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let run = |election: &str| {
         let job = Launch::exec("host", voters.urls(), LONG_TTL, &["--on-exit=exit"], &["true"]);
@@ -97,7 +97,7 @@ fn a_frequent_job_leaves_the_history_of_others() {
 }
 
 #[test]
-fn a_process_that_starts_in_a_pause_warns_once() {
+fn process_started_while_paused_warns_once() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     assert_eq!(quorate("pause", &voters, &["--for=1h", "--all"]).code, Some(0));
     let directory = tempfile::tempdir().unwrap();

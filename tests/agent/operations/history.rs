@@ -26,7 +26,7 @@ fn wait_until_in_history(voters: &Voters, agent: &Agent) {
 
 #[test]
 #[ignore = "slow"]
-fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
+fn history_lists_end_time_and_reason_per_leadership() {
     let voters = Voters::warmed_up(3, TTL);
     assert_eq!(quorate("history", &voters, &[]).out, "the voters have no leadership on record\n");
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
@@ -80,7 +80,7 @@ fn each_leadership_is_reported_with_its_end_and_why_it_ended() {
 /// Its leader writes that down when somebody else leads already.
 #[test]
 #[ignore = "slow"]
-fn a_planned_handover_is_never_called_an_expired_lease() {
+fn switchover_is_never_recorded_as_expired() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_in_history(&voters, &a);
@@ -106,7 +106,7 @@ fn a_planned_handover_is_never_called_an_expired_lease() {
 /// Else the history would show two leaders at once.
 #[test]
 #[ignore = "slow"]
-fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
+fn suspended_leader_does_not_overlap_successor_in_history() {
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
     wait_until_in_history(&voters, &a);
@@ -129,7 +129,7 @@ fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
 
 /// As on a busy host.
 #[test]
-fn all_candidates_know_why_a_leadership_ended_also_if_that_is_written_down_late() {
+fn late_end_reason_reaches_all_candidates() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b, c] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c"]);
     wait_until_in_history(&voters, &a);
@@ -145,7 +145,7 @@ fn all_candidates_know_why_a_leadership_ended_also_if_that_is_written_down_late(
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
+fn candidate_restores_history_after_voter_data_loss() {
     let mut voters = Voters::warmed_up(3, TTL);
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
     wait_until_in_history(&voters, &a);
@@ -162,7 +162,7 @@ fn a_candidate_gives_voters_that_have_lost_their_data_the_history_again() {
 
 #[test]
 #[ignore = "slow"]
-fn the_history_outlasts_a_pause_in_which_all_voters_are_restarted() {
+fn history_survives_voter_restarts_during_pause() {
     let mut voters = Voters::warmed_up(3, TTL);
     let [a, _b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
     wait_until_in_history(&voters, &a);

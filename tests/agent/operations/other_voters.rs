@@ -8,7 +8,7 @@ use super::{
 };
 
 #[test]
-fn voters_under_other_names_are_refused_and_nothing_is_written() {
+fn commands_reject_misnamed_voters_without_writing() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let _candidates = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     let misnamed =
@@ -31,7 +31,7 @@ fn voters_under_other_names_are_refused_and_nothing_is_written() {
 
 #[test]
 #[ignore = "slow"]
-fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
+fn resume_and_pause_all_warn_about_unused_voters() {
     let voters = Voters::new(3);
     for (command, more) in [("resume", &[][..]), ("pause", &["--all", "--for", "1m"])] {
         let ended = quorate(command, &voters, more);
@@ -41,7 +41,7 @@ fn resume_and_a_pause_of_all_say_that_no_candidate_has_used_their_voters() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_whose_voters_fail_meanwhile_invents_no_leaders() {
+fn pause_losing_quorum_warns_work_may_still_run() {
     let mut voters = Voters::warmed_up(3, LONG_TTL);
     let (worker, _directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let running = [&["--for=8s"][..], &["--for=8s", "--all"]].map(|more| {

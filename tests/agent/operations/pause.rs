@@ -17,7 +17,7 @@ use super::{
 
 #[test]
 #[ignore = "slow"]
-fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
+fn pause_stops_all_clusters_shows_reason_and_expires() {
     const TTL: Duration = Duration::from_secs(5);
     const REQUEST_TTL: Duration = Duration::from_secs(15);
     const REASON: &str = "upgrade of the database";
@@ -94,7 +94,7 @@ fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other() {
+fn pause_survives_candidate_and_rolling_voter_restarts() {
     let mut voters = Voters::warmed_up(3, TTL);
     let first = candidate("first", &voters, TTL);
     eventually("a leader", || first.leads());
@@ -128,7 +128,7 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
 /// Or the work would begin at one of them for a moment.
 #[test]
 #[ignore = "slow"]
-fn standby_that_hears_of_a_pause_late_does_not_lead() {
+fn standby_notified_late_of_pause_does_not_lead() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("near", &voters, TTL);
@@ -147,7 +147,7 @@ fn standby_that_hears_of_a_pause_late_does_not_lead() {
 }
 
 #[test]
-fn short_pause_stops_the_work_although_a_standby_is_silent() {
+fn short_pause_stops_work_despite_unresponsive_standby() {
     const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::warmed_up(3, TTL);
     let [leader, silent] = start_leader_and_standbys(&voters, TTL, ["leader", "silent"]);
@@ -161,7 +161,7 @@ fn short_pause_stops_the_work_although_a_standby_is_silent() {
 }
 
 #[test]
-fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
+fn pause_expiring_before_work_stops_exits_75() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let _worker = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let paused = quorate("pause", &voters, &["--for=1s"]);
@@ -170,7 +170,7 @@ fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
 }
 
 #[test]
-fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
+fn pause_resumed_before_work_stops_exits_75() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let (worker, _directory) = start_slow_stopping_leader("worker", &voters, LONG_TTL);
     let pause = cli_command("pause", &voters, &["--for=1h"]);
@@ -182,7 +182,7 @@ fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
 }
 
 #[test]
-fn resume_names_a_voter_that_has_missed_it() {
+fn resume_reports_unreachable_voter() {
     let voters = Voters::warmed_up(3, TTL);
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     voters.stop(2..3);
@@ -191,7 +191,7 @@ fn resume_names_a_voter_that_has_missed_it() {
 }
 
 #[test]
-fn a_second_pause_names_the_first_and_does_not_shorten_it() {
+fn second_pause_does_not_shorten_first() {
     let voters = Voters::warmed_up(3, TTL);
     let first = quorate("pause", &voters, &["--for=2h", "--reason=migration"]);
     let second = quorate("pause", &voters, &["--for=12s", "--reason=backup"]);
@@ -205,7 +205,7 @@ fn a_second_pause_names_the_first_and_does_not_shorten_it() {
 }
 
 #[test]
-fn what_too_few_voters_take_is_reported() {
+fn pause_and_resume_report_missing_quorum() {
     let voters = Voters::warmed_up(3, TTL);
     let refused = quorate_without_right((2, "set"), "pause", &voters, &["--for=1h"]);
     assert!(refused.code == Some(69) && refused.err.contains("it may still take effect"), "{refused:?}");
@@ -217,7 +217,7 @@ fn what_too_few_voters_take_is_reported() {
 }
 
 #[test]
-fn what_cannot_be_done_changes_nothing_and_is_reported() {
+fn dry_run_or_rejected_pause_writes_nothing() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agent = candidate("agent", &voters, LONG_TTL);
     eventually("a leader", || agent.leads());
@@ -254,7 +254,7 @@ fn what_cannot_be_done_changes_nothing_and_is_reported() {
 
 #[test]
 #[ignore = "slow"]
-fn a_pause_of_all_elections_ends_with_resume_of_all() {
+fn pause_all_ends_only_with_resume_all() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let agents = ["orders", "reports"]
         .map(|name| Launch::new("agent", voters.urls(), LONG_TTL).election(name).start());
@@ -291,7 +291,7 @@ fn a_pause_of_all_elections_ends_with_resume_of_all() {
 }
 
 #[test]
-fn a_new_candidate_does_not_ask_retired_voters_whether_there_is_a_pause() {
+fn new_candidate_ignores_retired_voters_when_reading_pause() {
     // Empty, so that they do not show that they are retired.
     let mut former = Voters::new(3);
     let present = Voters::warmed_up(3, LONG_TTL);

@@ -6,7 +6,7 @@ use super::TTL;
 
 /// One that crashes just when it could take over has a note, too, also while its next process is there.
 #[test]
-fn a_leader_hands_over_only_to_a_candidate_that_goes_on_saying_that_it_is_there() {
+fn failback_requires_advancing_heartbeat() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = Launch::new("low", voters.urls(), TTL).start();
     eventually("it leads", || agent.leads());

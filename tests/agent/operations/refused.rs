@@ -36,7 +36,7 @@ fn assert_switchover_refused(voters: &Voters, leader: &Agent, to: &str, reasons:
 /// It would lose leases there.
 #[test]
 #[ignore = "slow"]
-fn a_candidate_that_is_too_far_from_the_voters_is_refused_until_it_is_nearer() {
+fn switchover_to_high_latency_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
     eventually("a leader", || leader.leads());
@@ -63,7 +63,7 @@ fn a_candidate_that_is_too_far_from_the_voters_is_refused_until_it_is_nearer() {
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
+fn switchover_to_unhealthy_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let leader = candidate("leader", &voters, LONG_TTL);
     eventually("a leader", || leader.leads());
@@ -90,7 +90,7 @@ fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
 /// It can see who leads, and may change nothing.
 #[test]
 #[ignore = "slow"]
-fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_missing() {
+fn read_only_user_cannot_pause_or_switch_over() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [leader, _standby] = start_leader_and_standbys(&voters, LONG_TTL, ["leader", "standby"]);
     wait_until_eligible(&voters, "standby");
@@ -108,7 +108,7 @@ fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_mis
 
 #[test]
 #[ignore = "slow"]
-fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
+fn switchover_to_unknown_resigned_or_paused_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     let term = a.term();
@@ -128,7 +128,7 @@ fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
 /// It writes no heartbeat.
 #[test]
 #[ignore = "slow"]
-fn a_candidate_of_an_earlier_version_is_taken_at_its_word() {
+fn older_candidate_without_heartbeat_is_eligible_for_switchover() {
     let voters = Voters::warmed_up(3, TTL);
     let agent = candidate("agent", &voters, TTL);
     eventually("a leader", || agent.leads());
@@ -143,7 +143,7 @@ fn a_candidate_of_an_earlier_version_is_taken_at_its_word() {
 /// What it last said of itself stays at the voters for a while.
 #[test]
 #[ignore = "slow"]
-fn a_candidate_that_does_not_respond_is_refused() {
+fn switchover_to_unresponsive_candidate_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_eligible(&voters, "b");
@@ -158,7 +158,7 @@ fn a_candidate_that_does_not_respond_is_refused() {
 /// Earlier versions keep only a hundred requests of a key prefix when they write one.
 #[test]
 #[ignore = "slow"]
-fn a_switchover_that_could_push_out_a_pause_is_refused() {
+fn switchover_that_could_evict_pause_is_refused() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, _b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_eligible(&voters, "b");
@@ -183,7 +183,7 @@ fn a_switchover_that_could_push_out_a_pause_is_refused() {
 
 #[test]
 #[ignore = "slow"]
-fn a_switchover_that_too_few_voters_take_is_taken_back() {
+fn switchover_without_write_quorum_is_withdrawn() {
     /// The leader must not lapse while it is stopped.
     const LONG_TTL: Duration = Duration::from_mins(1);
     let voters = Voters::warmed_up(3, LONG_TTL);

@@ -16,7 +16,7 @@ use super::{
 
 #[test]
 #[ignore = "slow"]
-fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
+fn switchover_elects_target_and_reports_leaderless_time() {
     let voters = Voters::warmed_up(5, LONG_TTL);
     let agents = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c", "d"]);
     let sampler = LeaderSampler::watch(&agents.each_ref());
@@ -47,7 +47,7 @@ fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
 }
 
 #[test]
-fn programs_are_told_who_led_and_who_leads() {
+fn switchover_json_reports_old_and_new_leader() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_eligible(&voters, "b");
@@ -70,7 +70,7 @@ fn programs_are_told_who_led_and_who_leads() {
 /// It was able until the leader had begun to stop its work.
 #[test]
 #[ignore = "slow"]
-fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_says_so() {
+fn stalled_switchover_target_lets_other_candidate_lead() {
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);
     let (a, directory) = start_slow_stopping_leader("a", &voters, TTL);
@@ -92,7 +92,7 @@ fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_say
 
 /// It was able until the voters had the wish. The leader reads that later.
 #[test]
-fn a_leader_whose_chosen_successor_has_dropped_out_stays_and_the_command_says_so() {
+fn leader_stays_when_switchover_target_exits() {
     const TTL: Duration = Duration::from_secs(20);
     let voters = Voters::warmed_up(3, TTL);
     let [a, b] = start_leader_and_standbys(&voters, TTL, ["a", "b"]);
@@ -123,7 +123,7 @@ fn send_post(agent: &Agent, path: &str) -> TcpStream {
 
 /// Or it would happen when nobody expects it any more.
 #[test]
-fn a_switchover_whose_client_has_gone_does_not_begin() {
+fn http_switchover_is_cancelled_when_client_disconnects() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_eligible(&voters, "b");
@@ -141,7 +141,7 @@ fn a_switchover_whose_client_has_gone_does_not_begin() {
 }
 
 #[test]
-fn any_candidate_takes_a_switchover_over_http() {
+fn any_candidate_accepts_http_switchover() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [a, b, c] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b", "c"]);
     wait_until_eligible(&voters, "b");
@@ -168,7 +168,7 @@ fn any_candidate_takes_a_switchover_over_http() {
 }
 
 #[test]
-fn switchover_ignores_the_status_of_a_crashed_namesake() {
+fn switchover_ignores_crashed_candidate_with_same_identity() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [_leader, crashed] = start_leader_and_standbys(&voters, LONG_TTL, ["a", "b"]);
     wait_until_eligible(&voters, "b");

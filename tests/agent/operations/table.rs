@@ -152,7 +152,7 @@ fn commands_work_on_set() {
 /// More than one batch of polls.
 #[test]
 #[ignore = "takes long"]
-fn a_pause_of_all_waits_for_each_election_of_a_large_set() {
+fn pause_all_waits_for_every_election_of_large_set() {
     const TTL: Duration = Duration::from_secs(30);
     let voters = Voters::warmed_up(3, TTL);
     let operator = Operator::new(&voters, "shard-{0..449}");
@@ -175,7 +175,7 @@ fn a_pause_of_all_waits_for_each_election_of_a_large_set() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_set_whose_names_change() {
+fn commands_work_on_set_with_changing_names() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let directory = tempfile::tempdir().unwrap();
     let names = directory.path().join("names");
@@ -270,7 +270,7 @@ fn commands_work_with_roles() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_change_of_voters() {
+fn commands_work_during_voter_change() {
     let former = Voters::warmed_up(3, LONG_TTL);
     let present = Voters::new(3);
     let old = Operator::new(&former, "orders");

@@ -6,7 +6,7 @@ use super::LONG_TTL;
 
 /// One voter down makes acquisition fail and orphans the keys on the others: redlock-rs, redlock-py.
 #[test]
-fn with_one_voter_down_from_the_start_a_leader_is_elected_and_leaves_no_key_behind() {
+fn election_with_one_voter_down_leaves_no_orphan_keys() {
     let mut voters = Voters::warmed_up(5, LONG_TTL);
     voters.servers[0].kill();
     let only = Launch::new("only", voters.urls(), LONG_TTL).start();

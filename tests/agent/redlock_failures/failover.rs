@@ -11,7 +11,7 @@ use super::TTL;
 /// A replica that lost the last writes forgot the lease, and would give it to somebody else in plain Redlock.
 #[test]
 #[ignore = "slow"]
-fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
+fn leader_keeps_term_through_stale_replica_failover() {
     let fixture = FailoverFixture::new(3, 1, TTL);
     let [leader, standby] = leader_and_standby(|name| fixture.launch(name));
     let term = leader.term();
@@ -49,7 +49,7 @@ fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
 
 /// The same process again, with what it knew earlier: its `run_id` alone does not tell, and nobody saw the replica.
 #[test]
-fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only() {
+fn unobserved_failover_and_failback_count_as_voter_data_loss() {
     let fixture = FailoverFixture::new(3, 1, TTL);
     let leader = fixture.launch("leader").start();
     eventually("all three held", || leader.holds(3));
@@ -71,7 +71,7 @@ fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only()
 /// The same with a majority at once: now leadership may be lost, but nobody shares it and terms grow.
 #[test]
 #[ignore = "slow"]
-fn a_fail_over_of_a_majority_to_stale_replicas_makes_no_two_leaders_and_no_smaller_term() {
+fn majority_failover_keeps_single_leader_and_monotonic_terms() {
     let fixture = FailoverFixture::new(3, 2, TTL);
     assert_eq!(memory_field(&fixture.replicas[0], ":highest"), SEEDED_TERM.to_string());
     let memories =

@@ -42,7 +42,7 @@ fn assert_stepped_down_in_time(seen: &[LeaderSample], identity: &str, cut: Durat
 /// redlock-universal not within 15 s at ttl 3 s; etcd's `session.Done` up to 2 s late.
 #[test]
 #[ignore = "slow"]
-fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notified_in_time() {
+fn quorum_loss_ends_leadership_and_notifies_watchers_in_time() {
     /// An event may be read 0.3 ttls after it is due.
     const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::warmed_up(5, TTL);
@@ -88,7 +88,7 @@ fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_notifie
 /// client-go with `ReleaseOnCancel`: two leaders for 4.1 to 6.3 s where only the leader is cut off, and its own
 /// answer stays yes.
 #[test]
-fn when_only_the_leader_is_cut_off_the_next_one_comes_after_its_last_yes() {
+fn partitioned_leader_steps_down_before_successor_leads() {
     let voters = Voters::warmed_up(5, TTL);
     let network: Vec<_> = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
     let leader = candidate(
@@ -121,7 +121,7 @@ fn when_only_the_leader_is_cut_off_the_next_one_comes_after_its_last_yes() {
 /// A cached "I am leader" outlives the lease: client-go's `IsLeader()`; node-redlock returned a lock 595 ms past its
 /// expiry.
 #[test]
-fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
+fn leader_suspended_past_ttl_denies_leadership_on_resume() {
     let voters = Voters::warmed_up(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term().unwrap();
@@ -152,7 +152,7 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
 /// 8.6 s left; trigger.dev#4918 stayed leader in its own eyes.
 #[test]
 #[ignore = "slow"]
-fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
+fn failed_renewal_never_releases_lease_early() {
     let voters = Voters::warmed_up(5, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all five held", || leader.holds(5));
@@ -181,7 +181,7 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
 /// One-shot electors: kuberhealthy#1533 (19.2 h without a leader, its own health metric stayed 1),
 /// vault-db-injector#88, kube-vip#1747. Stale series after a loss: escalator#129.
 #[test]
-fn after_a_loss_the_series_of_a_leader_are_reset_and_the_candidate_campaigns_again() {
+fn lost_lease_resets_metrics_and_restarts_campaign() {
     const LEADER_SERIES: [&str; 6] = [
         "quorate_is_leader",
         "quorate_leader_tenure_seconds",

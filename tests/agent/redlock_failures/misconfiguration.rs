@@ -12,7 +12,7 @@ use super::{LONG_TTL, TTL, candidate};
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]
 #[ignore = "slow"]
-fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
+fn duplicate_server_gets_no_vote_and_is_logged_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
     let duplicate = Forwarder::to(voters.servers[0].port());
@@ -50,7 +50,7 @@ fn the_same_server_under_two_names_counts_as_none_and_is_logged_once() {
 
 /// Two sets of voters are two separate elections: anyone who reads a record of the other keeps still.
 #[test]
-fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
+fn voter_list_mismatch_makes_candidate_inert() {
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
@@ -86,7 +86,7 @@ fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
 
 /// Anyone who cannot read a record must not write one.
 #[test]
-fn a_candidate_of_another_format_is_inert_and_says_so() {
+fn storage_format_mismatch_makes_candidate_inert() {
     let voters = Voters::warmed_up(3, TTL);
     for server in &voters.servers[1..] {
         server.command(&["HSET", "quorate:memory", ":format", "3"]).unwrap();
@@ -120,7 +120,7 @@ fn a_candidate_of_another_format_is_inert_and_says_so() {
 
 /// protocol.md §3.4: a lock that never ends costs a voter, until somebody deletes it; nobody must have to guess why.
 #[test]
-fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_gets_by_without_that_voter() {
+fn foreign_key_without_ttl_is_reported_and_tolerated() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let key = "quorate:{orders}:lease";
     let series = "quorate_voter_foreign_key{voter=\"b\"}";
@@ -144,7 +144,7 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
 /// Leaders and standbys that differ in ttl by more than two cannot exclude each other through a reset.
 #[test]
 #[ignore = "slow"]
-fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_lives() {
+fn ttl_mismatch_makes_candidate_inert_while_leader_runs() {
     const LONG: Duration = Duration::from_secs(7);
     let voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());

@@ -12,7 +12,7 @@ use super::{TTL, candidate};
 
 /// Lost keys are never restored: redsync#147 and #149, rslock.
 #[test]
-fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
+fn leader_survives_rolling_voter_restarts() {
     let mut voters = Voters::warmed_up(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
@@ -31,7 +31,7 @@ fn spaced_restarts_with_and_without_memory_are_survived_each_time() {
 
 /// A cached identity is not leadership: client-go's `IsLeader()` compares identities only.
 #[test]
-fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_lease() {
+fn restarted_candidate_with_same_identity_does_not_inherit_lease() {
     /// The next process starts and is asked within it.
     const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::warmed_up(3, TTL);
@@ -54,7 +54,7 @@ fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_
 /// The policy is for an election whose data was lost: it must neither prevent a first start nor be passed over later.
 #[test]
 #[ignore = "slow"]
-fn with_halt_nobody_leads_after_all_voters_lost_their_data_until_an_operator_decides() {
+fn halt_policy_blocks_election_after_total_data_loss() {
     let mut voters = Voters::new(3);
     let start = |identity| {
         let launch = Launch::new(identity, voters.urls(), TTL);

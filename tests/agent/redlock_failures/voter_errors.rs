@@ -68,7 +68,7 @@ fn url(server: &LocalServer) -> String {
 /// No library tells these apart; rslock and redlock-py fold them into "not acquired".
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
+fn noperm_busy_oom_and_loading_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let rights = Version::Redis70.start();
     let time = start(Version::Redis70.options().line("lua-time-limit 20"));
@@ -99,7 +99,7 @@ fn a_voter_without_rights_time_memory_or_data_is_logged_once_and_counted() {
 /// The same for what is not a server of ours at all, or does not let us in.
 #[test]
 #[ignore = "slow"]
-fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_counted() {
+fn protocol_tls_dns_and_auth_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let plain = Version::Redis70.start();
     let moved = Version::Redis70.start();
@@ -130,7 +130,7 @@ fn a_voter_with_another_protocol_scheme_name_or_password_is_logged_once_and_coun
 /// The same for servers that cannot be written to, one in cluster mode, and one that wants another password.
 #[test]
 #[ignore = "slow"]
-fn a_voter_that_refuses_writes_or_is_not_redis_is_logged_once_and_counted() {
+fn misconf_readonly_cluster_and_wrongpass_errors_are_logged_once() {
     let healthy = Voters::new(HEALTHY_VOTERS);
     let directory = tempfile::tempdir().unwrap();
     let dir = format!("dir {}", directory.path().display());

@@ -12,7 +12,7 @@ use crate::upgrade::harness::{Program, TTL, with_releases};
 
 #[test]
 #[ignore = "needs a released program"]
-fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
+fn voter_change_makes_8712a15_inert_until_reset() {
     if !Program::releases_available() {
         return;
     }
@@ -53,9 +53,9 @@ fn the_program_of_8712a15_stays_out_after_a_change_until_a_reset() {
     eventually("it leads again", || back.term() > term);
 }
 
-with_releases!(released_and_present_candidates_take_turns_through_a_change, of_a473ba2: Version01);
+with_releases!(mixed_versions_hand_over_during_voter_change, of_a473ba2: Version01);
 
-fn released_and_present_candidates_take_turns_through_a_change(release: Program) {
+fn mixed_versions_hand_over_during_voter_change(release: Program) {
     let Some(program) = release.built() else { return };
     let former = Voters::warmed_up(3, TTL);
     let present = Voters::new(3);

@@ -63,19 +63,19 @@ fn reads_and_resets(writer: Program, reader: Program) {
     assert_reset_works(&mut rollout, reader);
 }
 
-fn this_version_reads_and_resets_what_a_release_stores(release: Program) {
+fn current_cli_reads_and_resets_old_version_data(release: Program) {
     reads_and_resets(release, Present);
 }
-with_releases!(this_version_reads_and_resets_what_a_release_stores, of_8712a15: Format2);
+with_releases!(current_cli_reads_and_resets_old_version_data, of_8712a15: Format2);
 
-fn released_commands_read_and_reset_what_this_version_stores(release: Program) {
+fn old_cli_reads_and_resets_current_version_data(release: Program) {
     reads_and_resets(Present, release);
 }
-with_releases!(released_commands_read_and_reset_what_this_version_stores, of_8712a15: Format2);
+with_releases!(old_cli_reads_and_resets_current_version_data, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
+fn leader_of_1723ee8_is_shown_but_fails_check() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     assert_leader_is_shown(&rollout, Present);
@@ -87,7 +87,7 @@ fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
+fn check_notes_leftover_records_of_1723ee8() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();

@@ -117,7 +117,7 @@ impl Fixture {
 }
 
 #[test]
-fn what_older_releases_released_or_held_opens() {
+fn upgrade_from_stored_fixtures_succeeds() {
     for (name, _) in WRITERS {
         println!("the records of {name}");
         serde_json::from_slice::<Fixture>(&fs::read(path(name)).unwrap()).unwrap().assert_upgrades();
@@ -126,7 +126,7 @@ fn what_older_releases_released_or_held_opens() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn new_fixtures_of_1723ee8_and_later_releases_open() {
+fn upgrade_from_fresh_fixtures_since_1723ee8_succeeds() {
     for (name, programs) in WRITERS {
         let Some(fixture) = Fixture::written_by(programs) else { return };
         fixture.assert_upgrades();

@@ -6,9 +6,9 @@ use quorate_testkit::process::{quorate, stdout_of};
 
 use crate::upgrade::harness::{Program, TTL, with_releases};
 
-with_releases!(a_plain_url_takes_turns_with_a_release_and_grows_to_three_voters);
+with_releases!(unnamed_voter_works_across_versions_and_grows_to_three);
 
-fn a_plain_url_takes_turns_with_a_release_and_grows_to_three_voters(release: Program) {
+fn unnamed_voter_works_across_versions_and_grows_to_three(release: Program) {
     let Some(program) = release.built() else { return };
     let mut voters = Voters::warmed_up(1, TTL);
     let url = voters.servers[0].url();
@@ -43,9 +43,9 @@ fn a_plain_url_takes_turns_with_a_release_and_grows_to_three_voters(release: Pro
     assert!(!forgotten.leads());
 }
 
-with_releases!(released_standby_waits_for_a_recovered_lease);
+with_releases!(old_version_standby_waits_for_recovered_lease);
 
-fn released_standby_waits_for_a_recovered_lease(release: Program) {
+fn old_version_standby_waits_for_recovered_lease(release: Program) {
     let Some(program) = release.built() else { return };
     crate::one_voter::assert_leader_survives_data_loss(|standby| standby.with_program(program));
 }

@@ -13,7 +13,7 @@ const TTL: Duration = Duration::from_secs(2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn voters_keep_their_names_while_a_leader_of_a473ba2_uses_them_and_serve_it_after_a_renaming() {
+fn voter_renaming_waits_for_leader_of_a473ba2() {
     let Some(program) = released(COMMIT) else { return };
     let voters = Voters::new(3);
     let mut crossed = voters.urls();
@@ -34,7 +34,7 @@ fn voters_keep_their_names_while_a_leader_of_a473ba2_uses_them_and_serve_it_afte
 
 #[test]
 #[ignore = "needs a released program"]
-fn a473ba2_stays_out_once_a_database_was_sharded() {
+fn sharded_database_locks_out_a473ba2() {
     let Some(program) = released(COMMIT) else { return };
     let voters = Voters::new(1);
     let endpoint = ShardedEndpoint::to(voters.servers[0].port(), Hashing::Off);

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::harness::{LONG_TTL, Program, with_releases};
 
 /// The program of commit a473ba2 keeps the first hundred requests when it writes one, and this one keeps more.
-fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Program) {
+fn mixed_versions_share_pauses_and_history(release: Program) {
     let Some(old) = release.built() else { return };
     let new = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let voters = Voters::warmed_up(3, LONG_TTL);
@@ -47,9 +47,9 @@ fn each_program_keeps_the_pauses_and_reads_the_history_of_the_other(release: Pro
     }
     assert_eq!(run(new, &["resume", "--election=orders"])["leader"]["identity"], "old");
 }
-with_releases!(each_program_keeps_the_pauses_and_reads_the_history_of_the_other, of_a473ba2: Version01);
+with_releases!(mixed_versions_share_pauses_and_history, of_a473ba2: Version01);
 
-fn rivals_of_two_versions_switch_over_and_show_each_others_leaderships(release: Program) {
+fn mixed_versions_switch_over_and_show_same_history(release: Program) {
     let Some(old) = release.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let earlier = Launch::new("old", voters.urls(), LONG_TTL).with_program(old).start();
@@ -66,4 +66,4 @@ fn rivals_of_two_versions_switch_over_and_show_each_others_leaderships(release: 
         });
     }
 }
-with_releases!(rivals_of_two_versions_switch_over_and_show_each_others_leaderships);
+with_releases!(mixed_versions_switch_over_and_show_same_history);

@@ -60,7 +60,7 @@ fn assert_starts_work(release: Program, deployment: &str) {
     assert_eq!(only_opens_port, release == Program::Version02, "{options:?}");
 }
 
-fn it_runs_what_inject_writes_for_a_later_kubernetes(release: Program) {
+fn old_version_runs_injected_manifest_with_newer_probe_fields(release: Program) {
     let Some(program) = release.built() else { return };
     let mut work = handlers();
     work["name"] = "work".into();
@@ -75,9 +75,9 @@ fn it_runs_what_inject_writes_for_a_later_kubernetes(release: Program) {
         assert_starts_work(release, &with_file(quorate_testkit::program(), &flags, &object.to_string()));
     }
 }
-with_releases!(it_runs_what_inject_writes_for_a_later_kubernetes);
+with_releases!(old_version_runs_injected_manifest_with_newer_probe_fields);
 
-fn it_runs_what_the_chart_writes_for_a_later_kubernetes(release: Program) {
+fn old_version_runs_chart_manifest_with_newer_probe_fields(release: Program) {
     const HELM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.tools/chart/bin/helm-4");
     const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/charts/quorate");
     let Some(program) = release.built() else { return };
@@ -86,9 +86,9 @@ fn it_runs_what_the_chart_writes_for_a_later_kubernetes(release: Program) {
     let flags = ["template", CHART, "--show-only=templates/deployment.yaml", more, "--values"];
     assert_starts_work(release, &with_file(HELM, &flags, &values.to_string()));
 }
-with_releases!(it_runs_what_the_chart_writes_for_a_later_kubernetes);
+with_releases!(old_version_runs_chart_manifest_with_newer_probe_fields);
 
-fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced(release: Program) {
+fn manifests_for_pinned_image_are_unchanged(release: Program) {
     let Some(program) = release.built() else { return };
     let image = format!("--image=quorate:{}", tag(program));
     for mode in ["--mode=exec", "--mode=sidecar", "--agent", "--readiness=leader"] {
@@ -99,11 +99,11 @@ fn its_manifests_stay_as_they_are_so_that_no_pod_is_replaced(release: Program) {
         }
     }
 }
-with_releases!(its_manifests_stay_as_they_are_so_that_no_pod_is_replaced);
+with_releases!(manifests_for_pinned_image_are_unchanged);
 
 #[test]
 #[ignore = "needs a released program"]
-fn an_injection_at_zero_has_the_pods_of_00119d87_and_both_versions_remove_it() {
+fn injection_at_zero_replicas_is_compatible_with_00119d87() {
     let Some(old) = released("00119d87") else { return };
     let new = quorate_testkit::program();
     let run = |program: &Path, flags: &[&str], object: &Value| -> Value {
@@ -122,7 +122,7 @@ fn an_injection_at_zero_has_the_pods_of_00119d87_and_both_versions_remove_it() {
     assert_eq!(removed["spec"], json!({"replicas": 1, "template": template}));
 }
 
-fn each_flag_of_exec_that_it_lacks_is_refused(release: Program) {
+fn inject_rejects_flags_unknown_to_pinned_image(release: Program) {
     let Some(program) = release.built() else { return };
     let flags = |program: &Path| -> Vec<String> {
         let help = stdout_of(Command::new(program).args(["exec", "--help"]));
@@ -139,4 +139,4 @@ fn each_flag_of_exec_that_it_lacks_is_refused(release: Program) {
         assert!(refusal.contains("needs Quorate"), "refuse {flag} in inject and in the chart: {refusal}");
     }
 }
-with_releases!(each_flag_of_exec_that_it_lacks_is_refused);
+with_releases!(inject_rejects_flags_unknown_to_pinned_image);

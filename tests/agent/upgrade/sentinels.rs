@@ -6,9 +6,9 @@ use quorate_testkit::{Sentinels, Version};
 
 use super::harness::{Program, TTL, with_releases};
 
-with_releases!(a_trusted_memory_is_shared_and_this_version_notices_a_failover_by_hand, of_a473ba2: Version01);
+with_releases!(mixed_versions_share_data_and_survive_manual_sentinel_failover, of_a473ba2: Version01);
 
-fn a_trusted_memory_is_shared_and_this_version_notices_a_failover_by_hand(release: Program) {
+fn mixed_versions_share_data_and_survive_manual_sentinel_failover(release: Program) {
     let Some(program) = release.built() else { return };
     let group = Sentinels::new(Version::Redis70);
     let launch = |identity| {

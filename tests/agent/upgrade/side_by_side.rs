@@ -19,22 +19,22 @@ fn replace_forward_and_back(mut rollout: Rollout, released: Program) {
     rollout.end_all();
 }
 
-fn candidates_are_replaced_one_by_one_forward_and_back(release: Program) {
+fn rolling_upgrade_and_rollback_hand_over_promptly(release: Program) {
     let Some(rollout) = Rollout::new(LONG_TTL) else { return };
     replace_forward_and_back(rollout, release);
 }
-with_releases!(candidates_are_replaced_one_by_one_forward_and_back, of_8712a15: Format2);
+with_releases!(rolling_upgrade_and_rollback_hand_over_promptly, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn candidates_are_replaced_one_by_one_on_records_of_1723ee8() {
+fn rolling_upgrade_works_on_records_of_1723ee8() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
     replace_forward_and_back(rollout, Format2);
 }
 
-fn each_follows_a_crashed_leader_of_the_other_and_not_too_early(release: Program) {
+fn failover_between_versions_waits_for_lease_expiry(release: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(release);
     for program in [Present, release, Present] {
@@ -44,7 +44,7 @@ fn each_follows_a_crashed_leader_of_the_other_and_not_too_early(release: Program
     }
     rollout.end_all();
 }
-with_releases!(each_follows_a_crashed_leader_of_the_other_and_not_too_early, of_8712a15: Format2);
+with_releases!(failover_between_versions_waits_for_lease_expiry, of_8712a15: Format2);
 
 fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
@@ -70,19 +70,19 @@ fn keeps_leading_while_voters_restart(leader: Program, standby: Program) {
     rollout.end_all();
 }
 
-fn a_released_leader_stays_while_voters_restart_and_hands_over(release: Program) {
+fn old_version_leader_survives_voter_restarts_and_hands_over(release: Program) {
     keeps_leading_while_voters_restart(release, Present);
 }
-with_releases!(a_released_leader_stays_while_voters_restart_and_hands_over, of_8712a15: Format2);
+with_releases!(old_version_leader_survives_voter_restarts_and_hands_over, of_8712a15: Format2);
 
-fn a_leader_of_this_version_stays_while_voters_restart_and_hands_over(release: Program) {
+fn current_version_leader_survives_voter_restarts_and_hands_over(release: Program) {
     keeps_leading_while_voters_restart(Present, release);
 }
-with_releases!(a_leader_of_this_version_stays_while_voters_restart_and_hands_over, of_8712a15: Format2);
+with_releases!(current_version_leader_survives_voter_restarts_and_hands_over, of_8712a15: Format2);
 
 #[test]
 #[ignore = "needs a released program"]
-fn records_are_converted_under_a_sitting_leader_of_8712a15() {
+fn records_are_converted_while_8712a15_leads() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
@@ -109,7 +109,7 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
+fn wait_marks_orphaned_by_8712a15_are_removed() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     let has =
         |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY_KEY, name]).iter().any(|is| is == "1");

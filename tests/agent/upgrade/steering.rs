@@ -9,7 +9,7 @@ use quorate_testkit::process;
 use crate::upgrade::harness::Program::Present;
 use crate::upgrade::harness::{Program, Rollout, TTL, with_releases};
 
-fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either(release: Program) {
+fn switchover_and_pause_work_across_versions(release: Program) {
     /// The shortest with the longest voter timeout of tests. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
     for [first, second] in release.both_orders() {
@@ -33,7 +33,7 @@ fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either(relea
         }
     }
 }
-with_releases!(a_single_election_is_switched_over_and_paused_by_the_commands_of_either, of_8712a15: Format2);
+with_releases!(switchover_and_pause_work_across_versions, of_8712a15: Format2);
 
 fn led(agent: &Agent) -> usize {
     agent.status()["elections"].as_array().unwrap().iter().filter(|one| one["role"] == "leader").count()
@@ -73,12 +73,12 @@ fn shares_and_pauses_a_set(first: Program, second: Program) {
     eventually("the other leads all", || led(&two) == 4);
 }
 
-fn this_version_joins_a_set_of_a_release(release: Program) {
+fn current_version_joins_set_of_old_version(release: Program) {
     shares_and_pauses_a_set(release, Present);
 }
-with_releases!(this_version_joins_a_set_of_a_release, of_8712a15: Format2);
+with_releases!(current_version_joins_set_of_old_version, of_8712a15: Format2);
 
-fn a_released_member_joins_a_set_of_this_version(release: Program) {
+fn old_version_joins_set_of_current_version(release: Program) {
     shares_and_pauses_a_set(Present, release);
 }
-with_releases!(a_released_member_joins_a_set_of_this_version, of_8712a15: Format2);
+with_releases!(old_version_joins_set_of_current_version, of_8712a15: Format2);

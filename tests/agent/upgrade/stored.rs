@@ -66,80 +66,80 @@ fn assert_upgrades_after_crash(programs: &[Program]) {
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_1723ee8_released_opens() {
+fn upgrades_from_1723ee8_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Format1]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_1723ee8_held_when_it_was_killed_opens() {
+fn upgrades_from_1723ee8_after_crash() {
     assert_upgrades_after_crash(&[Format1]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_8712a15_released_opens() {
+fn upgrades_from_8712a15_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_8712a15_held_when_it_was_killed_opens() {
+fn upgrades_from_8712a15_after_crash() {
     assert_upgrades_after_crash(&[Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_8712a15_released_in_format_1_opens() {
+fn upgrades_from_8712a15_format_1_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Format1, Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_8712a15_held_in_format_1_when_it_was_killed_opens() {
+fn upgrades_from_8712a15_format_1_after_crash() {
     assert_upgrades_after_crash(&[Format1, Format2]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_fff6d756_released_opens() {
+fn upgrades_from_fff6d756_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Version02]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_fff6d756_held_when_it_was_killed_opens() {
+fn upgrades_from_fff6d756_after_crash() {
     assert_upgrades_after_crash(&[Version02]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_00119d87_released_opens() {
+fn upgrades_from_00119d87_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Version03]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_00119d87_held_when_it_was_killed_opens() {
+fn upgrades_from_00119d87_after_crash() {
     assert_upgrades_after_crash(&[Version03]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_the_last_release_released_opens() {
+fn upgrades_from_last_release_after_clean_exit() {
     assert_upgrades_after_clean_exit(&[Last]);
 }
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_the_last_release_held_when_it_was_killed_opens() {
+fn upgrades_from_last_release_after_crash() {
     assert_upgrades_after_crash(&[Last]);
 }
 
 /// The memory is new, but the record is not.
 #[test]
 #[ignore = "needs a released program"]
-fn a_name_that_1723ee8_released_is_free_at_once() {
+fn lease_released_by_1723ee8_is_free_immediately() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
@@ -152,7 +152,7 @@ fn a_name_that_1723ee8_released_is_free_at_once() {
 
 #[test]
 #[ignore = "needs a released program"]
-fn what_1723ee8_stored_opens_although_a_voter_has_restarted_since() {
+fn upgrades_from_1723ee8_after_voter_restart() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     lead_in_sequence(&mut rollout, &[Format1]);
     let until = rollout.crash();

@@ -34,7 +34,7 @@ fn start_proven(launch: Launch) -> Agent {
     agent
 }
 
-fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other(release: Program) {
+fn trials_and_verdicts_work_across_versions(release: Program) {
     let Some(program) = release.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let volumes = [(); 2].map(|()| tempfile::tempdir().unwrap());
@@ -68,4 +68,4 @@ fn trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_
     start_until_readyz_contains(crashing(&elsewhere, 0).with_program(program), "has failed");
     start_until_readyz_contains(crashing(&elsewhere, 1), "has failed");
 }
-with_releases!(trials_work_in_both_directions_and_each_version_reads_the_notes_and_files_of_the_other);
+with_releases!(trials_and_verdicts_work_across_versions);

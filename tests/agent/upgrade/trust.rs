@@ -6,7 +6,7 @@ use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
 #[ignore = "needs a released program"]
-fn the_program_of_8712a15_neither_leads_nor_writes_where_servers_are_trusted() {
+fn trust_servers_data_or_all_makes_8712a15_inert() {
     for trust in ["data", "all"] {
         let Some(Rollout { voters, .. }) = Rollout::new(TTL) else { return };
         let launch = |identity| Launch::new(identity, voters.urls(), TTL / 2);

@@ -41,7 +41,7 @@ fn used_by(program: Program, version: Version) -> VoterFixture {
 
 on_every_server! {
     #[ignore = "needs a released program"]
-    async fn a_server_that_1723ee8_or_8712a15_has_used_is_not_unused_without_its_data(version) {
+    async fn emptied_server_of_1723ee8_or_8712a15_counts_as_used(version) {
         if !Program::releases_available() {
             return;
         }

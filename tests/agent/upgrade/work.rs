@@ -16,7 +16,7 @@ const COMMIT: &str = "a473ba2";
 
 #[test]
 #[ignore = "needs a released program"]
-fn a_leader_of_a473ba2_hands_over_for_a_trial_and_takes_the_work_back_from_a_broken_revision() {
+fn leader_of_a473ba2_yields_for_trial_and_recovers_lease() {
     let Some(program) = released(COMMIT) else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let pod = |name: &str, options: &[&str]| {
@@ -41,7 +41,7 @@ fn a_leader_of_a473ba2_hands_over_for_a_trial_and_takes_the_work_back_from_a_bro
     eventually("the released one sees it", || old.sees_leader("billing-good"));
 }
 
-fn a_released_standby_does_not_lead_within_a_promise(release: Program) {
+fn old_version_standby_waits_for_verify_promise(release: Program) {
     let Some(program) = release.built() else { return };
     let voters = Voters::warmed_up(3, LONG_TTL);
     let [leader, standby] = leader_and_standby(|identity| {
@@ -52,7 +52,7 @@ fn a_released_standby_does_not_lead_within_a_promise(release: Program) {
     leader.signal(Signal::SIGTERM);
     assert_takes_over_by_release(&standby, end);
 }
-with_releases!(a_released_standby_does_not_lead_within_a_promise, of_a473ba2: Version01);
+with_releases!(old_version_standby_waits_for_verify_promise, of_a473ba2: Version01);
 
 /// One workload of each kind, with probes and hooks.
 pub fn workloads() -> String {
@@ -78,7 +78,7 @@ pub fn workloads() -> String {
 
 #[test]
 #[ignore = "needs a released program"]
-fn manifests_of_a473ba2_are_written_byte_for_byte_and_upgraded_and_undone() {
+fn manifests_of_a473ba2_are_reproduced_upgraded_and_removed() {
     let Some(former) = released(COMMIT) else { return };
     let present = quorate_testkit::program();
     let file = tempfile::NamedTempFile::new().unwrap();

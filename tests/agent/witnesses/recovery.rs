@@ -49,7 +49,7 @@ fn service(ports: impl Iterator<Item = u16>) -> Forwarder {
 
 #[test]
 #[ignore = "takes long"]
-fn under_sentinel_somebody_leads_again_whichever_server_fails() {
+fn sentinel_voter_recovers_from_any_server_failure() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
     let endpoints: Vec<_> = group.sentinels.iter().map(|sentinel| Forwarder::to(sentinel.port())).collect();
@@ -98,7 +98,7 @@ fn move_to(node: &LocalServer, port: u16) {
 
 #[test]
 #[ignore = "takes long"]
-fn in_a_cluster_somebody_leads_again_whichever_node_fails() {
+fn cluster_voter_recovers_from_any_node_failure() {
     let mut cluster = Cluster::of(Version::Redis70.options().line("cluster-require-full-coverage no"));
     let service = service(cluster.nodes.iter().map(LocalServer::port));
     let all = [Candidates::new(cluster.url(), "listed", &[]), Candidates::new(service.url(), "behind", &[])];

@@ -32,7 +32,7 @@ impl BundledVoter {
 }
 
 #[test]
-fn a_new_password_counts_at_once_and_a_replaced_one_for_three_minutes() {
+fn rotation_applies_immediately_and_keeps_old_password_three_minutes() {
     for voter in start_joined_voters() {
         let mut candidate = start_subscriber(&voter);
         voter.probe_at(1000);
@@ -55,7 +55,7 @@ fn a_new_password_counts_at_once_and_a_replaced_one_for_three_minutes() {
 }
 
 #[test]
-fn an_unusable_secret_leaves_the_voter_as_it_was_and_is_logged_once() {
+fn invalid_secret_is_ignored_and_logged_once() {
     let voter = BundledVoter::start(Version::Valkey81);
     voter.probe_at(0);
     for (later, password, previous, reason) in [
@@ -72,7 +72,7 @@ fn an_unusable_secret_leaves_the_voter_as_it_was_and_is_logged_once() {
 }
 
 #[test]
-fn only_the_pod_itself_may_change_its_server() {
+fn only_pod_user_may_reconfigure_server() {
     let voters = SERVERS.map(BundledVoter::start);
     for voter in &voters {
         for user in ["quorate", "probe"] {
@@ -88,7 +88,7 @@ fn only_the_pod_itself_may_change_its_server() {
 }
 
 #[test]
-fn a_voter_that_lacks_the_new_password_can_ask_one_that_has_started_with_it() {
+fn pre_stop_hook_reaches_peers_with_previous_password() {
     let voters = start_joined_voters();
     let _candidate = start_subscriber(&voters[0]);
     fs::write(voters[0].folder.path().join("password"), "abracadabra").unwrap();

@@ -6,7 +6,7 @@ use super::harness::{Servers, TTL, assert_contains_all};
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_command_says_why_it_takes_minutes_and_takes_a_few_ttls_if_told_the_longest_one() {
+fn assumed_ttl_is_explained_and_max_ttl_shortens_wait() {
     let mut servers = Servers::new("abc", "d", 2 * TTL);
     let old = servers.lists("", "abc");
     let lists = servers.lists("abc", "abd");

@@ -92,24 +92,24 @@ fn assert_survives_each_fault_at(step: Step) {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn before_the_command() {
+fn election_survives_voter_fault_before_change() {
     assert_survives_each_fault_at(Step::Prepared);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn while_both_lists_decide() {
+fn election_survives_voter_fault_during_change() {
     assert_survives_each_fault_at(Step::BothListsDecide);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn after_the_command() {
+fn election_survives_voter_fault_after_change() {
     assert_survives_each_fault_at(Step::Finished);
 }
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn after_the_former_list_is_removed() {
+fn election_survives_voter_fault_after_former_list_is_removed() {
     assert_survives_each_fault_at(Step::OnlyTheNewList);
 }

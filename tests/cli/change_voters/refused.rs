@@ -7,7 +7,7 @@ use super::harness::{MEMORY, Servers, TTL, VoterListsFixture, assert_contains_al
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn each_refusal_has_its_cause_and_writes_nothing() {
+fn refused_change_gives_cause_and_writes_nothing() {
     let servers = Servers::new("abc", "def", TTL);
     let refuses = |lists: &VoterListsFixture, options: &[&str], cause: &str| {
         let before = servers.writes();
@@ -58,7 +58,7 @@ fn each_refusal_has_its_cause_and_writes_nothing() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn of_two_different_changes_at_once_one_is_made() {
+fn only_one_of_two_concurrent_changes_succeeds() {
     let servers = Servers::new("abc", "de", 2 * TTL);
     // Both have passed their checks, and wait for the same holder.
     let old = servers.lists("", "abc").candidate("old").start();

@@ -10,7 +10,7 @@ use super::harness::{Servers, TTL, VoterListsFixture, assert_contains_all};
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed() {
+fn change_waits_for_holder_with_old_list() {
     let servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");
     let old = servers.lists("", "abc").candidate("old").election("billing").start();
@@ -28,7 +28,7 @@ fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed() {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_check() {
+fn dry_run_reports_blockers_and_writes_nothing() {
     let mut servers = Servers::new("abc", "def", 60 * TTL);
     let lists = servers.lists("abc", "def");
     for name in ["a", "b", "c", "d", "e", "f"] {
@@ -95,7 +95,7 @@ fn run_in_terminal(lists: &VoterListsFixture, answer: impl FnOnce() -> &'static 
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn nothing_is_written_until_the_user_has_agreed() {
+fn change_writes_nothing_before_confirmation() {
     let servers = Servers::new("a", "bc", TTL);
     let lists = servers.lists("a", "abc");
     let before = servers.writes();

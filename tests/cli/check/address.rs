@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::{assert_finding, check_single_voter, command, find_finding, json};
 
 #[test]
-fn an_address_with_several_servers_behind_it_fails() {
+fn address_with_several_backends_fails_check() {
     let [one, two] = [(); 2].map(|()| Version::Redis70.start());
     let any_port = (Ipv4Addr::LOCALHOST, 0).into();
     let balancer = Forwarder::balancing(any_port, &[one.port(), one.port(), two.port()]);
@@ -66,7 +66,7 @@ fn start_twemproxy_mock() -> String {
 
 /// Mocks, because Debian has no Envoy, and the package of twemproxy starts a service.
 #[test]
-fn a_proxy_is_named_as_one() {
+fn check_identifies_proxies() {
     let mock_with_error = |reply: &'static str| Mock::new(move |_, _| Some(format!("-{reply}\r\n"))).url();
     let urls = [
         start_twemproxy_mock(),
@@ -89,7 +89,7 @@ fn a_proxy_is_named_as_one() {
 }
 
 #[test]
-fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
+fn slow_or_stopped_server_is_not_blamed_on_scheme() {
     let [far, stopped, paused] = [(); 3].map(|()| Version::Redis70.start());
     let slow = Forwarder::slow(far.port(), Duration::from_millis(400));
     stopped.suspend().unwrap();
@@ -103,7 +103,7 @@ fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
 }
 
 #[test]
-fn a_connection_string_gets_the_url_to_write_and_its_password_is_not_shown() {
+fn connection_string_error_suggests_url_and_hides_password() {
     let string = "cache.example:6380,password=hunter2,hunter@2,ssl=True";
     let mut ways =
         [command(&[string.to_owned()], &[]), command(&[], &["--voter", string]), command(&[], &[])];

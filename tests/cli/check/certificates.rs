@@ -79,7 +79,7 @@ fn suggested_command<'a>(text: &'a str, beginning: &str) -> &'a str {
 /// Redis's `gen-test-certs.sh` makes `server.crt` without a subjectAltName, and `redis.crt` without any extension.
 #[test]
 #[ignore = "needs openssl"]
-fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
+fn redis_test_certificates_work_after_suggested_command() {
     let folder = CertificateFixture::new();
     folder.sign("server", "ca", "keyUsage=digitalSignature");
     let server = folder.server("server.crt", "server.key", "no");
@@ -109,7 +109,7 @@ fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
 
 #[test]
 #[ignore = "needs openssl"]
-fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
+fn ca_file_accepts_intermediate_or_server_certificate() {
     let folder = CertificateFixture::new();
     folder.sign("middle", "ca", "basicConstraints=CA:TRUE");
     folder.sign("server", "middle", NAME);
@@ -140,7 +140,7 @@ fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
 
 #[test]
 #[ignore = "needs openssl"]
-fn the_wrong_scheme_gets_the_url_to_write() {
+fn wrong_scheme_error_suggests_url() {
     let folder = CertificateFixture::new();
     folder.sign("server", "ca", NAME);
     let secure = folder.server("server.crt", "server.key", "no");
@@ -156,7 +156,7 @@ fn the_wrong_scheme_gets_the_url_to_write() {
 
 #[test]
 #[ignore = "needs a server with TLS"]
-fn a_certificate_that_expires_soon_is_a_warning_unless_it_is_short_lived() {
+fn expiring_certificate_gets_warning_unless_short_lived() {
     let folder = CertificateFixture(tempfile::tempdir().unwrap());
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_micros(quorate_host::clock::now().wall_us);
     for (days_old, days_left, severity) in [(360, 5, Some("warning")), (2, 5, Some("note")), (360, 31, None)]

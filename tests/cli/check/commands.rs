@@ -7,7 +7,7 @@ use super::{assert_finding, json};
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_disabled_command_is_named_and_is_as_bad_as_its_absence() {
+fn disabled_command_is_reported_with_severity_by_impact() {
     let cases = [
         (Version::Redis62, "HELLO", "failure"),
         (Version::Redis70, "SCRIPT", "failure"),

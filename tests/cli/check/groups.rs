@@ -39,7 +39,7 @@ fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
 
 #[test]
 #[ignore = "slow"]
-fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
+fn check_lists_sentinels_and_finds_list_problems() {
     let mut group = Sentinels::new(Version::Redis70);
     let knows_all = |one: &quorate_local_redis::LocalServer| {
         one.command(&["INFO", "sentinel"]).unwrap().contains("sentinels=3")
@@ -106,7 +106,7 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
 
 #[test]
 #[ignore = "slow"]
-fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_asked() {
+fn sentinels_behind_one_address_must_be_reachable() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
@@ -145,7 +145,7 @@ fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
+fn cluster_is_checked_and_reset_as_one_voter() {
     let cluster = Cluster::new(Version::Valkey81);
     let (report, code) = check_single_voter(&cluster.nodes[1].url(), &["--key-prefix", "other"]);
     let warning = witness_findings(&report);

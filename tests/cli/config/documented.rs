@@ -41,12 +41,12 @@ fn page() -> String {
 }
 
 #[test]
-fn every_key_has_its_row() {
+fn reference_lists_every_config_key() {
     sync_page("reference/configuration.md", &page());
 }
 
 #[test]
-fn every_key_of_a_voter_has_a_row() {
+fn reference_lists_every_voter_key() {
     let documented: BTreeSet<String> = rows()
         .into_iter()
         .filter(|row| row.len() == 2 && row[0].starts_with("`voters[]"))
@@ -58,7 +58,7 @@ fn every_key_of_a_voter_has_a_row() {
 
 /// A key that does not go with the others is commented out there.
 #[test]
-fn the_example_file_has_every_key() {
+fn example_file_has_every_key() {
     let example = blocks("reference/configuration.md", "yaml").remove(0);
     let uncomment = |line: &str| line.replacen("# ", "", usize::from(line.trim_start().starts_with('#')));
     let lines: Vec<String> = example.lines().map(uncomment).collect();

@@ -13,7 +13,7 @@ fn lists(yaml: &str) -> [String; 2] {
 }
 
 #[test]
-fn a_later_source_replaces_the_former_voters_and_an_empty_list_counts_as_absent() {
+fn later_source_replaces_or_clears_former_voters() {
     let file = || ConfigFixture::valid_with("formerVoters: [{name: a, url: 'redis://ONE'}]\n");
     assert_eq!(lists(&file().assert_accepted()), ["abc", "a"], "one needs no allowSingleVoter");
     let variable =
@@ -33,7 +33,7 @@ fn a_later_source_replaces_the_former_voters_and_an_empty_list_counts_as_absent(
 }
 
 #[test]
-fn each_voter_keeps_its_own_login_and_what_is_printed_loads_again() {
+fn former_voter_logins_round_trip_through_print_config() {
     let voters = VOTERS.replace("redis://one:6379\"", "redis://me@one:6379\", auth: {passwordEnv: NEW}");
     let former = "formerVoters:\n- {name: a, url: 'redis://me@one'}\n- {name: x, url: 'redis://x', auth: {passwordEnv: OLD}}\n\
         - {name: y, url: 'redis://y'}\n";
@@ -50,7 +50,7 @@ fn each_voter_keeps_its_own_login_and_what_is_printed_loads_again() {
 }
 
 #[test]
-fn lists_that_do_not_fit_together_are_refused() {
+fn inconsistent_voter_lists_are_refused() {
     let eleven: Vec<String> = (0..11).map(|number| format!("v{number}=redis://host-{number}")).collect();
     for (former, fragments) in [
         ("c=redis://three,b=redis://two,a=redis://one", ["has the same names", "remove the former voters"]),

@@ -3,7 +3,7 @@
 use super::harness::{ConfigFixture, VOTERS, line};
 
 #[test]
-fn a_misspelt_range_stays_one_name_and_gets_a_warning() {
+fn misspelt_range_stays_one_name_with_warning() {
     let printed = ConfigFixture::file(VOTERS).flags(&["--election", "shard-{0-3}"]).print();
     assert_eq!(printed.code, Some(0));
     assert!(line(&printed.out, "election").contains("shard-{0-3}"), "{}", printed.out);
@@ -15,7 +15,7 @@ fn a_misspelt_range_stays_one_name_and_gets_a_warning() {
 }
 
 #[test]
-fn a_remark_in_a_file_of_names_gets_a_warning_with_its_line() {
+fn trailing_comment_in_election_file_gets_warning() {
     let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
     fixture.write("names", b"orders\ninvoices # since May\n");
     let printed = fixture.print();
@@ -24,7 +24,7 @@ fn a_remark_in_a_file_of_names_gets_a_warning_with_its_line() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_file_has_room_for_the_most_and_longest_names() {
+fn election_file_accepts_maximum_name_count_and_length() {
     let fixture = ConfigFixture::file(VOTERS).flags(&["--election-file", "names"]);
     let text = (0..10_000).map(|number| format!("{number:0200}\r\n")).collect::<Vec<_>>().concat();
     fixture.write("names", &text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());

@@ -23,14 +23,14 @@ pub fn example() -> ConfigFixture {
 }
 
 #[test]
-fn the_example_of_the_documentation_loads() {
+fn reference_example_config_loads() {
     let yaml = example().assert_accepted();
     assert_eq!(line(&yaml, "election"), "election: orders-writer");
     assert_eq!(line(&yaml, "serverName"), "serverName: redis");
 }
 
 #[test]
-fn what_is_printed_loads_again_and_prints_the_same() {
+fn printed_config_round_trips() {
     for fixture in [
         example(),
         ConfigFixture::valid_with("timing: {ttl: 1001ms}\nonEpochReset: halt\nreadiness: leader\n"),
@@ -48,7 +48,7 @@ fn what_is_printed_loads_again_and_prints_the_same() {
 /// From each source, and in the Lease as Kubernetes takes it.
 #[test]
 #[ignore = "slow"]
-fn names_of_elections_are_printed_as_they_were_given() {
+fn election_names_are_printed_verbatim() {
     for name in [
         "my_resource_lock",
         "Заказ 7",
@@ -85,7 +85,7 @@ fn names_of_elections_are_printed_as_they_were_given() {
 }
 
 #[test]
-fn passwords_in_urls_are_masked_and_the_rest_of_the_url_is_not() {
+fn printed_urls_mask_only_passwords() {
     let list = format!("a=redis://:{PASSWORD}@one:1/2,b=rediss://u:{PASSWORD}@two:3,c=redis://three");
     let fixture = ConfigFixture::file("election: orders\n").variable("QUORATE_VOTERS", &list);
     let yaml = fixture.assert_accepted();

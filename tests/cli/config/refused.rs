@@ -15,7 +15,7 @@ fn config_with_voter_count(count: usize) -> String {
 }
 
 #[test]
-fn a_wrong_number_of_voters_is_refused() {
+fn invalid_voter_count_is_refused() {
     ConfigFixture::file("election: orders\n").assert_refused_with(&[
         "voters",
         "3, 5, 7 or 9",
@@ -46,7 +46,7 @@ fn a_wrong_number_of_voters_is_refused() {
 }
 
 #[test]
-fn the_same_server_twice_is_refused_whatever_its_scheme_database_or_spelling() {
+fn duplicate_server_is_refused_in_any_spelling() {
     for (one, other, address) in [
         ("redis://host:6379", "redis://HOST", "host:6379"),
         ("redis://host:6379/0", "redis://host:6379/1", "host:6379"),
@@ -68,7 +68,7 @@ fn the_same_server_twice_is_refused_whatever_its_scheme_database_or_spelling() {
 }
 
 #[test]
-fn names_of_voters_are_plain_and_different() {
+fn invalid_or_duplicate_voter_names_are_refused() {
     let twice = VOTERS.replace("name: b", "name: a");
     ConfigFixture::file(&format!("election: orders\n{twice}")).assert_refused_with(&[
         "different names",
@@ -86,7 +86,7 @@ fn names_of_voters_are_plain_and_different() {
 }
 
 #[test]
-fn a_url_that_leads_nowhere_is_refused() {
+fn invalid_voter_url_is_refused() {
     for (url, rule) in [
         ("http://host:6379", "not one of redis://, rediss:// and unix://"),
         ("host:6379", "which is redis://host:6379: write that"),
@@ -113,7 +113,7 @@ fn a_url_that_leads_nowhere_is_refused() {
 }
 
 #[test]
-fn a_duration_outside_its_range_is_refused() {
+fn out_of_range_duration_is_refused() {
     for (key, value, fragments) in [
         ("ttl", "999ms", ["1s to 10m", "at least 1s"]),
         ("ttl", "601s", ["1s to 10m", "at most 10m"]),
@@ -140,7 +140,7 @@ fn a_duration_outside_its_range_is_refused() {
 }
 
 #[test]
-fn timing_that_leaves_no_room_for_one_missed_renewal_is_refused_with_every_key_and_value() {
+fn timing_without_room_for_missed_renewal_is_refused() {
     let timing = "timing: {ttl: 10s, renewInterval: 3s, stopGrace: 4s, voterTimeout: 1s}\n";
     ConfigFixture::valid_with(timing).assert_refused_with(&[
         "2 × timing.renewInterval (3s, quorate.yaml:6:35)",
@@ -155,7 +155,7 @@ fn timing_that_leaves_no_room_for_one_missed_renewal_is_refused_with_every_key_a
 }
 
 #[test]
-fn unknown_keys_are_refused_with_the_nearest_known_one() {
+fn unknown_keys_are_refused_with_suggestion() {
     for (text, fragments) in [
         ("electon: x\n", ["electon (quorate.yaml:6:1)", "`election`"]),
         ("timing: {tll: 10s}\n", ["timing.tll (quorate.yaml:6:10)", "`timing.ttl`"]),
@@ -177,7 +177,7 @@ fn unknown_keys_are_refused_with_the_nearest_known_one() {
 }
 
 #[test]
-fn an_unknown_key_that_no_key_is_like_is_given_no_neighbour() {
+fn dissimilar_unknown_key_gets_no_suggestion() {
     let printed = ConfigFixture::valid_with("daemon: 1\n").print();
     printed.assert_refused_with(&[
         "daemon (quorate.yaml:6:1) is an unknown key",
@@ -187,7 +187,7 @@ fn an_unknown_key_that_no_key_is_like_is_given_no_neighbour() {
 }
 
 #[test]
-fn a_wrong_ttl_does_not_hide_what_else_is_wrong_with_the_durations() {
+fn invalid_ttl_does_not_hide_other_duration_errors() {
     let text = "timing: {ttl: 10, observeInterval: 1ns, drainTimeout: -1s, voterTimeout: 9ms}\n";
     let printed = ConfigFixture::valid_with(text).print();
     printed.assert_refused_with(&[
@@ -200,7 +200,7 @@ fn a_wrong_ttl_does_not_hide_what_else_is_wrong_with_the_durations() {
 }
 
 #[test]
-fn an_unknown_key_shows_its_name_and_never_its_value() {
+fn unknown_key_error_hides_value() {
     let text = format!("auth: {{password: {PASSWORD}}}\n");
     ConfigFixture::valid_with(&text).assert_refused_with(&["auth.password", "`auth.password"]);
     ConfigFixture::valid_with(&format!("auth: {PASSWORD}\n")).assert_refused_with(&["auth", "passwordFile"]);
@@ -244,7 +244,7 @@ fn unreadable_files_are_refused() {
 }
 
 #[test]
-fn a_user_that_no_server_can_have_is_refused() {
+fn username_with_whitespace_is_refused() {
     for name in ["orders writer", "orders\\n"] {
         let text = format!("auth: {{username: \"{name}\", passwordFile: quorate.yaml}}\n");
         ConfigFixture::valid_with(&text)
@@ -253,7 +253,7 @@ fn a_user_that_no_server_can_have_is_refused() {
 }
 
 #[test]
-fn an_unreadable_configuration_file_is_refused_with_who_named_it() {
+fn unreadable_config_error_names_flag_or_variable() {
     for (flags, variables, fragments) in [
         (vec!["--config", "missing.yaml"], vec![], ["--config = \"missing.yaml\"", "cannot be read"]),
         (vec![], vec![("QUORATE_CONFIG", "gone.yaml")], ["QUORATE_CONFIG = \"gone.yaml\"", "cannot be read"]),
@@ -273,7 +273,7 @@ fn an_unreadable_configuration_file_is_refused_with_who_named_it() {
 }
 
 #[test]
-fn names_that_the_voters_could_not_keep_are_refused() {
+fn invalid_election_prefix_or_identity_is_refused() {
     for (bad, expected) in [
         (" orders", "election = \" orders\""),
         (r"orders\n", r#"election = "orders\n""#),
@@ -297,7 +297,7 @@ fn names_that_the_voters_could_not_keep_are_refused() {
 }
 
 #[test]
-fn credentials_that_contradict_are_refused() {
+fn conflicting_credentials_are_refused() {
     let with = |more: &str, url: &str| {
         let fixture = ConfigFixture::file(&format!("{}{more}", voters(&["redis://one", "redis://two", url])));
         fixture.write("password", PASSWORD.as_bytes());
@@ -326,7 +326,7 @@ fn credentials_that_contradict_are_refused() {
 }
 
 #[test]
-fn a_password_in_a_url_that_is_refused_is_not_repeated() {
+fn invalid_url_error_hides_password() {
     for url in [
         format!("http://:{PASSWORD}@host"),
         format!("redis://u:{PASSWORD}@host/x"),
@@ -358,7 +358,7 @@ fn a_password_in_a_url_that_is_refused_is_not_repeated() {
 }
 
 #[test]
-fn tls_where_it_cannot_work_is_refused() {
+fn inconsistent_tls_settings_are_refused() {
     let text = VOTERS.replace("redis://two:6379\"", "redis://two:6379\", tls: {serverName: redis}");
     ConfigFixture::file(&format!("election: orders\n{text}"))
         .assert_refused_with(&["voters[1].tls", "not rediss://"]);
@@ -370,7 +370,7 @@ fn tls_where_it_cannot_work_is_refused() {
 }
 
 #[test]
-fn a_gate_needs_a_pod_to_be_in() {
+fn publisher_requires_pod_environment() {
     ConfigFixture::valid_with("gates:\n  podLabel: {enabled: false, key: quorate.dev/role}\n")
         .assert_accepted();
     let label = "gates: {podLabel: {enabled: true}}\n";
@@ -395,7 +395,7 @@ fn a_gate_needs_a_pod_to_be_in() {
 }
 
 #[test]
-fn what_gates_write_to_has_a_fit_name() {
+fn invalid_publisher_settings_are_refused() {
     for (text, fragments) in [
         (
             "gates: {podLabel: {enabled: true, key: \"a/b/c\"}}\n",
@@ -414,7 +414,7 @@ fn what_gates_write_to_has_a_fit_name() {
 }
 
 #[test]
-fn two_names_of_the_watchdog_are_one_key() {
+fn hard_fence_is_alias_of_watchdog() {
     let same = ConfigFixture::valid_with("watchdog: exit\nhardFence: exit\n").assert_accepted();
     assert!(same.contains("watchdog: exit\n") && !same.contains("hardFence"), "{same}");
     let flag =
@@ -436,7 +436,7 @@ fn two_names_of_the_watchdog_are_one_key() {
 }
 
 #[test]
-fn the_fence_and_the_status_file_are_what_they_can_be() {
+fn hard_fence_and_status_file_are_validated() {
     for off in ["", "hardFence: none\nstatusFile: \"\"\n"] {
         let printed = ConfigFixture::valid_with(off).assert_accepted();
         assert!(!printed.contains("statusFile"), "{printed}");
@@ -459,7 +459,7 @@ fn the_fence_and_the_status_file_are_what_they_can_be() {
 }
 
 #[test]
-fn words_that_are_none_of_the_allowed_are_refused() {
+fn unknown_enum_values_are_refused() {
     for (text, fragments) in [
         ("readiness: both\n", ["readiness = \"both\"", "candidate, leader"]),
         ("onEpochReset: stop\n", ["onEpochReset = \"stop\"", "continue, halt"]),
@@ -473,7 +473,7 @@ fn words_that_are_none_of_the_allowed_are_refused() {
 }
 
 #[test]
-fn yaml_that_is_not_a_plain_mapping_is_refused_with_its_place() {
+fn unsupported_yaml_is_refused_with_position() {
     let deep = format!("{}{}", "[".repeat(200), "]".repeat(200));
     let wide = (0..100_000).fold(String::new(), |text, index| text + &format!("k{index}: 1\n"));
     for (text, fragments) in [
@@ -496,7 +496,7 @@ fn yaml_that_is_not_a_plain_mapping_is_refused_with_its_place() {
 }
 
 #[test]
-fn everything_that_is_wrong_is_reported_at_once() {
+fn all_config_errors_are_reported_together() {
     let text = "election: \"orders \"\ntiming: {ttl: 1ms}\nlog: {level: x}\nelecton: y\nvoters: []\n";
     let printed = ConfigFixture::file(text).print();
     printed.assert_refused_with(&["election = ", "timing.ttl = ", "log.level = ", "electon", "voters"]);
@@ -504,20 +504,20 @@ fn everything_that_is_wrong_is_reported_at_once() {
 }
 
 #[test]
-fn a_wrong_command_line_is_a_usage_error() {
+fn unknown_flag_is_usage_error() {
     let printed = ConfigFixture::valid_with("").flags(&["--no-such-flag"]).print();
     assert_eq!(printed.code, Some(2));
 }
 
 proptest! {
     #[test]
-    fn no_bytes_make_it_panic(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
+    fn loader_never_panics_on_arbitrary_bytes(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
         load(&bytes);
     }
 
     #[test]
     #[ignore = "slow"]
-    fn no_yaml_makes_it_panic(text in "([a-z{}\\[\\],:\\-&*!|>'\"# \\n%@?~]|ttl|voters|name|url|auth|redis://){0,80}") {
+    fn loader_never_panics_on_arbitrary_yaml(text in "([a-z{}\\[\\],:\\-&*!|>'\"# \\n%@?~]|ttl|voters|name|url|auth|redis://){0,80}") {
         load(text.as_bytes());
     }
 }

@@ -5,7 +5,7 @@ use quorate_config::{Config, Environment, Flags, load};
 use super::harness::{ConfigFixture, PASSWORD, VOTERS, line};
 
 #[test]
-fn the_environment_beats_the_file_and_flags_beat_both() {
+fn flags_override_environment_and_environment_overrides_file() {
     let fixture = ConfigFixture::valid_with("cluster: from-file\nlog: {level: warn}\ntiming: {ttl: 20s}\n");
     assert_eq!(line(&fixture.assert_accepted(), "cluster"), "cluster: from-file");
     let fixture =
@@ -19,13 +19,13 @@ fn the_environment_beats_the_file_and_flags_beat_both() {
 }
 
 #[test]
-fn an_empty_variable_counts_as_not_set() {
+fn empty_variable_counts_as_unset() {
     let fixture = ConfigFixture::valid_with("cluster: from-file\n").variable("QUORATE_CLUSTER", "");
     assert_eq!(line(&fixture.assert_accepted(), "cluster"), "cluster: from-file");
 }
 
 #[test]
-fn voters_of_a_later_source_replace_the_whole_list() {
+fn later_source_replaces_whole_voter_list() {
     let fixture = ConfigFixture::valid_with("")
         .variable("QUORATE_VOTERS", "x=redis://x, y=redis://y ,z=unix:///r.sock?db=2");
     let yaml = fixture.assert_accepted();
@@ -36,7 +36,7 @@ fn voters_of_a_later_source_replace_the_whole_list() {
 }
 
 #[test]
-fn voters_in_a_variable_may_stand_one_a_line_with_secrets_that_end_their_lines() {
+fn voters_variable_tolerates_newlines() {
     let list = "x=redis://one\n:secret\n@x,\r\ny=redis://y\n\nz=redis://z\n";
     let yaml = ConfigFixture::valid_with("").variable("QUORATE_VOTERS", list).assert_accepted();
     assert!(["@x:6379", "redis://y:6379", "redis://z:6379"].iter().all(|url| yaml.contains(url)), "{yaml}");
@@ -44,7 +44,7 @@ fn voters_in_a_variable_may_stand_one_a_line_with_secrets_that_end_their_lines()
 }
 
 #[test]
-fn a_preset_is_a_ttl_and_the_later_of_the_two_wins() {
+fn later_source_wins_between_preset_and_ttl() {
     for (preset, ttl) in [("fast", "5s"), ("lan", "10s"), ("regions", "30s")] {
         let yaml = ConfigFixture::valid_with(&format!("timing: {{preset: {preset}}}\n")).assert_accepted();
         assert_eq!(line(&yaml, "ttl"), format!("ttl: {ttl}"));
@@ -57,7 +57,7 @@ fn a_preset_is_a_ttl_and_the_later_of_the_two_wins() {
 }
 
 #[test]
-fn what_is_not_given_is_derived_from_the_ttl() {
+fn unset_timings_derive_from_ttl() {
     let yaml = ConfigFixture::valid_with("timing: {ttl: 20s}\n").assert_accepted();
     for expected in [
         "renewInterval: 4s",
@@ -78,7 +78,7 @@ fn loaded(variables: &[(&str, &str)], host_name: Option<&str>) -> Config {
 }
 
 #[test]
-fn the_pod_is_preferred_to_the_host_for_what_people_are_told() {
+fn identity_and_address_prefer_pod_to_host() {
     let pod = loaded(&[("POD_NAME", "orders-0"), ("POD_IP", "fd00::7")], Some("host"));
     assert_eq!(pod.identity, "orders-0");
     assert_eq!(pod.advertise.address(9797), "[fd00::7]:9797");
@@ -87,7 +87,7 @@ fn the_pod_is_preferred_to_the_host_for_what_people_are_told() {
 }
 
 #[test]
-fn an_unknown_name_in_the_environment_only_warns_with_the_nearest_known_one() {
+fn unknown_variable_gets_warning_with_suggestion() {
     let printed = ConfigFixture::valid_with("").variable("QUORATE_LOG_LEVLE", "warn").print();
     assert!(
         printed.err.contains("QUORATE_LOG_LEVLE") && printed.err.contains("QUORATE_LOG_LEVEL"),
@@ -98,7 +98,7 @@ fn an_unknown_name_in_the_environment_only_warns_with_the_nearest_known_one() {
 }
 
 #[test]
-fn what_kubernetes_and_exec_put_into_the_environment_is_ignored() {
+fn variables_set_by_kubernetes_and_exec_are_ignored() {
     let printed = ConfigFixture::valid_with("")
         .variable("QUORATE_PORT", "tcp://10.0.0.1:9797")
         .variable("QUORATE_SERVICE_HOST", "10.0.0.1")
@@ -111,7 +111,7 @@ fn what_kubernetes_and_exec_put_into_the_environment_is_ignored() {
 }
 
 #[test]
-fn a_voters_own_credentials_override_the_common_ones_and_its_password_goes_nowhere_else() {
+fn per_voter_credentials_override_common_credentials() {
     let text = VOTERS.replace("redis://three:6379\"", "redis://three:6379\", auth: {passwordEnv: C}");
     let common = "auth: {username: quorate, passwordFile: now, previousPasswordFile: before}\n";
     let fixture = ConfigFixture::file(&format!("election: orders\n{text}{common}")).variable("C", PASSWORD);
@@ -128,7 +128,7 @@ fn a_voters_own_credentials_override_the_common_ones_and_its_password_goes_nowhe
 }
 
 #[test]
-fn a_missing_previous_password_is_accepted_and_its_path_kept_for_the_next_rotation() {
+fn missing_previous_password_file_is_accepted() {
     let fixture = ConfigFixture::valid_with("auth: {passwordFile: now, previousPasswordFile: ./before}\n");
     fixture.write("now", PASSWORD.as_bytes());
     assert!(line(&fixture.assert_accepted(), "previousPasswordFile").contains("./before"));
@@ -137,7 +137,7 @@ fn a_missing_previous_password_is_accepted_and_its_path_kept_for_the_next_rotati
 }
 
 #[test]
-fn a_password_named_by_a_later_source_replaces_that_of_an_earlier() {
+fn later_source_replaces_password() {
     let fixture = ConfigFixture::valid_with("auth: {passwordFile: now}\n");
     fixture.write("now", b"from file");
     let fixture = fixture.variable("QUORATE_AUTH_PASSWORD_ENV", "P").variable("P", PASSWORD);
@@ -146,14 +146,14 @@ fn a_password_named_by_a_later_source_replaces_that_of_an_earlier() {
 }
 
 #[test]
-fn tls_that_no_voter_uses_is_worth_a_warning() {
+fn unused_tls_settings_get_warning() {
     let printed = ConfigFixture::valid_with("tls: {serverName: redis}\n").print();
     assert!(printed.err.contains("nothing is encrypted"), "{}", printed.err);
     assert_eq!(printed.code, Some(0));
 }
 
 #[test]
-fn a_line_end_after_a_variable_does_not_belong_to_it() {
+fn trailing_newline_in_variable_is_trimmed() {
     let fixture = ConfigFixture::valid_with("auth: {passwordEnv: REDIS_PASSWORD}\n")
         .variable("REDIS_PASSWORD", &format!("{PASSWORD}\n"))
         .variable("QUORATE_AUTH_USERNAME", "orders\r\n")
@@ -170,7 +170,7 @@ fn a_line_end_after_a_variable_does_not_belong_to_it() {
 }
 
 #[test]
-fn a_file_in_any_encoding_of_yaml_is_read() {
+fn config_file_may_be_utf8_or_utf16() {
     let text = format!("election: Zürich\r\n{VOTERS}");
     let wide = |bytes: fn(u16) -> [u8; 2], mark: &str| -> Vec<u8> {
         format!("{mark}{text}").encode_utf16().flat_map(bytes).collect()
@@ -187,7 +187,7 @@ fn a_file_in_any_encoding_of_yaml_is_read() {
 }
 
 #[test]
-fn a_configuration_may_come_through_a_pipe() {
+fn config_can_be_read_from_pipe() {
     use std::io::Write as _;
     use std::process::{Command, Stdio};
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))

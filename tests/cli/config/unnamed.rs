@@ -9,7 +9,7 @@ fn with_voters(urls: &[&str]) -> ConfigFixture {
 }
 
 #[test]
-fn a_lone_voter_is_called_a_in_every_source() {
+fn single_voter_gets_default_name_in_every_source() {
     let named = with_voters(&["a=redis://one?db=2"]).flags(&["--allow-single-voter"]).assert_accepted();
     let in_file = |voters: &str| ConfigFixture::file(&format!("{ELECTION}voters: {voters}\n"));
     for fixture in [
@@ -26,7 +26,7 @@ fn a_lone_voter_is_called_a_in_every_source() {
 }
 
 #[test]
-fn a_lone_voter_is_refused_in_place_of_a_longer_list_or_if_it_is_forbidden() {
+fn single_voter_is_refused_if_forbidden_or_overriding_list() {
     let by_variable = || ConfigFixture::valid_with("").variable("QUORATE_VOTERS", "redis://one");
     by_variable().assert_refused_with(&[
         "quorate.yaml:2:1",
@@ -41,7 +41,7 @@ fn a_lone_voter_is_refused_in_place_of_a_longer_list_or_if_it_is_forbidden() {
 }
 
 #[test]
-fn several_urls_get_the_same_named_line_in_any_order() {
+fn suggested_voter_names_do_not_depend_on_url_order() {
     let refused = with_voters(&["redis://y", "redis://z", "redis://x/1"]).print();
     let line = "--voter a=redis://x/1 --voter b=redis://y --voter c=redis://z";
     refused.assert_refused_with(&["a voter is identified by its name", line, "as --former-voter"]);
@@ -61,7 +61,7 @@ fn several_urls_get_the_same_named_line_in_any_order() {
 }
 
 #[test]
-fn the_named_line_keeps_the_name_of_a_former_voter() {
+fn suggested_voter_names_respect_former_voters() {
     let three = || with_voters(&["redis://x", "redis://y", "redis://z"]);
     three().assert_refused_with(&["if none of these servers has voted yet", "a lone URL is called a"]);
     three().flags(&["--former-voter=redis://z"]).assert_refused_with(&["a=redis://z --voter b=redis://x"]);
@@ -69,7 +69,7 @@ fn the_named_line_keeps_the_name_of_a_former_voter() {
 }
 
 #[test]
-fn an_error_names_each_setting_as_it_was_given() {
+fn error_spells_setting_as_flag_variable_or_key() {
     let valid = || ConfigFixture::valid_with("");
     valid()
         .flags(&["--username=me"])

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::demo::remains::DemoDirectory;
+use crate::demo::directory::DemoDirectory;
 use crate::demo::terminal::{Terminal, WAIT_TIMEOUT, run_and_close};
 
 /// Who leads, as the screen shows it.
@@ -37,7 +37,7 @@ fn signal(terminal: &Terminal, signal: Signal) {
 
 #[test]
 #[ignore = "takes long"]
-fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
+fn killed_leader_is_replaced_and_quit_cleans_up() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, first) = start_with_leader(&demo_directory);
     let pid = terminal.child.process_id().unwrap();
@@ -73,7 +73,7 @@ fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
+fn suspended_leader_becomes_standby_after_resume() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, first) = start_with_leader(&demo_directory);
     terminal.press("s");
@@ -93,7 +93,7 @@ fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
 
 #[test]
 #[ignore = "takes long"]
-fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
+fn sigterm_and_sighup_restore_terminal_and_clean_up() {
     for ending in [Signal::SIGTERM, Signal::SIGHUP] {
         let demo_directory = DemoDirectory::exclusive();
         let (mut terminal, _) = start_with_leader(&demo_directory);
@@ -106,7 +106,7 @@ fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_closed_terminal_ends_it_and_leaves_nothing() {
+fn closed_terminal_stops_demo_and_cleans_up() {
     let demo_directory = DemoDirectory::exclusive();
     let mut demo = run_and_close(demo_directory.path());
     let pid = demo.process_id().unwrap();
@@ -125,7 +125,7 @@ fn a_closed_terminal_ends_it_and_leaves_nothing() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
+fn second_signal_restores_terminal_and_leaves_no_process() {
     let demo_directory = DemoDirectory::exclusive();
     let (mut terminal, _) = start_with_leader(&demo_directory);
     signal(&terminal, Signal::SIGTERM);
@@ -139,7 +139,7 @@ fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
 
 #[test]
 #[ignore = "takes long"]
-fn without_a_terminal_it_names_the_script_and_ends_with_2() {
+fn demo_without_terminal_suggests_script_and_exits_2() {
     let output =
         Command::new(env!("CARGO_BIN_EXE_quorate")).arg("demo").stdin(Stdio::null()).output().unwrap();
     let message = String::from_utf8(output.stderr).unwrap();

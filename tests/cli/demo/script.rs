@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::manual::DocumentedOutput;
 
-use crate::demo::remains::DemoDirectory;
+use crate::demo::directory::DemoDirectory;
 
 /// It takes some twenty seconds, most of which it waits; on a busy machine somewhat more.
 const MAX_DEMO_DURATION: Duration = Duration::from_mins(3);
@@ -81,7 +81,7 @@ impl Drop for Demo {
 
 #[test]
 #[ignore = "takes long"]
-fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
+fn every_step_passes_and_demo_cleans_up() {
     let mut demo = Demo::start();
     let begun = Instant::now();
     let (text, code) = demo.wait_with_output();
@@ -111,7 +111,7 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
 
 #[test]
 #[ignore = "slow"]
-fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
+fn violated_guarantee_prints_logs_and_exits_1() {
     let mut demo = Demo::start();
     // On a busy machine it takes as long to find them as the second step lasts.
     demo.wait_for_text("  1  An election");
@@ -133,7 +133,7 @@ fn a_broken_promise_is_reported_with_the_logs_and_ends_with_1() {
 
 #[test]
 #[ignore = "slow"]
-fn ctrl_c_ends_everything_that_was_started() {
+fn ctrl_c_stops_all_demo_processes() {
     let mut demo = Demo::start();
     demo.wait_for_text("  2  A clean handover");
     let processes = demo.scratch.processes(demo.child.id());
@@ -146,7 +146,7 @@ fn ctrl_c_ends_everything_that_was_started() {
 }
 
 #[test]
-fn a_demo_that_is_killed_leaves_no_process() {
+fn killed_demo_leaves_no_process() {
     let mut demo = Demo::start();
     demo.wait_for_text("  2  A clean handover");
     demo.signal(Signal::SIGKILL);
@@ -155,7 +155,7 @@ fn a_demo_that_is_killed_leaves_no_process() {
 }
 
 #[test]
-fn without_a_server_the_demo_says_what_to_install() {
+fn demo_without_redis_prints_install_hint() {
     let empty = tempfile::tempdir().unwrap();
     let Output { status, stdout, stderr } = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(["demo", "--script"])
@@ -169,7 +169,7 @@ fn without_a_server_the_demo_says_what_to_install() {
 }
 
 #[test]
-fn without_a_place_for_its_files_the_demo_says_so_once() {
+fn missing_temp_directory_is_reported_once() {
     let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .args(["demo", "--script"])
         .env("TMPDIR", "/nonexistent")

@@ -16,7 +16,7 @@ fn cache(freshness: Duration) -> CachedRegistries {
 }
 
 #[tokio::test]
-async fn many_pods_cost_one_read_and_only_those_with_the_login_get_its_answer() {
+async fn concurrent_reads_share_one_fetch_per_login() {
     let registry = MockServer::new(|request| {
         if request.authorization == BASIC_AUTH {
             image_response(request, "/work")
@@ -39,7 +39,7 @@ async fn many_pods_cost_one_read_and_only_those_with_the_login_get_its_answer() 
 }
 
 #[tokio::test]
-async fn an_old_answer_serves_during_an_outage_but_not_after_a_refusal() {
+async fn stale_entry_is_served_during_outage_until_refusal() {
     // Below 100 it is the version that the tag names, and else a status.
     let state = Arc::new(AtomicU16::new(0));
     let seen = Arc::clone(&state);

@@ -9,7 +9,7 @@ use super::mock::{MockServer, image_response, status};
 use super::wrapped_command;
 
 #[test]
-fn mirrors_are_asked_in_their_order_with_the_name_of_the_registry_and_then_the_registry() {
+fn mirrors_are_tried_in_order_before_registry() {
     let home = tempfile::tempdir().unwrap();
     let registry = MockServer::new(|request| image_response(request, "/of-registry"));
     let [lacking, limited] = [404, 429].map(|code| MockServer::new(move |_| status(code, "")));
@@ -37,7 +37,7 @@ fn mirrors_are_asked_in_their_order_with_the_name_of_the_registry_and_then_the_r
 }
 
 #[tokio::test]
-async fn a_mirror_that_hangs_leaves_time_for_the_registry() {
+async fn hung_mirror_leaves_time_for_registry() {
     let registry = MockServer::new(|request| image_response(request, "/work"));
     let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
     let registries = Registries::new(RegistrySettings {

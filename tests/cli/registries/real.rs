@@ -15,7 +15,7 @@ fn image_with_entrypoint(program: &str) -> Image {
 
 #[tokio::test]
 #[ignore = "needs docker-registry"]
-async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper() {
+async fn private_image_is_read_with_docker_login_or_helper() {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.distinguished_name.push(DnType::CommonName, "authority");
@@ -62,7 +62,7 @@ async fn a_private_image_is_read_over_tls_with_the_login_of_docker_or_its_helper
 
 #[tokio::test]
 #[ignore = "needs docker-registry"]
-async fn an_image_of_several_platforms_counts_if_those_of_linux_agree() {
+async fn multi_platform_image_needs_matching_linux_commands() {
     let registry = Registry::start(RegistryOptions::default()).await;
     let home = tempfile::tempdir().unwrap();
     let read = |image: String| wrapped_command(&image, home.path(), &[]);
@@ -93,7 +93,7 @@ async fn an_image_of_several_platforms_counts_if_those_of_linux_agree() {
 /// As `openssl req -x509` makes it.
 #[tokio::test]
 #[ignore = "needs docker-registry"]
-async fn a_self_signed_certificate_counts_if_it_is_given_and_fits_the_name_and_the_date() {
+async fn self_signed_certificate_must_be_trusted_and_valid() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("ca.crt");
     let trust = format!("--registry-ca={}", file.display());

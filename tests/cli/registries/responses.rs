@@ -29,7 +29,7 @@ fn token_if(is_granted: bool) -> Response {
 }
 
 #[tokio::test]
-async fn a_login_goes_to_the_token_service_and_nothing_follows_a_redirect() {
+async fn login_reaches_token_service_but_not_redirect_target() {
     let tokens = MockServer::new(|request| token_if(request.authorization == BASIC_AUTH));
     let storage = MockServer::new(|request| image_response(request, "/work"));
     let redirect = format!("location: http://{}/signed", storage.host);
@@ -50,7 +50,7 @@ async fn a_login_goes_to_the_token_service_and_nothing_follows_a_redirect() {
 }
 
 #[tokio::test]
-async fn the_target_of_a_redirect_cannot_ask_for_the_login() {
+async fn redirect_target_cannot_request_login() {
     let tokens = MockServer::new(|request| token_if(request.authorization == BASIC_AUTH));
     let other = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let redirect = format!("location: http://{}/v2/team/work/manifests/1", other.host);
@@ -63,7 +63,7 @@ async fn the_target_of_a_redirect_cannot_ask_for_the_login() {
 }
 
 #[tokio::test]
-async fn the_target_of_a_redirect_gets_only_an_anonymous_token_of_its_own() {
+async fn redirect_target_gets_only_anonymous_token() {
     for gateway_login in ["", BASIC_AUTH] {
         let tokens = MockServer::new(|request| token_if(request.path.contains("%3Amoved%3A")));
         let storage = MockServer::new(|request| image_response(request, "/work"));
@@ -97,7 +97,7 @@ async fn the_target_of_a_redirect_gets_only_an_anonymous_token_of_its_own() {
 }
 
 #[tokio::test]
-async fn an_expired_login_does_not_hide_a_public_image() {
+async fn expired_login_does_not_hide_public_image() {
     let tokens = MockServer::new(|request| token_if(request.authorization.is_empty()));
     let registry = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let read =
@@ -106,7 +106,7 @@ async fn an_expired_login_does_not_hide_a_public_image() {
 }
 
 #[test]
-fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
+fn identity_token_is_exchanged_unless_lookups_are_disabled() {
     let tokens = MockServer::new(|request| token_if(request.body.contains("refresh_token=a%2Bb")));
     let registry = registry_with_token_service(&tokens, |request| image_response(request, "/work"));
     let home = tempfile::tempdir().unwrap();
@@ -122,7 +122,7 @@ fn the_identity_token_of_docker_is_exchanged_and_no_registry_sends_nothing() {
 }
 
 #[tokio::test]
-async fn a_broken_response_is_refused_and_not_repeated() {
+async fn invalid_response_is_refused_without_quoting_body() {
     type Respond = fn(&Request) -> Response;
     let broken: [(Respond, &str); 8] = [
         (|_| status(503, ""), "status 503"),
@@ -153,7 +153,7 @@ async fn a_broken_response_is_refused_and_not_repeated() {
 }
 
 #[tokio::test]
-async fn a_registry_that_never_answers_takes_only_the_timeout() {
+async fn unresponsive_registry_times_out() {
     let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let image = format!("{}/work", silent.local_addr().unwrap());
     let timeout = Duration::from_millis(200);
@@ -161,7 +161,7 @@ async fn a_registry_that_never_answers_takes_only_the_timeout() {
 }
 
 #[test]
-fn an_absent_registry_is_named_with_the_remedy() {
+fn unreachable_registry_is_reported_with_remedy() {
     let port = ReservedPort::new().unwrap();
     let home = tempfile::tempdir().unwrap();
     let refusal = wrapped_command(&format!("{}/work", port.address()), home.path(), &[]).unwrap_err();
@@ -170,7 +170,7 @@ fn an_absent_registry_is_named_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn unknown_fields_and_unknown_entries_of_an_index_are_skipped() {
+async fn unknown_index_fields_and_entries_are_skipped() {
     let image = digest_of(&Image::new(json!({"Entrypoint": ["/work"]})).manifest());
     let linux = json!({"os": "linux", "later": 1});
     let index = json!({"later": {}, "manifests": [
@@ -190,7 +190,7 @@ async fn unknown_fields_and_unknown_entries_of_an_index_are_skipped() {
 }
 
 #[tokio::test]
-async fn a_forbidden_platform_is_skipped_unless_it_is_the_only_one() {
+async fn forbidden_platform_is_skipped_if_another_is_readable() {
     let image = digest_of(&Image::new(json!({"Entrypoint": ["/work"]})).manifest());
     for (code, second, is_read) in
         [(403, image.as_str(), true), (403, "sha256:0", false), (503, &image, false)]

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use crate::kubernetes::{repo_root, stdout_of};
-use crate::ours::LocalCluster;
+use crate::local_cluster::LocalCluster;
 
 /// It exists until it is dropped.
 pub struct Network(Child);

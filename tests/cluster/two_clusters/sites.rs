@@ -15,7 +15,7 @@ use super::network::Network;
 use crate::documented::Terminal;
 use crate::injector::ClusterObjectsGuard;
 use crate::kubernetes::{TEST_TIMEOUT, TestNamespace, eventually, repo_root, stdout_of};
-use crate::ours::{LocalCluster, SecondCluster};
+use crate::local_cluster::{LocalCluster, SecondCluster};
 
 pub const CLUSTERS: [&str; 2] = ["east", "west"];
 

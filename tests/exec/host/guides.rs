@@ -48,7 +48,7 @@ fn as_if_host_2_won(printed: &str) -> String {
 
 #[test]
 #[ignore = "needs curl"]
-fn a_service_is_set_up_and_operated_as_the_guides_show() {
+fn service_setup_and_operation_match_guides() {
     on_isolated_host(|| {
         let mut machine = set_up();
         poll_and_compare(&machine, &DocumentedOutput::on("hosts/systemd.md", "first-check"));
@@ -82,7 +82,7 @@ fn a_service_is_set_up_and_operated_as_the_guides_show() {
 
 #[test]
 #[ignore = "needs curl and jq"]
-fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
+fn worker_job_server_and_agent_output_matches_guides() {
     on_isolated_host(|| {
         let machine = set_up();
         let log = DocumentedOutput::on("hosts/workers.md", "log");
@@ -122,7 +122,7 @@ fn a_worker_a_job_a_server_and_an_agent_print_what_their_guides_show() {
 
 #[test]
 #[ignore = "takes long"]
-fn two_hosts_share_the_shards_as_the_guide_shows() {
+fn shard_distribution_matches_guide() {
     on_isolated_host(|| {
         let machine = set_up();
         let line = first_command("hosts/shards.md");
@@ -183,7 +183,7 @@ fn change_from_one_voter_to_three(machine: &Machine) -> (RunningCommand, redis::
 
 #[test]
 #[ignore = "takes long"]
-fn an_application_keeps_its_keys_and_connection_while_quorate_grows_and_is_removed() {
+fn growing_and_removing_quorate_preserves_application_keys() {
     on_isolated_host(|| {
         let machine = set_up();
         let (leader, mut application) = change_from_one_voter_to_three(&machine);
@@ -199,7 +199,7 @@ fn an_application_keeps_its_keys_and_connection_while_quorate_grows_and_is_remov
 
 #[test]
 #[ignore = "takes long"]
-fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
+fn guide_locks_out_stale_candidate_across_voter_restart() {
     on_isolated_host(|| {
         let mut machine = set_up();
         // Nobody else writes a list to the empty server.
@@ -227,7 +227,7 @@ fn the_guide_locks_out_a_forgotten_candidate_also_after_a_restart() {
 
 #[test]
 #[ignore = "takes long"]
-fn the_example_of_the_quickstart_hands_over() {
+fn quickstart_example_hands_over() {
     on_isolated_host(|| {
         let machine = Machine::new();
         fs::remove_file("/etc/quorate/quorate.yaml").unwrap();
@@ -246,7 +246,7 @@ fn the_example_of_the_quickstart_hands_over() {
 
 #[test]
 #[ignore = "takes long"]
-fn the_first_example_of_the_quickstart_elects_and_steps_down() {
+fn quickstart_example_elects_and_steps_down() {
     on_isolated_host(|| {
         let machine = Machine::new();
         fs::remove_file("/etc/quorate/quorate.yaml").unwrap();

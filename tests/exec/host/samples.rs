@@ -133,7 +133,7 @@ fn start_services(machine: &Machine) -> Vec<RunningCommand> {
 
 #[test]
 #[ignore = "needs curl and jq"]
-fn every_line_for_hosts_works_on_a_machine_that_is_set_up_by_the_manual() {
+fn all_host_commands_in_manual_succeed() {
     on_isolated_host(|| {
         let machine = set_up();
         serve_health();
@@ -180,7 +180,7 @@ fn with_secrets(machine: &Machine, yaml: &str) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn every_sample_file_starts_every_kind_of_process_without_a_warning() {
+fn sample_configs_start_without_warnings() {
     on_isolated_host(|| {
         let machine = set_up();
         let common = &blocks("hosts/systemd.md", "yaml")[0];

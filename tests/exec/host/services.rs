@@ -54,7 +54,7 @@ fn leads(agent: &Agent) -> bool {
 
 #[test]
 #[ignore = "needs iproute2"]
-fn the_documented_check_never_answers_for_another_service_and_the_one_without_the_port_warns() {
+fn documented_load_balancer_check_rejects_other_service() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);
         let reports = without_port(service("reports", &voters, &[])).start();
@@ -75,7 +75,7 @@ fn the_documented_check_never_answers_for_another_service_and_the_one_without_th
 }
 
 #[test]
-fn the_documented_check_passes_in_every_slot() {
+fn documented_load_balancer_check_passes_in_every_slot() {
     let voters = Voters::warmed_up(3, LONG_TTL);
     let both = [(); 2].map(|()| service("orders", &voters, &["--limit=2"]).start());
     eventually("both pass", || both.iter().all(|agent| agent.code(documented_check()) == 200));
@@ -83,7 +83,7 @@ fn the_documented_check_passes_in_every_slot() {
 
 #[test]
 #[ignore = "slow"]
-fn resign_names_what_still_leads_and_all_empties_the_host() {
+fn resign_lists_remaining_leaders_and_resign_all_drains_host() {
     on_isolated_host(|| {
         let (code, out, _) = resign(&["--all"]);
         assert!(code == Some(0) && out.starts_with("no quorate process runs on this host"), "{out}");
@@ -120,7 +120,7 @@ fn resign_names_what_still_leads_and_all_empties_the_host() {
 
 #[test]
 #[ignore = "slow"]
-fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
+fn resign_all_continues_past_failing_candidates_then_fails() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);
         let orders = service("orders", &voters, &[]).start();
@@ -145,7 +145,7 @@ fn all_goes_on_after_an_agent_that_is_silent_or_refuses_and_then_fails() {
 
 #[test]
 #[ignore = "slow"]
-fn all_fails_if_a_candidate_leads_again_before_the_command_ends() {
+fn resign_all_fails_if_new_leader_appears_meanwhile() {
     on_isolated_host(|| {
         let voters = Voters::warmed_up(3, LONG_TTL);
         let directory = tempfile::tempdir().unwrap();

@@ -20,7 +20,7 @@ fn hardened(added: &[&str]) -> Value {
 }
 
 #[test]
-fn a_pod_keeps_its_pod_security_level_and_gets_kill_if_it_can_change_its_user() {
+fn injection_keeps_security_level_and_adds_needed_kill_capability() {
     let installation = Installation::new("levels", &[]);
     let _replica = installation.start(&[]);
     let enforce = |level: &str, refused: &Value| {
@@ -53,7 +53,7 @@ fn a_pod_keeps_its_pod_security_level_and_gets_kill_if_it_can_change_its_user() 
 
 /// The API server of the tests would drop these fields, so the review goes to the injector directly.
 #[test]
-fn a_pod_of_a_later_kubernetes_is_admitted_and_keeps_its_unknown_fields() {
+fn injection_preserves_unknown_pod_fields() {
     const PLACES: [&str; 4] = ["", "/metadata", "/spec", "/spec/containers/0"];
     let installation = Installation::new("later", &[]);
     let _replica = installation.start(&[]);

@@ -11,7 +11,7 @@ use super::installation::{Installation, NAME, bare_pod};
 const SERVING: &str = "serving a new certificate";
 
 #[test]
-fn two_replicas_renew_their_certificate_and_no_pod_is_refused() {
+fn certificate_renewal_with_two_replicas_rejects_no_pod() {
     let installation = Installation::new("renewal", &[]);
     let lifetime = Duration::from_secs(32);
     let flags = ["--certificate-lifetime=32s", "--shutdown-delay=1h"];
@@ -48,7 +48,7 @@ fn two_replicas_renew_their_certificate_and_no_pod_is_refused() {
 
 /// No image of cert-manager can be had, so this writes what its documentation says that it writes.
 #[test]
-fn it_serves_the_certificate_of_cert_manager_and_follows_its_renewal() {
+fn injector_serves_and_reloads_cert_manager_certificate() {
     let installation = Installation::new("managed", &["--set=injector.certManager.enabled=true"]);
     let replica = installation.start_at(installation.address(), &[]);
     eventually("it says what it waits for", || replica.log().contains("not found"));

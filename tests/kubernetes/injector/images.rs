@@ -18,7 +18,7 @@ fn pod_with(image: &str) -> Value {
 }
 
 #[test]
-fn the_command_comes_from_a_mirror_and_after_a_restart_without_that_from_a_sibling() {
+fn entrypoint_comes_from_mirror_or_sibling_pod() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mirror = runtime.block_on(Registry::start(RegistryOptions::default()));
     mirror.push("hub/shop:1", &Image::new(json!({"Entrypoint": ["/shop"], "StopSignal": "QUIT"})));
@@ -51,7 +51,7 @@ fn the_command_comes_from_a_mirror_and_after_a_restart_without_that_from_a_sibli
 }
 
 #[test]
-fn a_sibling_gives_the_command_of_a_deleted_tag_but_not_of_one_that_has_moved() {
+fn sibling_entrypoint_is_used_for_deleted_but_not_moved_tag() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let port = ReservedPort::new().unwrap();
     let empty_registry = || {
@@ -87,7 +87,7 @@ fn a_sibling_gives_the_command_of_a_deleted_tag_but_not_of_one_that_has_moved() 
 
 /// The reviews go to the injector directly, because the API server would send them only as fast as kubectl starts.
 #[test]
-fn pods_that_wait_for_a_hung_registry_leave_their_turns_to_others() {
+fn hung_registry_does_not_block_other_pods() {
     const HANGING: usize = 70;
     let installation = Installation::new("hanging", &[]);
     let replica = installation.start(&[]);

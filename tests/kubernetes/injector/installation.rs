@@ -15,7 +15,7 @@ use quorate_testkit::tunnel::Tunnel;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::space::TestNamespace;
+use crate::namespace::TestNamespace;
 
 /// The name of the injector's objects in its namespace.
 pub const NAME: &str = "leader-quorate-injector";

@@ -25,7 +25,7 @@ fn warnings(installation: &Installation, verb: &str, object: &Value) -> String {
 }
 
 #[test]
-fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_accident() {
+fn kubectl_warns_of_single_replica_and_shared_or_changed_election() {
     let installation = Installation::new("elections", &[]);
     let _replica = installation.start(&[]);
     let plain = workload("Deployment", "a");
@@ -82,7 +82,7 @@ fn kubectl_warns_of_one_replica_and_of_an_election_that_is_shared_or_changed_by_
 }
 
 #[test]
-fn a_pod_names_the_service_and_the_claim_that_do_not_suit_standbys() {
+fn injector_warns_of_unsuitable_service_and_volume_claim() {
     let installation = Installation::new("neighbours", &[]);
     let _replica = installation.start(&[]);
     let service = json!({"selector": {"app": "bare"}, "ports": [{"port": 80}]});
@@ -101,7 +101,7 @@ fn a_pod_names_the_service_and_the_claim_that_do_not_suit_standbys() {
 }
 
 #[test]
-fn a_pod_names_a_shared_service_a_network_policy_and_an_autoscaler() {
+fn injector_warns_of_shared_service_network_policy_and_autoscaler() {
     let installation = Installation::new("shared", &[]);
     let _replica = installation.start(&[]);
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "a"});
@@ -150,7 +150,7 @@ fn pod_of(sibling: &Value) -> Value {
 }
 
 #[test]
-fn a_pod_is_warned_of_a_trust_mode_that_is_not_the_release_s() {
+fn injector_warns_of_trust_mode_mismatch() {
     let installation = Installation::new("trust", &["--set=trustServers=data"]);
     let _replica = installation.start(&[]);
     for (mode, options, variable, is_warned) in [
@@ -174,7 +174,7 @@ fn a_pod_is_warned_of_a_trust_mode_that_is_not_the_release_s() {
 }
 
 #[test]
-fn a_sidecar_fits_into_the_resources_of_its_pod() {
+fn sidecar_fits_pod_level_resources() {
     let installation = Installation::new("resources", &[]);
     let _replica = installation.start(&[]);
     let mut pod = bare_pod("own");
@@ -186,7 +186,7 @@ fn a_sidecar_fits_into_the_resources_of_its_pod() {
 }
 
 #[test]
-fn labelled_pods_from_before_the_installation_are_logged_and_counted() {
+fn uninjected_labelled_pods_are_logged_and_counted() {
     let installation = Installation::new("early", &[]);
     // Neither the webhook nor the policy sees a label that is added later.
     let mut early = workload("Deployment", "early");

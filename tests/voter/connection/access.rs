@@ -29,7 +29,7 @@ async fn poll_election(voter: &Voter, election: &str) -> Reply {
 }
 
 on_every_server! {
-    async fn the_user_with_exactly_the_documented_rights_can_do_everything(version) {
+    async fn documented_permissions_allow_all_operations(version) {
         let options = version.options().line(format!("user quorate on >secret {ACL_RULES}"));
         let mut rig = VoterFixture::with(options);
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
@@ -49,7 +49,7 @@ on_every_server! {
 
 /// The line stands where voters are set up, too.
 #[test]
-fn the_documented_rights_are_those_that_are_tried() {
+fn documented_permissions_match_tested_permissions() {
     for document in ["docs/operate/redis.md", "deploy/examples/two-clusters/third.conf"] {
         let text = std::fs::read_to_string(document).unwrap();
         assert!(text.contains(ACL_RULES), "{document} says other rights than the tests use");
@@ -63,7 +63,7 @@ fn the_documented_rights_are_those_that_are_tried() {
 }
 
 on_every_server! {
-    async fn another_database_takes_one_right_that_was_not_documented_before(version) {
+    async fn other_database_needs_newly_documented_select_permission(version) {
         let options = version.options().line(format!("user former on >secret {LEGACY_ACL_RULES}"));
         let server = start(options.line(format!("user quorate on >secret {ACL_RULES}")));
         let of = |user: &str, database| {
@@ -79,7 +79,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_missing_right_is_reported_as_such(version) {
+    async fn missing_permission_is_reported_as_noperm(version) {
         for missing in ["+evalsha", "+info", "+hset", "+script|load"] {
             let rights = ACL_RULES.replace(missing, "");
             let server = start(version.options().line(format!("user quorate on >secret {rights}")));
@@ -104,7 +104,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_channel_without_a_right_silences_no_other_election(version) {
+    async fn forbidden_channel_does_not_affect_other_elections(version) {
         let rights = ACL_RULES.replace("&quorate:*", "&quorate:{app-*");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
@@ -126,7 +126,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_wrong_or_missing_password_is_told_apart_and_never_shown(version) {
+    async fn wrong_and_missing_passwords_are_distinguished_and_redacted(version) {
         let server = start(version.options().line("requirepass tops3cret"));
         let missing = poll_error(&Voter::new(settings(&server.url()))).await;
         assert!(missing.kind == VoterErrorKind::NoAuth && missing.to_string().contains("--password-file"), "{missing}");
@@ -140,7 +140,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_password_comes_from_the_environment_or_from_files_that_are_read_again(version) {
+    async fn password_comes_from_environment_or_reloaded_files(version) {
         // Cargo sets this one for every test; setting one of our own would be unsafe alongside other threads.
         let in_environment = std::env::var("CARGO_PKG_NAME").unwrap();
         let server = start(version.options().line(format!("requirepass {in_environment}")));
@@ -182,7 +182,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn an_election_that_the_user_may_not_touch_stops_no_other(version) {
+    async fn forbidden_election_does_not_affect_other_elections(version) {
         let rights = ACL_RULES.replace("~quorate:*", "~quorate:memory ~quorate:{app-*");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
@@ -199,7 +199,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_right_that_is_missing_is_reported_as_the_command_that_grants_it(version) {
+    async fn permission_error_suggests_acl_command(version) {
         let rights = ACL_RULES.replace(" +select", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let url = format!("{}/3", server.url().replace("://", "://quorate:secret@"));
@@ -212,7 +212,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn a_blank_at_the_end_of_a_refused_password_is_named() {
+async fn password_error_mentions_trailing_whitespace() {
     let server = start(quorate_testkit::Version::Redis70.options().line("requirepass tops3cret"));
     let file = tempfile::NamedTempFile::new().unwrap();
     for (text, has_blank) in [("tops3cret \n", true), ("tops3cret\n\n", true), ("wr0ng\n", false)] {

@@ -15,7 +15,7 @@ const BACKLOG: u128 = 5000;
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_release_its_grant() {
+async fn backlog_prioritizes_renewals_without_timeouts_or_reordered_releases() {
     let rig = VoterFixture::joined(Version::Redis70).await;
     let term = rig.grant_and_observe(1).await.term;
     let seen = rig.observe().await.seen;
@@ -44,7 +44,7 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
 }
 
 #[tokio::test]
-async fn requests_that_this_process_sends_late_do_not_count_against_the_voter() {
+async fn local_send_delay_does_not_count_toward_timeout() {
     let rig = VoterFixture::joined(Version::Redis70).await;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));

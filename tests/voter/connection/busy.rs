@@ -19,7 +19,7 @@ async fn keep_busy(server: &LocalServer, command: &str) -> UnixStream {
 }
 
 on_every_server! {
-    async fn a_server_kept_busy_by_a_script_is_reported_with_what_ends_it(version) {
+    async fn busy_script_error_suggests_remedy(version) {
         let mut server = start(version.options().line("lua-time-limit 20"));
         let voter = Voter::new(settings(&server.url()));
         assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));

@@ -12,7 +12,7 @@ use super::sentinels::{instance, trusting_data};
 use super::{is_observation, poll_error_kind, poll_voter, repeat_until};
 
 on_every_server! {
-    async fn any_node_leads_to_the_keys_of_each_prefix_also_after_they_have_moved(version) {
+    async fn any_node_routes_to_keys_even_after_failover(version) {
         let mut cluster = Cluster::new(version);
         let rights = format!("{ACL_RULES} ~{{quorate}}:* +cluster|nodes");
         for node in &cluster.nodes {
@@ -60,7 +60,7 @@ on_every_server! {
 
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
-async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
+async fn slot_migration_target_never_counts_as_unused() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     cluster.migrate(0, 1, || {});
     let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
@@ -73,7 +73,7 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
 
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
-async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_standalone_server() {
+async fn client_handles_foreign_node_and_switch_to_standalone() {
     let version = quorate_testkit::Version::Valkey81;
     let cluster = Cluster::new(version);
     let standalone = version.start();
@@ -117,7 +117,7 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
 
 #[tokio::test]
 #[ignore = "takes long"]
-async fn a_failover_is_a_loss_of_trusted_data_also_without_witnesses() {
+async fn cluster_failover_invalidates_trusted_data_without_witnesses() {
     let cluster = Cluster::new(quorate_testkit::Version::Redis70);
     let voter = trusting_data(&cluster.nodes[1].url());
     let before = instance(&voter).await;
@@ -128,7 +128,7 @@ async fn a_failover_is_a_loss_of_trusted_data_also_without_witnesses() {
 /// As after a restart at another address. Here the others keep the right one because they do not hear of the wrong one.
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
-async fn a_node_that_lists_itself_at_an_address_that_it_has_left_is_found() {
+async fn node_announcing_stale_address_is_reached() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     let left = quorate_local_redis::ReservedPort::new().unwrap();
     cluster.cut();

@@ -41,7 +41,7 @@ fn hidden_sentinels_warning(voter: &Voter) -> String {
 
 on_every_server! {
     #[ignore = "takes long"]
-    async fn one_sentinel_of_three_is_not_a_majority_also_for_a_process_that_starts_in_the_partition(version) {
+    async fn sentinel_minority_is_rejected_even_by_new_client(version) {
         let mut group = Sentinels::new(version);
         group.wait_for_peers();
         let service = Forwarder::to(group.sentinels[0].port());
@@ -68,7 +68,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() {
+async fn client_reconnects_after_reaching_disagreeing_sentinel() {
     let group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
@@ -85,7 +85,7 @@ async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() 
 
 #[tokio::test]
 #[ignore = "takes long"]
-async fn sentinels_that_were_replaced_do_not_count() {
+async fn replaced_sentinels_do_not_count_toward_quorum() {
     let mut group = Sentinels::new(Version::Redis70);
     group.wait_for_peers();
     let service = Forwarder::to(group.sentinels[0].port());
@@ -103,7 +103,7 @@ async fn sentinels_that_were_replaced_do_not_count() {
 
 #[tokio::test]
 #[ignore = "takes long"]
-async fn sentinels_that_cannot_be_reached_are_reported_and_stop_nothing() {
+async fn unreachable_discovered_sentinels_cause_only_warning() {
     let group = Sentinels::new(Version::Redis70);
     let other = Sentinels::new(Version::Redis70);
     let own_addresses = group.announce_forwarders();

@@ -21,7 +21,7 @@ async fn poll_until_response(voter: &Voter, timeout: Duration) {
 
 /// The answers are those of the products' sources and documentation; none of them runs here.
 #[tokio::test]
-async fn a_server_that_cannot_vote_is_named() {
+async fn unsupported_server_is_named_in_error() {
     let hello = |field: &'static str, version: &'static str| {
         Mock::new(move |_, words| {
             default_redis_reply(words, &[(field, version)], "storage_provider:none\r\n")
@@ -61,7 +61,7 @@ async fn a_server_that_cannot_vote_is_named() {
 
 /// The first connection confirms no subscription and answers no request.
 #[tokio::test]
-async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_connection() {
+async fn unconfirmed_subscription_does_not_affect_next_connection() {
     let mock = Mock::new(|connection, words| match words[0].as_str() {
         "SUBSCRIBE" | "EVALSHA" if connection == 0 => None,
         "EVALSHA" => Some(bulk("amnesia")),
@@ -78,7 +78,7 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
 
 /// As behind a firewall that has forgotten a connection: a real server would leave all of them without an answer.
 #[tokio::test]
-async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_other() {
+async fn hung_unsubscribe_does_not_affect_other_elections() {
     let subscribed = Arc::new(Mutex::new(Vec::new()));
     let hanging = Arc::new(OnceLock::new());
     let noted = Arc::clone(&subscribed);
@@ -118,7 +118,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
 }
 
 #[tokio::test]
-async fn a_server_that_loads_other_scripts_than_it_was_given_is_reported_as_such() {
+async fn wrong_script_hash_is_reported() {
     let mock = Mock::new(|_, words| match words[0].as_str() {
         "SCRIPT" => Some(bulk(&"0".repeat(40))),
         _ => default_redis_reply(words, &[], ""),
@@ -130,7 +130,7 @@ async fn a_server_that_loads_other_scripts_than_it_was_given_is_reported_as_such
 /// The user has no right to one of three elections. While the server refuses all that came together, a release is sent, and
 /// one of those who asked gives up.
 #[tokio::test]
-async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
+async fn refused_batch_retries_only_requests_still_needed() {
     let requests = Arc::new(Mutex::new(Vec::new()));
     let reported = Arc::clone(&requests);
     let mock = Mock::new(move |_, words| {
@@ -211,12 +211,12 @@ async fn assert_release_follows_grant() {
 }
 
 #[tokio::test]
-async fn a_release_never_overtakes_its_own_grant() {
+async fn release_never_overtakes_grant() {
     Box::pin(assert_release_follows_grant()).await;
 }
 
 /// Its workers begin with the task that was made last.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn nor_in_a_runtime_of_several_threads() {
+async fn release_never_overtakes_grant_on_multi_thread_runtime() {
     tokio::spawn(assert_release_follows_grant()).await.unwrap();
 }

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use super::{SHORT_TIMEOUT, is_observation, poll_error_kind, poll_voter, repeat_until};
 
 on_every_server! {
-    async fn a_unix_socket_and_a_database_number_are_used(version) {
+    async fn unix_socket_and_database_number_are_supported(version) {
         let server = version.start();
         for url in [format!("unix://{}?db=3", server.socket().display()), format!("{}/3", server.url())] {
             assert!(is_observation(&poll_voter(&Voter::new(settings(&url)), TEST_TIMEOUT).await), "{url}");
@@ -25,7 +25,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_stopped_server_is_silence_within_the_limit_and_no_pile_of_connections(version) {
+    async fn suspended_server_times_out_without_connection_storm(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
         assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
@@ -59,7 +59,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn requests_sent_at_once_share_one_connection(version) {
+    async fn concurrent_requests_share_one_connection(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
         let requests: Vec<_> = (0..300)
@@ -77,7 +77,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_subscription_at_a_stopped_server_is_given_up_and_made_up_for(version) {
+    async fn timed_out_subscription_is_retried(version) {
         let rig = VoterFixture::joined(version).await;
         // A caller waits for a subscription for twice as long as this.
         let voter = Voter::new(settings(&rig.server.url()));
@@ -107,7 +107,7 @@ async fn await_connection_closed(server: &LocalServer) {
 }
 
 on_every_server! {
-    async fn a_closed_connection_is_noticed_and_the_next_request_opens_another(version) {
+    async fn next_request_reopens_closed_connection(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
         assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
@@ -118,7 +118,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_release_is_heard_and_again_after_a_reconnect(version) {
+    async fn release_notifications_survive_reconnect(version) {
         let mut rig = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(4);
         rig.voter.listen(&rig.scope, sender.clone());
@@ -160,7 +160,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_listener_that_does_not_listen_costs_nothing(version) {
+    async fn full_notification_channel_does_not_block_requests(version) {
         let rig = VoterFixture::joined(version).await;
         let (sender, mut notifications) = mpsc::channel(1);
         rig.voter.listen(&rig.scope, sender);

@@ -61,13 +61,13 @@ async fn assert_reconnects_to_new_server(
 const NO_PRIMARY: [VoterErrorKind; 2] = [VoterErrorKind::Replica, VoterErrorKind::ReadOnly];
 
 on_every_server! {
-    async fn a_demoted_primary_is_left(version) {
+    async fn client_reconnects_after_primary_is_demoted(version) {
         assert_reconnects_to_new_server(version, &NO_PRIMARY, replicate_and_wait).await;
     }
 }
 
 on_every_server! {
-    async fn a_replica_without_its_primary_is_left(version) {
+    async fn client_reconnects_from_replica_without_primary(version) {
         let primary = version.start();
         primary.suspend().unwrap();
         assert_reconnects_to_new_server(version, &NO_PRIMARY, |old, _| {
@@ -79,7 +79,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn a_server_that_has_revoked_a_right_is_left() {
+async fn client_reconnects_after_permission_is_revoked() {
     assert_reconnects_to_new_server(Version::Redis70, &[VoterErrorKind::NoPerm], |old, _| {
         old.command(&["ACL", "SETUSER", "quorate", "-evalsha"]).unwrap();
     })
@@ -89,7 +89,7 @@ async fn a_server_that_has_revoked_a_right_is_left() {
 /// As Redis 6.2 does when its memory is full.
 #[tokio::test]
 #[ignore = "needs other versions of the server"]
-async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
+async fn client_reconnects_when_only_writes_fail() {
     let mut old = VoterFixture::joined(Version::Redis62).await;
     let new = VoterFixture::joined(Version::Redis62).await;
     let address = Forwarder::to(old.server.port());
@@ -107,7 +107,7 @@ async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
 }
 
 #[tokio::test]
-async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too() {
+async fn membership_requests_reconnect_after_primary_is_demoted() {
     let old = Version::Redis70.start();
     let new = Version::Redis70.start();
     let address = Forwarder::to(old.port());
@@ -121,7 +121,7 @@ async fn commands_that_are_not_part_of_an_election_leave_a_demoted_primary_too()
 }
 
 #[tokio::test]
-async fn a_refused_subscription_is_tried_again() {
+async fn refused_subscription_is_retried() {
     let server = with_user(Version::Redis70, &ACL_RULES.replace("&quorate:*", ""));
     let address = Forwarder::to(server.port());
     let voter = as_user(&address);
@@ -139,7 +139,7 @@ async fn a_refused_subscription_is_tried_again() {
 }
 
 #[tokio::test]
-async fn an_error_that_never_ends_costs_one_connection_a_second() {
+async fn persistent_error_reconnects_at_most_once_per_second() {
     let replica = Version::Redis70.start();
     let primary = Version::Redis70.start();
     replicate_and_wait(&replica, &primary);
@@ -157,7 +157,7 @@ async fn an_error_that_never_ends_costs_one_connection_a_second() {
 /// The server takes no new connection, so only the one that is open can serve the other election.
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
+async fn error_in_one_election_keeps_shared_connection() {
     let rights = ACL_RULES.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
     let server = with_user(Version::Redis70, &rights);
     let address = Forwarder::to(server.port());
@@ -180,7 +180,7 @@ async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
 }
 
 #[test]
-fn a_running_candidate_leads_again_after_a_planned_failover_behind_one_address() {
+fn candidate_leads_again_after_failover_behind_one_address() {
     let world = FailoverFixture::new(1, 1, Duration::from_secs(2));
     let launch = world.launch("running").environment("QUORATE_ALLOW_SINGLE_VOTER", "true");
     let running = launch.start();

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use super::*;
 
 #[test]
-fn a_listener_is_subscribed_even_if_another_runtime_ends_before_it_has_subscribed() {
+fn subscription_survives_shutdown_of_other_runtime() {
     let runtime = || Builder::new_current_thread().enable_all().build().unwrap();
     let staying = runtime();
     let ending = runtime();

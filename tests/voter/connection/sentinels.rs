@@ -29,7 +29,7 @@ pub(super) async fn instance(voter: &Voter) -> quorate_proto::Instance {
 }
 
 on_every_server! {
-    async fn the_primary_answers_only_while_a_majority_of_the_sentinels_names_it(version) {
+    async fn primary_requires_confirmation_by_sentinel_majority(version) {
         let mut group = Sentinels::new(version);
         let voter = Voter::new(settings(&format!("{}/2", group.url())));
         assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
@@ -54,7 +54,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn a_memory_from_before_the_sentinels_named_its_server_again_is_lost() {
+async fn new_sentinel_epoch_counts_as_data_loss() {
     let group = Sentinels::new(Version::Redis70);
     let voter = Voter::new(settings(&group.url()));
     let before = instance(&voter).await;
@@ -68,7 +68,7 @@ async fn a_memory_from_before_the_sentinels_named_its_server_again_is_lost() {
 }
 
 #[tokio::test]
-async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unused() {
+async fn primary_after_failover_never_counts_as_unused() {
     let mut group = Sentinels::new(Version::Redis70);
     let is_unused = async |url: String| {
         let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };
@@ -88,7 +88,7 @@ async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unuse
 }
 
 #[tokio::test]
-async fn one_sentinel_under_two_names_is_one_witness() {
+async fn sentinel_with_two_addresses_counts_once() {
     let mut group = Sentinels::new(Version::Redis70);
     let duplicate = Forwarder::to(group.sentinels[0].port());
     let [first, second] = [0, 1].map(|index| group.sentinels[index].port());
@@ -101,7 +101,7 @@ async fn one_sentinel_under_two_names_is_one_witness() {
 }
 
 on_every_server! {
-    async fn sentinels_have_their_own_password_and_mistakes_are_named(version) {
+    async fn sentinels_use_own_password_and_misconfiguration_is_explained(version) {
         let group = Sentinels::new(version);
         let reported = async |url: String| poll_error(&Voter::new(settings(&url))).await.to_string();
         for (url, remedy) in [
@@ -129,7 +129,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn a_failover_is_a_loss_of_data_unless_servers_are_trusted_in_all() {
+async fn failover_counts_as_data_loss_unless_fully_trusted() {
     for (trust, is_lost) in [(TrustServers::Data, true), (TrustServers::All, false)] {
         let group = Sentinels::new(Version::Redis70);
         let voter = Voter::new(VoterSettings { trust, ..settings(&group.url()) });
@@ -147,7 +147,7 @@ pub(super) fn trusting_data(url: &str) -> Voter {
 }
 
 #[tokio::test]
-async fn a_failover_by_hand_is_a_loss_of_trusted_data_although_the_epoch_stays() {
+async fn manual_failover_invalidates_trusted_data() {
     let group = Sentinels::new(Version::Redis70);
     let running = trusting_data(&group.url());
     let mut before = instance(&running).await;
@@ -164,7 +164,7 @@ async fn a_failover_by_hand_is_a_loss_of_trusted_data_although_the_epoch_stays()
 }
 
 #[tokio::test]
-async fn trusted_data_outlasts_a_restart_and_a_second_address_of_its_server() {
+async fn trusted_data_survives_restart_and_address_alias() {
     let mut group = Sentinels::new(Version::Redis70);
     let alias = Forwarder::to(group.servers[0].port());
     let others = Sentinels::new(Version::Redis70);

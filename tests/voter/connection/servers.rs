@@ -14,7 +14,7 @@ use quorate_testkit::{
 use super::{is_observation, poll_error, poll_error_kind, poll_voter};
 
 on_every_server! {
-    async fn scripts_are_loaded_before_the_first_request_and_again_when_the_server_lost_them(version) {
+    async fn scripts_are_preloaded_and_reloaded_after_flush(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         rig.confirm(1, 0).await;
@@ -28,7 +28,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_full_server_votes_where_the_version_lets_it(version) {
+    async fn out_of_memory_server_votes_if_version_allows(version) {
         let rig = VoterFixture::joined(version).await;
         rig.redis(&["CONFIG", "SET", "maxmemory", "1"]);
         let seen = rig.observe().await.seen;
@@ -42,7 +42,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_that_cannot_save_is_reported_as_such(version) {
+    async fn failed_save_is_reported_as_misconf(version) {
         let directory = tempfile::tempdir().unwrap();
         let options = version.options().line(format!("dir {}", directory.path().display())).line("save 3600 1000");
         let rig = VoterFixture::with(options);
@@ -57,7 +57,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_that_loads_its_data_is_reported_as_such(version) {
+    async fn loading_server_is_reported(version) {
         // It answers once for every 2 MiB loaded: here 16 times in six seconds.
         let options = version.options().line("key-load-delay 400000").line("rdbcompression no");
         let mut server = start(options);
@@ -69,7 +69,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_without_a_connection_left_is_reported_as_such(version) {
+    async fn max_clients_error_is_reported(version) {
         let server = version.start();
         server.command(&["CONFIG", "SET", "maxclients", "2"]).unwrap();
         let mut held = Vec::new();
@@ -92,7 +92,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_cluster_without_slots_is_reported_as_such(version) {
+    async fn cluster_without_slots_is_reported(version) {
         let server = version.start_cluster_node();
         let error = poll_error(&Voter::new(settings(&server.url()))).await;
         assert_eq!(error.kind, VoterErrorKind::Cluster);
@@ -101,7 +101,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_replica_is_refused(version) {
+    async fn replica_is_rejected_as_voter(version) {
         let primary = version.start();
         let replica = version.start();
         replica.replicate(Some(&primary)).unwrap();
@@ -112,7 +112,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_record_of_the_wrong_type_is_silence_and_left_alone(version) {
+    async fn wrong_type_key_is_reported_and_preserved(version) {
         let rig = VoterFixture::new(version);
         for key in [rig.scope.memory_key(), rig.scope.record_key()] {
             rig.redis(&["SET", key, "by hand"]);
@@ -126,7 +126,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn nobody_listening_is_reported_as_such() {
+async fn refused_connection_is_reported() {
     let mut server = Version::Redis70.start();
     server.kill();
     assert_eq!(poll_error_kind(&Voter::new(settings(&server.url()))).await, VoterErrorKind::Refused);
@@ -136,13 +136,13 @@ async fn nobody_listening_is_reported_as_such() {
 }
 
 #[tokio::test]
-async fn a_name_that_does_not_resolve_is_reported_as_such() {
+async fn dns_failure_is_reported() {
     let voter = Voter::new(settings("redis://no-such-host.invalid:6379"));
     assert_eq!(poll_error_kind(&voter).await, VoterErrorKind::Dns);
 }
 
 #[tokio::test]
-async fn what_does_not_speak_the_protocol_is_reported_as_such() {
+async fn non_redis_server_is_reported() {
     for (what, is_endless, expected) in [
         (b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec(), false, VoterErrorKind::Garbage),
         (b"SSH-2.0-OpenSSH_9.2\r\n".to_vec(), false, VoterErrorKind::Garbage),
@@ -163,7 +163,7 @@ async fn what_does_not_speak_the_protocol_is_reported_as_such() {
 }
 
 on_every_server! {
-    async fn a_server_that_wants_replicas_before_it_writes_is_reported_as_such(version) {
+    async fn min_replicas_error_is_reported(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         rig.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
@@ -179,7 +179,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn protected_mode_is_reported_as_such() {
+async fn protected_mode_is_reported() {
     // Only another host would get it from a real server.
     let refusal = "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the \
                    default user. In this mode connections are only accepted from the loopback interface.\r\n";

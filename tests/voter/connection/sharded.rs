@@ -16,7 +16,7 @@ fn sharded(rig: VoterFixture) -> VoterFixture {
 }
 
 on_every_server! {
-    async fn a_memory_keeps_its_records_and_makes_every_client_use_the_keys_of_a_sharded_server(version) {
+    async fn sharding_keeps_records_and_switches_keys_for_all_clients(version) {
         let rig = VoterFixture::joined(version).await;
         let direct = rig.voter.clone();
         let held = rig.grant_and_observe(1).await;
@@ -38,7 +38,7 @@ on_every_server! {
 }
 
 #[tokio::test]
-async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
+async fn notes_survive_switch_to_sharded_database() {
     let rig = VoterFixture::new(Version::Redis70);
     let kinds = [NotesScope::Prefix, NotesScope::Election].map(|about| rig.scope.notes(about, "wishes"));
     let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
@@ -51,7 +51,7 @@ async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
 
 /// The statistics are those of one shard, and the memory's slot may have been at another.
 #[tokio::test]
-async fn a_sharded_server_is_never_unused() {
+async fn sharded_server_never_counts_as_unused() {
     let rig = sharded(VoterFixture::new(Version::Redis70));
     let seen = high_water_at(rig.propose(1).await.memory.instance, 0);
     let options = PollOptions { checks_server_unused: true, ..PollOptions::default() };

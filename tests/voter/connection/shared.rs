@@ -57,7 +57,7 @@ async fn time_out_often(voter: &Voter) {
 }
 
 #[tokio::test]
-async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
+async fn short_timeouts_keep_connection_to_distant_voter() {
     let (_server, address, voter) = behind_a_forwarder(VERY_DISTANT_DELAY);
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     time_out_often(&voter).await;
@@ -71,7 +71,7 @@ async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
 }
 
 #[tokio::test]
-async fn the_same_holds_for_a_voter_that_has_become_slow() {
+async fn short_timeouts_keep_connection_to_newly_slow_voter() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     address.delay(VERY_DISTANT_DELAY);
@@ -83,7 +83,7 @@ async fn the_same_holds_for_a_voter_that_has_become_slow() {
 
 /// The server takes no new connection, so only the one that is open can answer.
 #[tokio::test]
-async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_one() {
+async fn connection_serves_long_timeout_after_short_timeout_expires() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let mut dead = Version::Redis70.start();
@@ -103,7 +103,7 @@ async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_on
 }
 
 #[tokio::test]
-async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() {
+async fn short_timeout_does_not_limit_shared_connect_or_subscribe() {
     let (server, address, voter) = behind_a_forwarder(DISTANT_DELAY);
     let (sender, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), sender);
@@ -118,7 +118,7 @@ async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() 
 }
 
 #[tokio::test]
-async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
+async fn hung_connect_does_not_delay_other_requests() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     address.cut();
     let (long_wait, ()) =
@@ -135,7 +135,7 @@ async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
 }
 
 #[tokio::test]
-async fn a_dead_connection_is_replaced_while_requests_with_long_timeouts_hang_on_it() {
+async fn dead_connection_is_replaced_despite_pending_requests() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     assert!(is_observation(&poll_voter(&voter, ENDLESS_TIMEOUT).await));
     address.blackhole_connections();
@@ -170,13 +170,13 @@ async fn responses_before(operation: Operation, timeout: Duration) -> usize {
 const FLOOD: usize = 4000;
 
 #[tokio::test]
-async fn a_request_does_not_wait_behind_thousands_with_another_timeout() {
+async fn request_bypasses_backlog_with_different_timeout() {
     let before = responses_before(Operation::observe(None), TEST_TIMEOUT).await;
     assert!(before < FLOOD / 2, "{before}");
 }
 
 #[tokio::test]
-async fn a_renewal_does_not_wait_behind_thousands_of_polls() {
+async fn renewal_bypasses_poll_backlog() {
     let before =
         responses_before(Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }, ENDLESS_TIMEOUT).await;
     assert!(before < FLOOD / 2, "{before}");
@@ -200,7 +200,7 @@ async fn thousands_of_subscriptions_do_not_break_the_connection() {
 }
 
 #[tokio::test]
-async fn listeners_that_come_and_go_together_share_their_commands() {
+async fn concurrent_subscription_changes_are_batched() {
     let (server, _address, voter) = behind_a_forwarder(Duration::ZERO);
     assert!(is_observation(&poll_voter(&voter, TEST_TIMEOUT).await));
     let shows = |section, text| server.command(&["INFO", section]).unwrap().contains(text);
@@ -232,7 +232,7 @@ fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forw
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_candidate_with_a_short_timeout_on_distant_voters_ends_no_leadership() {
+async fn short_timeout_candidate_does_not_disturb_other_leader() {
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
     let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();
     let leadership = election.campaign_within(TEST_TIMEOUT * 2).await.unwrap();
@@ -250,7 +250,7 @@ async fn a_candidate_with_a_short_timeout_on_distant_voters_ends_no_leadership()
 }
 
 #[tokio::test]
-async fn the_shortest_leadership_outlives_dead_connections() {
+async fn short_ttl_lock_survives_dead_shared_connections() {
     let ttl = Duration::from_secs(6);
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, MAX_TTL);
     let long = voters.lock("long").ttl(MAX_TTL).wait(TEST_TIMEOUT).take().await.unwrap();

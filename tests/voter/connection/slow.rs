@@ -34,7 +34,7 @@ async fn poll_other_election(voter: &Voter) {
 }
 
 #[tokio::test]
-async fn after_a_slow_response_a_request_does_not_wait_for_the_one_before() {
+async fn requests_are_pipelined_after_slow_response() {
     const TIMEOUT: Duration = Duration::from_secs(5);
     let (voter, commands) = voter(|command| match command {
         1 => {
@@ -68,7 +68,7 @@ async fn after_a_slow_response_a_request_does_not_wait_for_the_one_before() {
 }
 
 #[tokio::test]
-async fn the_timeout_of_a_request_behind_a_single_one_counts_from_the_response_to_that() {
+async fn queued_request_timeout_starts_at_previous_response() {
     const TIMEOUT: Duration = Duration::from_secs(4);
     let (voter, _) = voter(|_| {
         std::thread::sleep(TIMEOUT * 11 / 20);

@@ -74,7 +74,7 @@ fn voter_of(server: &LocalServer, with: TlsSettings) -> Voter {
 }
 
 #[tokio::test]
-async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_trusted() {
+async fn server_certificate_is_verified_against_configured_ca() {
     let certificates = Certificates::new();
     let server = certificates.server("no");
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, name));
@@ -96,7 +96,7 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
 }
 
 #[tokio::test]
-async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read_again() {
+async fn client_certificate_is_reloaded_from_files() {
     let certificates = Certificates::new();
     let server = certificates.server("yes");
     let mut tls = certificates.trusting("ca.crt", Some("redis.test"));
@@ -113,7 +113,7 @@ async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read
 }
 
 #[tokio::test]
-async fn a_scheme_that_the_server_does_not_speak_is_reported_as_such() {
+async fn tls_scheme_mismatch_is_reported() {
     let certificates = Certificates::new();
     let plain = Version::Redis70.start();
     let voter = voter_of(&plain, certificates.trusting("ca.crt", None));
@@ -141,7 +141,7 @@ fn self_signed(directory: &std::path::Path, name: &str, change: impl FnOnce(&mut
 }
 
 #[tokio::test]
-async fn a_server_may_show_the_very_certificate_that_is_trusted() {
+async fn trusted_self_signed_certificate_is_accepted() {
     let certificates = Certificates::new();
     let folder = certificates.directory.path();
     self_signed(folder, "server", |_| {});
@@ -156,7 +156,7 @@ async fn a_server_may_show_the_very_certificate_that_is_trusted() {
 }
 
 #[tokio::test]
-async fn a_trusted_certificate_that_has_expired_is_refused() {
+async fn expired_trusted_certificate_is_rejected() {
     let certificates = Certificates::new();
     self_signed(certificates.directory.path(), "server", |params| {
         params.not_before = rcgen::date_time_ymd(2020, 1, 1);
@@ -170,7 +170,7 @@ async fn a_trusted_certificate_that_has_expired_is_refused() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
+async fn sentinel_and_cluster_support_tls() {
     let certificates = Certificates::new();
     let options = certificates.options("no").line("tls-replication yes");
     let sentinels = Sentinels::of(&options);

@@ -124,7 +124,7 @@ impl ServerAndModel {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_while_the_voters_are_changed() {
+fn model_matches_script_during_voter_change() {
     for (version, trust) in [(Version::Redis62, TrustServers::None), (Version::Valkey81, TrustServers::All)] {
         let covered_responses = run_random_sequences(
             ServerAndModel::new(version, trust),

@@ -51,7 +51,7 @@ impl ServerAndModel {
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn the_model_answers_as_the_script_does_while_another_name_claims_the_voter() {
+fn model_matches_script_during_voter_renaming() {
     let modes = [
         (Version::Redis62, TrustServers::None),
         (Version::Redis70, TrustServers::Data),

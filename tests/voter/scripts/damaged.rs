@@ -3,7 +3,7 @@
 use quorate_testkit::{VoterFixture, on_real_and_simulated};
 
 on_real_and_simulated! {
-    async fn a_join_that_comes_too_late_reports_a_damaged_summary_of_its_group(version) {
+    async fn stale_join_reports_damaged_group_summary(version) {
         let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(|name| rig.field(name));

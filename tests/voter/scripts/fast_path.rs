@@ -12,7 +12,7 @@ fn fast_path_only_script() -> String {
 }
 
 on_every_server! {
-    async fn taking_renewing_watching_and_releasing_a_lease_need_no_rules(version) {
+    async fn common_lease_operations_use_fast_path(version) {
         let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
@@ -45,7 +45,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_record_that_may_not_be_removed_keeps_the_version_that_its_batch_has_shown(version) {
+    async fn undeletable_record_keeps_version_reported_in_batch(version) {
         let rig = VoterFixture::joined(version).await;
         rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
@@ -70,7 +70,7 @@ on_every_server! {
 }
 
 on_real_and_simulated! {
-    async fn an_abbreviated_instance_still_reveals_a_rollback(version) {
+    async fn abbreviated_instance_still_detects_rollback(version) {
         let rig = VoterFixture::joined(version).await;
         let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
         let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);

@@ -89,7 +89,7 @@ impl SteppedClockFixture {
 }
 
 on_real_and_simulated! {
-    async fn the_holder_s_mark_counts_for_its_host_only_and_never_moves_back(version) {
+    async fn holder_mark_is_per_host_and_monotonic(version) {
         let mut test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
         test.send_request((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
@@ -110,7 +110,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn an_observer_s_first_mark_stays_until_the_holder_renews_and_changes_no_version(version) {
+    async fn observer_mark_lasts_until_renewal_and_keeps_version(version) {
         let mut test = SteppedClockFixture::new(version);
         test.rig.join(100).await;
         let seen = test.rig.grant_and_observe(1).await.seen;
@@ -132,7 +132,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_memory_is_as_old_as_the_mark_of_a_host_that_had_seen_it(version) {
+    async fn host_mark_proves_age_of_voter_data(version) {
         let mut test = SteppedClockFixture::new(version);
         let seen = test.poll((1, 50), None, None).await.seen;
         test.poll((1, 100), Some(seen), None).await;
@@ -145,7 +145,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_name_that_its_group_keeps_from_being_granted_gets_a_version_of_its_own(version) {
+    async fn grant_refused_by_group_version_pins_record(version) {
         let test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
         let group = format!(":rest:{:03x}", quorate_proto::hash_bucket_of("orders"));
@@ -165,7 +165,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_pin_stays_until_a_grant_over_it_is_confirmed(version) {
+    async fn pinned_record_stays_until_grant_is_confirmed(version) {
         let test = SteppedClockFixture::new(version);
         let seen = test.rig.join(100).await.seen;
         let release = |ballot| test.send_request((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
@@ -186,7 +186,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     #[ignore = "slow"]
-    async fn a_crash_loop_leaves_no_more_records_the_longer_it_goes_on(version) {
+    async fn crash_loop_leaves_bounded_number_of_records(version) {
         let mut test = SteppedClockFixture::new(version);
         let instance = test.rig.join(100).await.memory.instance;
         for number in 0..1500 {
@@ -204,7 +204,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn an_assumed_ttl_falls_to_that_of_the_holders_once_the_memory_is_older(version) {
+    async fn assumed_max_ttl_drops_to_holder_ttl_after_wait(version) {
         let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         let join = |floor, waited, add| {
@@ -219,7 +219,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_suggested_term_is_cut_to_the_server_s_clock_and_a_leader_s_is_not(version) {
+    async fn only_proposed_terms_are_capped_by_server_clock(version) {
         let rig = VoterFixture::joined(version).await;
         let far = 4_000_000_000_000;
         let VoterResponse::Granted { term, .. } = rig.grant(1, far, rig.observe().await.seen).await else { panic!("refused") };

@@ -53,7 +53,7 @@ async fn create_group_summary(rig: &VoterFixture) -> String {
 }
 
 on_real_and_simulated! {
-    async fn a_held_record_stays_held_and_its_lease_key_keeps_its_time(version) {
+    async fn migration_preserves_holder_and_lease_expiry(version) {
         for rig in [VoterFixture::new(version), VoterFixture::joined(version).await] {
             write_record(&rig, &[]);
             write_lease(&rig);
@@ -73,7 +73,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_released_record_is_granted_at_once_with_the_next_term(version) {
+    async fn released_legacy_record_is_granted_with_next_term(version) {
         // The second one has joined, and nobody has led.
         for holder in [HOLDER.to_string(), String::new()] {
             let rig = VoterFixture::new(version);
@@ -87,7 +87,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn no_request_passes_a_record_by_in_a_memory_that_is_old(version) {
+    async fn every_operation_migrates_legacy_record_first(version) {
         let rig = VoterFixture::joined(version).await;
         let free = rig.observe().await;
         let instance = free.memory.instance;
@@ -108,7 +108,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_record_that_does_not_count_leaves_its_term_and_ttl_as_hints(version) {
+    async fn invalid_legacy_record_contributes_only_term_and_ttl(version) {
         for is_of_an_earlier_life in [false, true] {
             let mut rig = VoterFixture::new(version);
             write_record(&rig, &["standing", if is_of_an_earlier_life { "member" } else { "joining" }]);
@@ -129,7 +129,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn version_and_term_exceed_those_of_the_note_and_of_the_group(version) {
+    async fn migration_never_lowers_version_or_term(version) {
         let rig = VoterFixture::joined(version).await;
         let group = create_group_summary(&rig).await;
         for (note, rest, converted) in [
@@ -148,7 +148,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_note_whose_record_is_gone_or_does_not_count_stays_held(version) {
+    async fn placeholder_stays_held_without_valid_legacy_record(version) {
         for has_joining_record in [false, true] {
             let rig = VoterFixture::joined(version).await;
             write_field(&rig, "=orders", "90 0 500 40000 - ");
@@ -166,7 +166,7 @@ on_real_and_simulated! {
 
 on_real_and_simulated! {
     /// A program of format 1 that is started by mistake finds none of its records, and begins a released one.
-    async fn a_released_record_frees_no_name_that_is_held_in_the_memory(version) {
+    async fn released_legacy_record_does_not_free_held_lease(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         write_record(&rig, &["released", "1", "holder", ""]);
@@ -182,7 +182,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_foreign_key_is_left_as_it_is(version) {
+    async fn migration_preserves_foreign_key(version) {
         let rig = VoterFixture::new(version);
         let key = rig.scope.lease_key();
         for setup in [["SET", key, "redlock"].as_slice(), &["HSET", key, "a", "hash"]] {
@@ -197,7 +197,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_record_of_other_voters_is_a_mismatch_and_is_not_converted(version) {
+    async fn mismatched_legacy_record_is_not_migrated(version) {
         let rig = VoterFixture::new(version);
         for (change, electorate_differs) in [(["electorate", "1 a,x,y"], true), (["format", "0"], true), (["voter", "b"], false)] {
             write_record(&rig, &change);
@@ -210,7 +210,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_damaged_field_frees_no_name_and_spoils_no_number_of_the_memory(version) {
+    async fn damaged_legacy_record_stays_held_with_sane_numbers(version) {
         let rig = VoterFixture::joined(version).await;
         for field in ["version", "term", "ttl", "holder", "released", "who"] {
             // The largest version cannot grow.
@@ -230,7 +230,7 @@ on_real_and_simulated! {
 }
 
 on_every_server! {
-    async fn a_user_with_the_former_rights_converts(version) {
+    async fn migration_works_with_legacy_permissions(version) {
         let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {LEGACY_ACL_RULES}")));
         rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
         write_record(&rig, &[]);
@@ -242,7 +242,7 @@ on_every_server! {
 }
 
 on_real_and_simulated! {
-    async fn a_poll_that_only_looks_shows_the_record_and_writes_nothing(version) {
+    async fn read_only_poll_shows_legacy_record_without_migrating(version) {
         for (rig, has_memory) in [(VoterFixture::new(version), false), (VoterFixture::joined(version).await, true)] {
             write_record(&rig, &[]);
             write_lease(&rig);
@@ -265,7 +265,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn the_version_that_such_a_poll_has_shown_is_not_a_sign_of_a_rollback(version) {
+    async fn legacy_record_version_is_not_mistaken_for_rollback(version) {
         let rig = VoterFixture::joined(version).await;
         write_record(&rig, &[]);
         let seen = observation(rig.send_with_high_water(Operation::observe(None), None).await.response).seen;

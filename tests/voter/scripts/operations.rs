@@ -22,7 +22,7 @@ fn lease_of(ballot: u128) -> String {
 }
 
 on_real_and_simulated! {
-    async fn a_voter_without_a_memory_begins_one_only_from_a_proposal(version) {
+    async fn empty_voter_initializes_only_on_proposal(version) {
         let rig = VoterFixture::new(version);
         assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia);
         assert_eq!(rig.redis(&["DBSIZE"]), "0");
@@ -41,7 +41,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_voter_that_lost_its_data_answers_everything_but_an_observation_with_amnesia(version) {
+    async fn empty_voter_rejects_writes_with_amnesia(version) {
         let rig = VoterFixture::new(version);
         let other = VoterFixture::joined(version).await;
         let seen = other.observe().await.seen;
@@ -60,7 +60,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_join_gives_a_floor_once_and_counts_no_time_twice(version) {
+    async fn join_sets_floor_and_counts_wait_only_once(version) {
         let rig = VoterFixture::new(version);
         let instance = rig.propose(1).await.memory.instance;
         let stale = Instance { proposal: 2, ..instance };
@@ -85,7 +85,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_name_that_nobody_holds_is_free_once_the_memory_is_older_than_the_ttl(version) {
+    async fn grant_requires_floor_and_voter_older_than_ttl(version) {
         let rig = VoterFixture::new(version);
         let instance = rig.propose(1).await.memory.instance;
         let seen = rig.observe().await.seen;
@@ -101,7 +101,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_grant_takes_a_free_name_with_the_larger_of_hint_and_its_next_term(version) {
+    async fn grant_uses_larger_of_proposed_and_next_term(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         let begun = boot_time();
@@ -121,7 +121,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_grant_of_what_has_changed_since_is_refused(version) {
+    async fn grant_with_wrong_version_is_refused(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(5).await;
         rig.release(5).await;
@@ -139,7 +139,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_grant_that_relies_on_a_release_is_refused_by_a_held_record_without_its_lease_key(version) {
+    async fn grant_expecting_release_is_refused_while_record_is_held(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.grant_and_observe(1).await.seen;
         rig.redis(&["DEL", rig.scope.lease_key()]);
@@ -150,7 +150,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_repeated_grant_renews_and_one_after_its_release_is_refused(version) {
+    async fn repeated_grant_renews_unless_released(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         assert_eq!(rig.grant(1, 0, seen).await, VoterResponse::Granted { term: 101, version: 1 });
@@ -165,7 +165,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_held_key_is_refused_unless_it_stood_still(version) {
+    async fn held_key_is_granted_only_when_expiry_is_overdue(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.grant_and_observe(1).await.seen;
         assert_eq!(rig.grant(2, 0, seen).await, VoterResponse::Refused(Refusal::Held));
@@ -182,7 +182,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn an_adopt_takes_a_member_without_raising_its_term_and_a_joining_voter_of_this_very_instance(version) {
+    async fn adoption_keeps_term_and_admits_matching_joining_voter(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.observe().await.seen;
         assert_eq!(rig.send_request(grant(1, GrantTerm::Adopt(100), seen)).await, VoterResponse::Granted { term: 100, version: 1 });
@@ -203,7 +203,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_confirm_raises_verifies_and_renews_or_is_lost(version) {
+    async fn confirm_renews_and_raises_term_only_for_holder(version) {
         let rig = VoterFixture::joined(version).await;
         assert_eq!(rig.confirm(1, 5).await, VoterResponse::Lost, "nobody holds it");
         rig.grant_and_observe(1).await;
@@ -219,7 +219,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_release_takes_effect_once_and_deletes_only_its_own_key(version) {
+    async fn release_is_idempotent_and_deletes_only_own_key(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let before = rig.dump_state();
@@ -237,7 +237,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_released_record_is_removed_once_the_name_is_free_without_it(version) {
+    async fn released_record_is_removed_once_voter_has_joined(version) {
         let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         assert_eq!(rig.send_request(join(seen.instance, Some(100), 0, 0)).await, VoterResponse::Joined);
@@ -253,7 +253,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn counting_the_time_removes_what_crashed_holders_left_and_nothing_else(version) {
+    async fn join_removes_only_abandoned_records(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let crashed = "for i = 1, 300 do redis.call('HSET', KEYS[1], '=name-' .. i, '7 0 ' .. i .. ' 10000 quorate:1 {}') end";
@@ -278,7 +278,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_release_does_not_overtake_an_adoption_that_loads_the_marker(version) {
+    async fn release_does_not_overtake_first_adoption(version) {
         let rig = VoterFixture::new(version);
         let seen = rig.propose(1).await.seen;
         let adopting = rig.send_request(grant(1, GrantTerm::Adopt(900), seen));

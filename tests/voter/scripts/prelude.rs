@@ -19,7 +19,7 @@ fn another_election() -> Scope {
 }
 
 on_real_and_simulated! {
-    async fn a_foreign_key_is_never_touched_nor_granted_over(version) {
+    async fn foreign_key_blocks_grants_and_is_preserved(version) {
         let rig = VoterFixture::joined(version).await;
         let key = rig.scope.lease_key().to_owned();
         for (setup, is_lasting) in [
@@ -50,7 +50,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_key_of_the_holder_is_cut_to_its_ttl_and_a_stale_key_of_ours_deleted(version) {
+    async fn lease_key_is_capped_to_ttl_or_deleted_if_stale(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let key = rig.scope.lease_key();
@@ -70,7 +70,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_memory_of_others_is_a_mismatch_that_writes_nothing_even_after_amnesia(version) {
+    async fn configuration_mismatch_writes_nothing_even_after_amnesia(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let before = rig.dump_state();
@@ -97,7 +97,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_rollback_of_this_very_instance_is_amnesia(version) {
+    async fn version_rollback_counts_as_data_loss(version) {
         let rig = VoterFixture::joined(version).await;
         let held = rig.grant_and_observe(1).await.seen;
         let observe = Operation::observe(Some(9));
@@ -122,7 +122,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_restart_with_its_data_is_amnesia_and_a_foreign_key_survives_it(version) {
+    async fn restart_counts_as_data_loss_and_preserves_foreign_key(version) {
         let mut rig = VoterFixture::joined(version).await;
         let held = rig.grant_and_observe(1).await;
         rig.redis(&["SET", rig.scope.lease_key(), "redlock"]);
@@ -144,7 +144,7 @@ on_real_and_simulated! {
 }
 
 on_every_server! {
-    async fn a_fail_over_to_a_stale_replica_and_back_is_amnesia_by_the_history_of_writes(version) {
+    async fn failover_and_failback_count_as_data_loss(version) {
         let rig = VoterFixture::joined(version).await;
         let held = rig.grant_and_observe(1).await;
         let replica = version.start();
@@ -170,7 +170,7 @@ on_every_server! {
 }
 
 on_real_and_simulated! {
-    async fn a_memory_without_a_field_that_is_always_written_counts_as_absent(version) {
+    async fn missing_required_field_counts_as_data_loss(version) {
         for field in [":run", ":instance", ":waited"] {
             let rig = VoterFixture::joined(version).await;
             rig.redis(&["HDEL", rig.scope.memory_key(), field]);
@@ -180,7 +180,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_damaged_field_is_an_error_for_that_election_alone(version) {
+    async fn damaged_record_affects_only_own_election(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let other = another_election();
@@ -200,7 +200,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_longest_ttl_that_nobody_writes_excludes_no_voter(version) {
+    async fn invalid_longest_ttl_falls_back_to_maximum(version) {
         let rig = VoterFixture::joined(version).await;
         for damaged in ["by hand", "-5", "600001", "18446744073709551616"] {
             rig.redis(&["HSET", rig.scope.memory_key(), ":told", damaged]);
@@ -210,7 +210,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_renewal_raises_a_longest_ttl_that_is_too_short(version) {
+    async fn renewal_raises_stored_longest_ttl(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let longest = rig.field(":told");
@@ -222,7 +222,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn the_memory_never_has_a_ttl(version) {
+    async fn renewal_removes_expiry_from_memory_key(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         rig.redis(&["PEXPIRE", rig.scope.memory_key(), "60000"]);
@@ -232,7 +232,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn a_ttl_or_term_out_of_range_is_refused_without_a_change(version) {
+    async fn out_of_range_ttl_or_term_is_rejected(version) {
         let rig = VoterFixture::joined(version).await;
         let seen = rig.grant_and_observe(1).await.seen;
         let before = rig.dump_state();
@@ -261,7 +261,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn an_observation_shows_people_who_holds_the_voter(version) {
+    async fn poll_reports_holder_and_server_details(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let reply = rig.send_with_high_water(Operation::observe(None), None).await;
@@ -275,7 +275,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn elections_on_one_voter_do_not_touch_each_other(version) {
+    async fn elections_on_one_voter_are_isolated(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let before = rig.dump_state();
@@ -292,7 +292,7 @@ on_real_and_simulated! {
 }
 
 on_every_server! {
-    async fn a_user_who_may_not_delete_fields_does_everything_and_leaves_released_records(version) {
+    async fn operations_work_without_hdel_but_leave_released_records(version) {
         for (rights, left) in [(LEGACY_ACL_RULES, true), (ACL_RULES, false)] {
             let line = format!("user quorate on >secret {rights}");
             let mut rig = VoterFixture::with(version.options().line(line));
@@ -317,7 +317,7 @@ on_every_server! {
 }
 
 on_real_and_simulated! {
-    async fn a_record_with_a_ttl_that_nobody_writes_is_reported_and_can_be_surveyed(version) {
+    async fn invalid_record_ttl_is_reported_and_can_be_surveyed(version) {
         let rig = VoterFixture::joined(version).await;
         rig.grant_and_observe(1).await;
         let text = rig.field("=orders");

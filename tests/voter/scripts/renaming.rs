@@ -42,7 +42,7 @@ async fn claims_needed(rig: &VoterFixture, scope: &Scope) -> Option<u32> {
 }
 
 on_real_and_simulated! {
-    async fn an_idle_voter_takes_the_name_after_two_periods_and_keeps_its_list_and_highest_term(version) {
+    async fn idle_voter_is_renamed_and_keeps_list_and_term(version) {
         let rig = VoterFixture::joined(version).await;
         let term = rig.grant_and_observe(1).await.term.to_string();
         assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
@@ -53,7 +53,7 @@ on_real_and_simulated! {
 }
 
 on_every_server! {
-    async fn a_voter_that_is_renewed_or_polled_keeps_its_name(version) {
+    async fn active_voter_is_not_renamed(version) {
         let rig = VoterFixture::joined(version).await;
         let term = rig.grant_and_observe(1).await.term;
         for _ in 0..4 {
@@ -89,7 +89,7 @@ async fn joined_at_hosts(version: Version) -> VoterFixture {
 }
 
 on_real_and_simulated! {
-    async fn only_a_client_with_the_same_address_for_the_stored_name_renames_a_voter(version) {
+    async fn renaming_requires_matching_stored_address(version) {
         let rig = joined_at_hosts(version).await;
         let before = rig.dump_state();
         for swapped in [["two", "one", "three"], ["two.example", "one.example", "three.example"]] {
@@ -102,7 +102,7 @@ on_real_and_simulated! {
 }
 
 on_real_and_simulated! {
-    async fn an_old_voter_must_be_idle_for_the_longest_ttl_and_have_an_address(version) {
+    async fn renaming_old_voter_requires_address_and_long_idle_time(version) {
         let rig = joined_at_hosts(version).await;
         backdate(&rig, ":instance", 1, LONG_AGO_US);
         assert_eq!(claims_needed(&rig, &rig.scope).await, None);

@@ -22,7 +22,7 @@ async fn is_unused(rig: &mut VoterFixture, login: &str) -> bool {
 }
 
 on_every_server! {
-    async fn a_server_is_unused_until_it_gets_a_floor_and_again_after_a_restart(version) {
+    async fn server_counts_as_unused_until_joined_and_after_restart(version) {
         let mut rig = VoterFixture::with(version.options().line(format!("user quorate on >secret {ACL_RULES}")));
         rig.redis(&["SET", "somebody else's", "data"]);
         assert_eq!(rig.send_request(Operation::observe(None)).await, VoterResponse::Amnesia, "as status and check do");
@@ -39,7 +39,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_that_may_have_lost_data_is_not_unused(version) {
+    async fn possible_data_loss_marks_server_as_used(version) {
         let evicts: &[&[&str]] = &[
             &["SET", "a", "b"],
             &["CONFIG", "SET", "maxmemory-policy", "allkeys-random"],
@@ -59,7 +59,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_process_that_has_seen_a_floor_trusts_no_server_at_that_address(version) {
+    async fn client_remembers_used_server_across_restart(version) {
         let mut rig = VoterFixture::joined(version).await;
         rig.server.restart(RestartData::Empty).unwrap();
         // The old connection may be found dead only by using it.
@@ -72,7 +72,7 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn only_the_uptime_before_the_memory_began_is_stored_less_two_seconds(version) {
+    async fn unused_time_is_prior_uptime_minus_margin(version) {
         let mut wall_clock = WallClock::new();
         let rig = VoterFixture::with(quorate_testkit::server_options(wall_clock.program(&version.binary())));
         wall_clock.step(100_000_000);

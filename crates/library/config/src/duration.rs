@@ -81,7 +81,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn gos_spellings_are_understood() {
+    fn go_duration_syntax_is_accepted() {
         for (text, ms) in [
             ("10s", 10_000),
             ("500ms", 500),
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_go_refuses_is_refused() {
+    fn invalid_durations_are_rejected() {
         for text in [
             "",
             "10",
@@ -132,7 +132,7 @@ mod tests {
         }
 
         #[test]
-        fn no_text_panics(text in ".*") {
+        fn duration_parser_never_panics(text in ".*") {
             let _ = parse(&text);
         }
     }

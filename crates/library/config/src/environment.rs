@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hosts_of_sentinels_and_clusters_stay_together() {
+    fn voter_list_keeps_sentinel_and_cluster_hosts_together() {
         let voters = [
             "a=redis+sentinel://s1,s2:1,s3/main?sentinel_password=p",
             "b=redis+cluster://n1,n2",
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn sockets_and_whole_passwords_are_not_taken_for_pieces() {
+    fn split_password_check_accepts_sockets_and_encoded_commas() {
         assert!(!may_split_password("a=redis://:p@a,b=unix:/run/redis@b.sock,c=redis://:p%2Cq@c"));
     }
 
@@ -237,14 +237,14 @@ mod tests {
         })]
 
         #[test]
-        fn a_comma_in_a_password_is_noticed(password in "[a1=@?#/,]{0,6},[a1=@?#:,]{0,6}", separator in "[,\n]") {
+        fn comma_in_password_is_detected(password in "[a1=@?#/,]{0,6},[a1=@?#:,]{0,6}", separator in "[,\n]") {
             let list = ["a=redis://a", &format!("b=redis://user:{password}@b"), "c=redis://c"].join(&separator);
             proptest::prop_assert!(may_split_password(&join_lines(&list)));
         }
     }
 
     #[test]
-    fn what_kubernetes_and_exec_put_there_is_not_worth_a_warning() {
+    fn variables_from_kubernetes_and_exec_do_not_warn() {
         for name in [
             "QUORATE_PORT",
             "QUORATE_SERVICE_HOST",
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_exec_says_about_its_election_gives_no_orders_to_one_inside() {
+    fn outer_exec_variables_do_not_override_config_file() {
         let inherited = [
             ("QUORATE_TERM", "7"),
             ("QUORATE_ELECTION", "outer"),
@@ -297,14 +297,14 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_name_warns_with_the_nearest_known_one() {
+    fn unknown_variable_warning_suggests_nearest_name() {
         let text = unknown_variable_warning("QUORATE_TIMING_TLL").unwrap_or_default();
         assert!(text.contains("QUORATE_TIMING_TLL") && text.contains("QUORATE_TIMING_TTL"), "{text}");
         assert!(unknown_variable_warning("QUORATE_TTL").unwrap_or_default().ends_with("QUORATE_TIMING_TTL"));
     }
 
     #[test]
-    fn no_key_is_mistaken_for_what_kubernetes_injects() {
+    fn config_variables_never_count_as_injected() {
         for key in KEYS {
             assert!(!is_injected(&keys::environment_name(key.path)), "{key:?}");
         }

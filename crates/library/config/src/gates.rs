@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_leaves_room_for_the_annotations_next_to_it() {
+    fn label_key_leaves_room_for_annotation_suffix() {
         assert!(is_label_key("quorate.dev/role") && is_label_key("role"));
         assert!(is_label_key(&format!("quorate.dev/{}", "r".repeat(54))));
         for wrong in
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_is_one_with_name_and_namespace() {
+    fn pod_info_requires_name_and_namespace() {
         let of = |variables: &[(&str, &str)]| pod(&Environment::new(variables.iter().copied(), None));
         assert_eq!(of(&[("POD_NAME", "a")]), None);
         let all = [

@@ -296,14 +296,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn environment_names_split_words_at_capitals_and_join_nesting() {
+    fn key_paths_map_to_variable_names() {
         assert_eq!(environment_name("timing.renewInterval"), "QUORATE_TIMING_RENEW_INTERVAL");
         assert_eq!(environment_name("gates.podLabel.enabled"), "QUORATE_GATES_POD_LABEL_ENABLED");
         assert_eq!(environment_name("voters"), "QUORATE_VOTERS");
     }
 
     #[test]
-    fn no_two_keys_share_a_name_or_a_flag() {
+    fn keys_have_unique_variables_and_flags() {
         for (index, key) in KEYS.iter().enumerate() {
             for other in &KEYS[index + 1..] {
                 assert_ne!(environment_name(key.path), environment_name(other.path));
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_key_is_the_one_that_was_meant() {
+    fn misspelt_key_suggests_intended_key() {
         for (wrong, expected) in [
             ("timing.renew_interval", "timing.renewInterval"),
             ("ttl", "timing.ttl"),

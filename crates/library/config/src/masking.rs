@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_masked_however_badly_it_is_written() {
+    fn password_is_masked_in_malformed_urls() {
         for url in [
             "redis://user:hunter2@host:6379/1",
             "redis://:hun/ter2@host",

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mode_is_octal_and_one_that_a_template_made_decimal_is_refused() {
+    fn socket_mode_accepts_octal_and_rejects_decimal() {
         assert_eq!(["0660", "660", "0o660"].map(mode), [Some(0o660); 3]);
         assert_eq!(["432", "384", "438", "511", "4660", "rw", ""].map(mode), [None; 7]);
     }

@@ -124,7 +124,7 @@ mod tests {
     use crate::clock;
 
     #[tokio::test]
-    async fn an_alarm_rings_at_its_instant_and_not_before() {
+    async fn timer_does_not_fire_before_deadline() {
         let mut alarm = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
         let instant = start.plus(Duration::from_micros(300));
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_instant_in_the_past_still_takes_the_shortest_wait() {
+    async fn past_deadline_still_sleeps_minimum_wait() {
         let mut alarm = DeadlineTimer::new().unwrap();
         let start = clock::now().at;
         alarm.wait(Moment::default(), start).await.unwrap();
@@ -141,12 +141,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn alarms_share_a_timer_and_each_rings_at_its_own_instant() {
+    async fn concurrent_timers_fire_at_own_deadlines() {
         assert_three_timers_fire().await;
     }
 
     #[tokio::test]
-    async fn alarms_ring_on_the_portable_timer_also_if_it_was_set_for_later() {
+    async fn portable_timer_rearms_for_earlier_deadline() {
         let mut first = DeadlineTimer::portable().unwrap();
         let start = clock::now().at;
         let later = first.wait(start.plus(Duration::from_hours(1)), start);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alarm_works_on_each_runtime() {
+    fn timer_works_on_successive_runtimes() {
         for _ in 0..2 {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             runtime.block_on(async {
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn if_one_clock_lags_the_wait_is_for_the_other() {
+    fn timer_waits_for_lagging_clock() {
         let now = Moment::from_nanos(1_000_000_000, 900_000_000);
         let instant = Moment::from_nanos(999_000_000, 905_000_000);
         assert_eq!(sleep_duration(instant, now), Duration::from_millis(5));

@@ -95,7 +95,7 @@ mod tests {
 
     /// Files stand in for the kernel's, because a machine has only one version of the CPU controller.
     #[test]
-    fn only_a_quota_on_the_group_itself_counts_in_both_versions() {
+    fn cpu_quota_is_read_only_from_own_cgroup() {
         for (file, text, groups, is_found) in [
             ("pods/a/cpu.max", "10000 100000\n", "0::/pods/a\n", true),
             ("pods/a/cpu.max", "max 100000\n", "0::/pods/a\n", false),

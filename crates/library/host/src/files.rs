@@ -271,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_read_in_every_encoding_that_yaml_allows_with_a_mark_or_without() {
+    fn decodes_all_yaml_encodings_with_or_without_bom() {
         let text = "a: \u{e9}\u{1F600}\r\n";
         let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
         let wider =
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_replaced_stays_and_nothing_else_is_left() {
+    fn failed_replace_keeps_original_and_removes_temp_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         replace(&path, |file| file.write_all(b"old")).unwrap();

@@ -35,7 +35,7 @@ mod tests {
 
     /// Files stand in for the kernel's, because a machine has only one version of the memory controller.
     #[test]
-    fn the_lowest_limit_counts_in_both_versions() {
+    fn lowest_memory_limit_applies_in_cgroup_v1_and_v2() {
         let mounts = tempfile::tempdir().unwrap();
         let write = |path: &str, text: &str| {
             fs::create_dir_all(mounts.path().join(path).parent().unwrap()).unwrap();

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lap_counts_what_the_thread_computes_but_not_its_sleep() {
+    fn lap_counts_cpu_time_but_not_sleep() {
         let time = Duration::from_millis(100);
         let mut stopwatch = Stopwatch::default();
         stopwatch.lap();

@@ -167,7 +167,7 @@ mod tests {
     const RUN: ServerRunId = ServerRunId { process: [0xab; 20], history: [0x01; 20] };
 
     #[test]
-    fn what_is_written_reads_back() {
+    fn ids_round_trip_through_text() {
         let instance = Instance { proposal: 7, time_us: 1_767_323_045_678_901, run: RUN };
         assert_eq!(instance.to_string().parse(), Ok(instance));
         let ballot = Ballot(u128::MAX - 1);
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_we_never_write_is_refused_without_a_panic() {
+    fn malformed_ids_are_rejected_without_panic() {
         for text in ["", "quorate:", "quorate:+1", "quorate:é", &format!("quorate:{}", "g".repeat(32))] {
             assert!(text.parse::<Ballot>().is_err(), "{text}");
         }

@@ -116,7 +116,7 @@ mod tests {
     const LISTS: &str = "a,b,c>d,e,f";
 
     #[test]
-    fn a_change_goes_through_three_values() {
+    fn voter_change_has_old_joint_and_new_versions() {
         let first = ListVersion::first(true);
         let versions = [first, first.next(), first.next().next()];
         assert_eq!(versions.map(|version| version.text(LISTS)), ["1 a,b,c", "2 a,b,c>d,e,f", "3 d,e,f"]);
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn only_its_own_lists_and_plain_numbers_are_followed_or_moved() {
+    fn foreign_or_malformed_list_versions_are_incompatible() {
         let ours = ListVersion { number: 3, stage: ListStage::Former };
         assert_eq!(ours.compare("1 d,e,f", LISTS), VersionComparison::Earlier);
         for other in [

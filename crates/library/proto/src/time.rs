@@ -143,7 +143,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn a_leader_believes_the_faster_clock_and_an_observer_the_slower() {
+    fn leader_uses_faster_clock_and_observer_slower() {
         let start = Moment::from_nanos(1_000, 2_000);
         let later = Moment::from_nanos(1_500, 2_300);
         assert_eq!(later.leader_elapsed(start), Duration::from_nanos(500));
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn if_the_clocks_disagree_neither_instant_is_certainly_earlier() {
+    fn instants_are_unordered_if_clocks_disagree() {
         let a = Moment::from_nanos(10, 20);
         let b = Moment::from_nanos(20, 10);
         assert!(!a.is_before(b) && !b.is_before(a));

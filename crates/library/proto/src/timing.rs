@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_leader_gives_up_before_any_observer_whose_clock_is_within_the_bound_may_take_over() {
+    fn leader_stops_before_takeover_within_clock_drift_bound() {
         for ttl in [MIN_TTL, Duration::from_secs(10), MAX_TTL] {
             let rho = f64::from(RATE_ERROR_PER_MILLE) / 1000.0;
             let slowest_leader = leader_validity(ttl).as_secs_f64() / (1.0 - rho);
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn standbys_of_many_elections_poll_less_often_but_not_less_than_leaders_renew() {
+    fn standby_poll_interval_grows_up_to_renew_interval() {
         let ttl = Duration::from_secs(10);
         let interval = |elections| Timing::from_ttl(ttl).for_election_count(elections).standby_interval;
         assert_eq!([1, 1000, 1001].map(interval), [ttl / 20, ttl / 20, ttl / 10]);
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn leaders_of_thousands_of_elections_renew_in_turns_and_never_later_than_others() {
+    fn renewals_of_many_elections_are_staggered_not_delayed() {
         let timing = Timing::from_ttl(Duration::from_secs(10));
         let now = Moment::default();
         let first = |timing: Timing, ballot| timing.first_renewal(now, Ballot(ballot)).leader_elapsed(now);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_seconds_are_believed_for_9_898_ms_and_watched_for_10_102_ms() {
+    fn lease_validity_and_takeover_wait_include_drift_margin() {
         assert_eq!(leader_validity(Duration::from_secs(10)), Duration::from_millis(9_898));
         assert_eq!(observer_wait(Duration::from_secs(10)), Duration::from_millis(10_102));
     }

@@ -290,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_is_listed_once_with_a_label_of_its_own() {
+    fn error_kinds_have_unique_labels() {
         let labels: std::collections::BTreeSet<_> =
             VoterErrorKind::ALL.iter().map(|kind| kind.word()).collect();
         assert_eq!(labels.len(), VoterErrorKind::ALL.len());

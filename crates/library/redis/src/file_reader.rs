@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_file_that_hangs_is_given_up_in_time_and_holds_few_threads() {
+    async fn hung_file_read_times_out_with_bounded_threads() {
         fn hang(path: &Path) -> Result<bool, FileError> {
             while path.exists() {
                 std::thread::sleep(Duration::from_millis(5));

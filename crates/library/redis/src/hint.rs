@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hint_reaches_the_listeners_of_its_prefix_with_its_topic() {
+    fn change_notification_parses_to_prefix_channel_and_topic() {
         let scope = Scope::new("shop:eu", "orders", ["a"], "a");
         let listened = scope.for_prefix().notification_channel().to_owned();
         for topic in ["orders", "notes", "a {b} c", "{}", "é"] {

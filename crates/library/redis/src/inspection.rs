@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_of_the_operations_is_tried_and_no_other() {
+    fn permission_probe_covers_exactly_script_commands() {
         let called = commands(operations_script(), &["call('"]);
         let tried = commands(include_str!("../lua/probe.lua"), &["'ours', '", "'beside', '"]);
         assert_eq!(called, tried);

@@ -20,7 +20,7 @@ mod tests {
     use super::node;
 
     #[test]
-    fn only_the_file_of_a_bundled_voter_names_a_node() {
+    fn node_name_is_parsed_only_from_bundled_config_path() {
         for (file, expected) in [
             ("/tmp/quorate-node=ip-10-0-1-7.ec2.internal", Some("ip-10-0-1-7.ec2.internal")),
             ("/etc/redis/redis.conf", None),

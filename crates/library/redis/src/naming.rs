@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn one_server_has_one_address_however_it_is_written() {
+    fn equivalent_urls_have_same_canonical_address() {
         for same in [
             ["redis://host", "redis://HOST.:6379/3"],
             ["redis://host:6380", "rediss://host:6380"],

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_shows_itself_to_nobody_who_only_prints_it() {
+    fn secret_is_masked_in_display_and_debug() {
         let secret = Secret::new("hunter2");
         assert_eq!(format!("{secret} {:?}", Some(&secret)), "*** Some(***)");
     }

@@ -487,7 +487,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_that_led_to_another_voter_is_looked_up_again_before_that_can_be_renamed() {
+    fn wrong_voter_error_reconnects_before_voter_can_be_renamed() {
         let error = VoterError::new(VoterErrorKind::Mismatch).for_wrong_voter_name();
         assert!(reconnect_delay_after(&error) < 2 * quorate_proto::MIN_TTL);
     }

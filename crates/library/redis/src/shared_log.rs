@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_message_is_logged_by_the_first_election_that_notices() {
+    fn message_is_logged_once_across_elections() {
         let log = SharedLog::default();
         let interval = Duration::from_secs(10);
         let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_line_is_true() {
+    fn error_after_recovery_is_logged_again() {
         let log = SharedLog::default();
         let interval = Duration::from_mins(1);
         let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));

@@ -112,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_is_not_blamed_while_many_tasks_wait_to_run_nor_just_after_that() {
+    fn long_run_queue_extends_voter_timeout() {
         assert_eq!(wait_with_long_queue(Duration::from_secs(1), 2, 3), Ok(()));
     }
 
     #[test]
-    fn many_tasks_that_wait_to_run_do_not_extend_the_timeout_for_ever() {
+    fn timeout_extension_for_long_run_queue_is_bounded() {
         assert_eq!(wait_with_long_queue(Duration::from_millis(20), u32::MAX, 50), Err(TimedOut::Voter));
     }
 }

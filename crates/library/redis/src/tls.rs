@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_authorities_of_the_system_are_not_read_at_every_connection() {
+    fn system_root_certificates_are_cached() {
         let kept = ArcSwapOption::const_empty();
         let read = |longest| cached_or_read(&kept, longest);
         let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_TTL), read(SYSTEM_ROOTS_TTL)) else {

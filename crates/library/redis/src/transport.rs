@@ -260,7 +260,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_name_service_that_has_not_answered_is_named_and_its_answer_is_not_lost() {
+    async fn slow_dns_lookup_is_reported_and_result_kept() {
         let (response, responded) = tokio::sync::oneshot::channel::<()>();
         let address = SocketAddr::from(([127, 0, 0, 1], 6379));
         let task = quorate_host::task::spawn(async move {

@@ -284,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_of_all_three_schemes_are_read() {
+    fn parses_redis_rediss_and_unix_urls() {
         let (endpoint, credentials) = Endpoint::parse("redis://redis-a").unwrap();
         assert_eq!(endpoint.address, Address::Tcp { host: "redis-a".to_owned(), port: 6379 });
         assert_eq!((endpoint.database, credentials), (0, Credentials::default()));
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_voters_url_is_refused_with_what_to_write_instead() {
+    fn invalid_voter_url_is_rejected_with_remedy() {
         for (text, expected) in [
             ("http://host", "use redis:// for plain TCP"),
             ("host:6379", "which is redis://host:6379"),
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_printed_is_read_back() {
+    fn url_round_trips_through_display() {
         for text in
             ["redis://host:6379", "rediss://[::1]:1/4", "unix:///run/r.sock", "unix:///run/r.sock?db=3"]
         {

@@ -234,7 +234,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_permit_goes_to_the_next_waiter_that_is_still_there() {
+    fn permit_skips_cancelled_waiters() {
         let admission = Admission::default();
         let mut permits: Vec<_> = from_fn(|| admission.try_permit()).collect();
         let gone = admission.queue_for_permit();
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_that_runs_does_not_wait_behind_all_new_locks() {
+    fn running_candidate_is_not_starved_by_new_locks() {
         let admission = Admission::default();
         let mut permits: Vec<_> = from_fn(|| admission.try_permit()).collect();
         let mut locks: Vec<_> =

@@ -223,13 +223,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_read_milliseconds() {
+    fn rfc3339_formats_with_milliseconds() {
         assert_eq!(rfc3339(1_767_323_045_678_901), "2026-01-02T03:04:05.678Z");
         assert_eq!(rfc3339(u64::MAX), "1970-01-01T00:00:00.000Z");
     }
 
     #[test]
-    fn a_record_that_says_something_else_is_a_leader_without_a_name() {
+    fn holder_info_tolerates_invalid_json_and_unknown_fields() {
         assert_eq!(HolderInfo::parse("not json"), HolderInfo::default());
         assert_eq!(
             HolderInfo::parse(r#"{"identity":"x","more":1}"#).leading(3).identity.as_deref(),
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_a_record_says_is_fit_for_a_terminal() {
+    fn holder_info_is_escaped_and_truncated_for_terminals() {
         let who = HolderInfo::parse(
             r#"{"identity":"\u001b[31mred\r\n","cluster":"\u202eab","address":"","since":"Zürich"}"#,
         );

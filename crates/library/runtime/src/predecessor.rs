@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn release_of_a_failed_attempt_does_not_hide_the_expiry_before_it() {
+    fn failed_attempt_release_does_not_hide_earlier_expiry() {
         for (second, succession) in [(12, Succession::Expired(7)), (20, Succession::Released)] {
             let mut predecessor = predecessor();
             observe_other_leader(&mut predecessor, 0, 0, false, true);
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_lapsed_and_is_elected_again_follows_itself() {
+    fn reelection_after_own_lapse_is_reported_as_expiry() {
         let mut predecessor = predecessor();
         predecessor.record_own_end(Ballot(1), at(10), false);
         assert_eq!(predecessor.take_outcome(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
@@ -388,7 +388,7 @@ mod tests {
 
     /// The record may be that of a leader that had crashed long before this candidate started.
     #[test]
-    fn how_long_nobody_had_led_is_known_only_if_the_leader_was_seen_to_renew() {
+    fn leaderless_gap_requires_observed_renewal() {
         for (renewed, gap) in [(false, None), (true, Some(Duration::from_secs(11)))] {
             let mut predecessor = predecessor();
             observe_other_leader(&mut predecessor, 0, 10, false, false);
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_leader_releases_after_it_lapsed_is_not_a_handover() {
+    fn release_after_lapse_is_reported_as_expiry() {
         let mut ourselves = predecessor();
         ourselves.record_own_end(OTHER, at(10), false);
         let mut another = predecessor();
@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_that_is_elected_soon_follows_a_release_also_where_others_have_covered_its_traces() {
+    fn quick_election_implies_release_despite_overwritten_records() {
         for (second, why, gap) in [(12, ElectionReason::Released, 1), (16, ElectionReason::Expired, 6)] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 10, false, true));
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_that_reached_fewer_than_a_quorum_is_not_a_handover() {
+    fn release_below_quorum_is_reported_as_expiry() {
         for (voters, why) in [(0..1, ElectionReason::Expired), (0..2, ElectionReason::Released)] {
             let mut observed = predecessor();
             observe_other_leader(&mut observed, 2, 1, false, false);
@@ -444,7 +444,7 @@ mod tests {
 
     /// Voters then show the holder that released last among the elections of the same group.
     #[test]
-    fn a_record_that_disappears_in_time_was_released_no_matter_who_is_named_instead() {
+    fn record_removed_before_ttl_is_reported_as_release() {
         for (second, why) in [(2, ElectionReason::Released), (12, ElectionReason::Expired)] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 1, false, false));
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_a_voter_has_cleared_up_was_not_released() {
+    fn cleaned_up_record_is_reported_as_expiry() {
         for place in [RecordLocation::Nowhere, RecordLocation::Memory] {
             let mut predecessor = predecessor();
             (0..3).for_each(|voter| observe_other_leader(&mut predecessor, voter, 1, false, true));
@@ -477,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_does_not_renew_for_half_a_ttl_is_logged_once() {
+    fn leader_silent_for_half_ttl_is_logged_once() {
         let mut predecessor = predecessor();
         observe_other_leader(&mut predecessor, 0, 1, false, false);
         let reported = |predecessor: &mut Predecessor| {
@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notification_alone_is_not_a_release_but_an_attempt_that_was_won_on_it_is() {
+    fn release_notification_counts_only_if_grants_confirm() {
         let mut predecessor = predecessor();
         observe_other_leader(&mut predecessor, 0, 10, false, true);
         // The first attempt failed, because the notification was false. The next one waited.

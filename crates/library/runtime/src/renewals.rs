@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_round_fails_when_the_next_is_sent_before_it_has_moved_the_end() {
+    fn unacknowledged_renewal_fails_when_next_is_sent() {
         let ttl = Duration::from_secs(10);
         let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
         let until = |sent| at(sent).plus(leader_validity(ttl));

@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_counts_if_the_voters_on_other_nodes_are_not_a_quorum() {
+    fn shared_node_is_reported_if_loss_breaks_quorum() {
         for (nodes, expected) in [
             ("a b c", None),
             ("a b b", Some(("b", 2))),

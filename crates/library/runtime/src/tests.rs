@@ -18,7 +18,7 @@ fn capture_log(action: impl FnOnce()) -> String {
 }
 
 #[test]
-fn a_candidate_that_seals_a_leadership_first_says_why_it_ends() {
+fn sealing_past_soft_deadline_logs_jeopardy_once() {
     let now = clock::now();
     let elected_handle = || {
         let handle = DriverHandle::new(

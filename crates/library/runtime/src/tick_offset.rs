@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn thousands_of_elections_ask_in_groups_at_different_instants() {
+    fn many_elections_poll_in_staggered_groups() {
         let offsets: Vec<_> = (0..10_000).map(|_| TickOffset::new()).collect();
         let mut sizes: BTreeMap<u128, u32> = BTreeMap::new();
         for offset in &offsets {

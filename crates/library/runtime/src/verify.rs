@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_caller_that_waits_for_time_in_the_confirmed_term_is_promised_any() {
+    fn verify_promises_time_only_to_waiting_callers_of_current_term() {
         let (inbox, _reader) = Inbox::new();
         let mut verify_rounds = VerifyRounds::new(inbox);
         let mut callers = [(7, MAX_DURATION), (6, MAX_DURATION * 2), (7, Duration::ZERO)]
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn anyone_who_asks_during_a_round_shares_the_next_one() {
+    fn verify_calls_during_round_share_next_round() {
         let (inbox, _reader) = Inbox::new();
         let mut verify_rounds = VerifyRounds::new(inbox);
         let now = Moment::default();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn callers_do_not_wait_for_a_task_that_has_ended() {
+    fn verify_fails_immediately_after_task_exits() {
         let (inbox, reader) = Inbox::new();
         let verify_rounds = VerifyRounds::new(inbox);
         let before = call(&verify_rounds);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_that_nobody_answers_does_not_block_the_next_for_ever() {
+    fn timed_out_verify_round_does_not_block_next() {
         let (inbox, _reader) = Inbox::new();
         let mut verify_rounds = VerifyRounds::new(inbox);
         let _first = call(&verify_rounds);

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_source_is_polled_once_and_no_event_is_lost_even_if_the_task_changes() {
+    fn wake_filter_skips_idle_polls_without_losing_events() {
         let (sender, mut receiver) = mpsc::unbounded_channel();
         let tasks = [Arc::<Task>::default(), Arc::default()];
         // `will_wake` may tell a new waker from its clones, but not one clone from another.

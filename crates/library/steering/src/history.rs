@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_agrees_with_the_times_around_it() {
+    fn leaderless_gap_is_reconciled_with_timestamps() {
         let at = |second| format!("2026-01-01T00:00:{second:02}.000Z");
         let led = |election: &str, from, to, gap| {
             tenure! {
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_leadership_is_known_if_one_voter_has_it_or_the_next_one_shows_it() {
+    fn tenure_end_comes_from_any_voter_or_successor() {
         let next = tenure! { nobody_led_ms: Some(1500.0), ..tenure("a", 30, None) };
         let ended = tenure("a", 10, Some("2026-01-02T03:04:11.000Z"));
         let responses = [
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_names_fit_into_a_note() {
+    fn max_length_names_fit_note_size_limit() {
         let longest = tenure! {
             election: "\"".repeat(200),
             identity: "\"".repeat(253),
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_voter_has_may_be_anything() {
+    fn history_tolerates_malformed_notes() {
         let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: MAX_NOTE_TTL };
         let odd = tenure! { nobody_led_ms: Some(-1e300), from: "soon".to_owned(), ..tenure("a", 9, None) };
         let responses = [vec![note("{}"), note("x"), odd.note(), tenure("a", 8, None).note()]];

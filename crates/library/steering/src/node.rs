@@ -167,7 +167,7 @@ mod tests {
     use quorate_runtime::{CandidateInfo, NoWork};
 
     #[test]
-    fn an_election_ends_with_an_error_when_the_task_of_its_candidacy_is_gone() {
+    fn election_fails_when_steering_task_exits() {
         let runtime = || runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let directory = tempfile::tempdir().unwrap();
         let voter = |name: &str| {

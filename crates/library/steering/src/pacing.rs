@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn regular_reads_of_candidacies_that_began_at_different_times_meet_and_are_never_late() {
+    fn regular_reads_are_aligned_and_never_late() {
         let interval = Duration::from_secs(10);
         let begun = (0..10_000).map(Duration::from_millis);
         let next = |last| NextRead::Regular(interval).instant(last, 10_000);

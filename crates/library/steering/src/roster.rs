@@ -268,7 +268,7 @@ mod tests {
     use quorate_redis::MAX_NOTE_BYTES;
 
     #[test]
-    fn of_each_candidate_the_latest_note_counts_until_it_ends() {
+    fn roster_keeps_latest_status_per_candidate_until_expiry() {
         let candidate = |id: &str, priority| CandidateStatus {
             id: id.to_owned(),
             identity: id.to_owned(),
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_names_fit_into_a_note() {
+    fn max_length_names_fit_note_size_limit() {
         let candidate = CandidateStatus {
             identity: "\"".repeat(253),
             address: Some("\"".repeat(253)),

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_that_led_for_a_moment_has_not_taken_over() {
+    fn switchover_fails_if_target_leads_only_briefly() {
         let plan = SwitchoverPlan { from: leader("a"), to: candidate("b", None) };
         let of_term = |identity, term| {
             let mut one = leader(identity);

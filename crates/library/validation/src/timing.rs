@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_derived_fits_in_the_ladder_at_every_ttl() {
+    fn default_timing_survives_missed_renewal_at_every_ttl() {
         for ttl_ms in (1_000..=600_000).step_by(37) {
             let timing = ElectionTiming::from_ttl(Duration::from_millis(ttl_ms));
             assert!(timing.survives_missed_renewal(), "{ttl_ms}");
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ladder_is_refused_at_equality() {
+    fn ttl_must_strictly_exceed_required_ttl() {
         let mut timing = ElectionTiming::from_ttl(Duration::from_secs(10));
         let left = Duration::from_millis(10_000 - 4_000 - 500 - 500 - 102);
         timing.stop_grace = left;

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn soft_hard_and_until_follow_each_other_by_grace_and_margin() {
+    fn deadlines_are_spaced_by_stop_grace_and_fence_margin() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
         assert!(claim.is_before_soft_deadline(at(6)) && !claim.is_before_soft_deadline(at(7)));
         assert!(!claim.is_past_hard_deadline(at(9)) && claim.is_past_hard_deadline(at(10)));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leadership_ends_by_whichever_clock_says_so_first() {
+    fn leadership_expires_by_faster_clock() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
         let raw_ran_ahead = Moment::from_nanos(5_000_000_000, 10_000_000_000);
         assert!(!claim.holds(raw_ran_ahead) && claim.is_past_hard_deadline(raw_ran_ahead));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renewal_before_hard_restores_and_one_after_hard_does_not() {
+    fn renewal_restores_leadership_only_before_hard_deadline() {
         let claim = Claim::new(7, at(0), 0, at(10), MARGINS);
         let restored = claim.extended(at(8), at(17), MARGINS);
         assert!(restored.is_before_soft_deadline(at(13)) && !restored.sealed);
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_being_given_up_is_not_restored_by_a_renewal() {
+    fn renewal_does_not_restore_relinquished_leadership() {
         let given_up = Claim::new(7, at(0), 0, at(10), MARGINS).given_up(at(1));
         assert!(!given_up.is_before_soft_deadline(at(1)) && given_up.holds(at(9)));
         assert!(!given_up.extended(at(2), at(12), MARGINS).is_before_soft_deadline(at(2)));

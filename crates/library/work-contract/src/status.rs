@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_final_for_its_term_and_its_first_cause_counts() {
+    fn work_failure_lasts_for_term_and_keeps_first_cause() {
         let status = after(&[Failed(7, FailureCause::LivenessProbe), Crashed(7, 1), State(7, Ready)]);
         assert_eq!(state(&status, 7, 5), Some(WorkState::Failed));
         assert_eq!(status.results().cause, Some(FailureCause::LivenessProbe));
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn the_state_follows_the_claim_without_an_event() {
+    fn work_state_follows_lease_deadlines_without_events() {
         let states =
             |event| [10, 16, 21, 31].map(|second| state(&after(&[State(7, Ready), event]), 7, second));
         let expected = [Ready, WorkState::Stopping, WorkState::Failed, WorkState::Stopped];
@@ -372,13 +372,13 @@ mod tests {
     }
 
     #[test]
-    fn only_the_lease_counts_without_a_command_and_after_it_has_completed() {
+    fn work_state_is_none_without_command_or_after_completion() {
         assert_eq!(state(&WorkStatus::default(), 7, 5), None);
         assert_eq!(state(&after(&[State(7, Ready), Result(7, COMPLETED)]), 7, 5), None);
     }
 
     #[test]
-    fn only_work_that_was_ready_completes_and_that_counts_once() {
+    fn completion_requires_readiness_and_is_counted_once() {
         let early = after(&[State(6, Ready), State(7, Starting), Result(7, COMPLETED)]).results();
         assert_eq!((early.has_completed, early.cause), (false, Some(FailureCause::Exit { code: 0 })));
         assert!(after(&[State(7, Ready), Result(7, COMPLETED)]).results().has_completed);
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_stays_the_cause_of_a_cooldown_while_it_lasts() {
+    fn active_resign_request_remains_cooldown_cause() {
         let cause = |until| {
             after(&[CooldownCause::Request(at(until)), CooldownCause::WorkFailed].map(Cooldown))
                 .cooldown_cause()

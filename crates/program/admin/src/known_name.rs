@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_workload_or_a_typo_leads_to_its_election() {
+    fn workload_name_or_typo_suggests_election() {
         let names = ["shop/deployment/billing", "orders", "shop/deployment/orders", "Orders"];
         let found = |given| most_similar(given, names.into_iter());
         assert_eq!(found("billing"), Some("shop/deployment/billing"));

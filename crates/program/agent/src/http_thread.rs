@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_thread_ends_although_a_file_that_it_reads_hangs() {
+    async fn hung_blocking_task_does_not_block_thread_exit() {
         let (hang, hanging) = std::sync::mpsc::channel::<()>();
         let ended = spawn_runtime_thread("hanging", move || async {
             let (reads, is_reading) = oneshot::channel();

@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_was_removed_while_it_could_not_be_written_is_there_again_when_the_log_says_so() {
+    fn deleted_status_file_is_recreated() {
         let folder = tempfile::tempdir().unwrap();
         let place = folder.path().join("run");
         fs::create_dir(&place).unwrap();

@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn auto_is_plain_on_a_terminal_and_json_elsewhere() {
+    fn auto_log_format_is_plain_only_on_terminal() {
         assert!(!is_json(LogFormat::Auto, true));
         assert!(is_json(LogFormat::Auto, false));
         assert!(is_json(LogFormat::Json, true));
@@ -169,12 +169,12 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_coloured_outside_a_terminal() {
+    fn log_has_no_colours_without_terminal() {
         assert!(!is_coloured(false));
     }
 
     #[test]
-    fn other_crates_are_quiet_at_info() {
+    fn info_level_hides_info_logs_of_dependencies() {
         let filter = filter(LogLevel::Info);
         assert!(filter.would_enable("quorate::election", &Level::INFO));
         assert!(filter.would_enable("quorate_runtime::driver", &Level::INFO));

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_read_to_its_end_and_the_next_one_begins_there() {
+    fn consecutive_responses_are_read_from_one_stream() {
         let one = "HTTP/1.1 200 OK\r\nquorate-validity-ms: 1977\r\nquorate-term: 8\r\ncontent-length: 3\r\n\r\nhi\n";
         let two = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n";
         let both = format!("{one}{two}");

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn two_who_claim_at_one_instant_are_found() {
+    fn overlapping_leaders_are_detected() {
         let mut leaderships = LeadershipLog::default();
         lead(&mut leaderships, 0, 10, 5, 200);
         lead(&mut leaderships, 1, 20, 6, 200);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_may_have_been_given_one_after_the_other_are_not_a_violation() {
+    fn possibly_sequential_responses_are_no_violation() {
         let mut leaderships = LeadershipLog::default();
         lead(&mut leaderships, 0, 0, 5, 200);
         lead(&mut leaderships, 0, 20, 5, 200);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_that_does_not_grow_is_found() {
+    fn non_increasing_term_is_detected() {
         let mut leaderships = LeadershipLog::default();
         lead(&mut leaderships, 0, 10, 5, 200);
         lead(&mut leaderships, 1, 20, 5, 200);
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_is_who_said_so_last_and_one_that_gives_up_still_claims() {
+    fn stopping_leader_is_not_leader_but_still_claims_term() {
         let mut leaderships = LeadershipLog::default();
         assert!(leaderships.leader().is_none());
         lead(&mut leaderships, 2, 10, 5, 200);

@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_break_between_words_and_a_long_word_stands_alone() {
+    fn wrapping_breaks_only_between_words() {
         assert_eq!(wrap_text("D = 2\u{a0}s", 6), ["D =", "2\u{a0}s"]);
         assert_eq!(
             wrap_text("one two  three extraordinarily long", 9),

@@ -102,20 +102,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_handover_within_its_limit_cannot_have_been_a_lapse() {
+    fn handover_limit_is_shorter_than_lease_expiry() {
         let times = Times::derived();
         assert!(times.hand_over_limit < times.takeover_wait.saturating_sub(times.renew));
     }
 
     #[test]
-    fn a_leader_renews_before_it_is_disturbed_and_is_watched_for_longer_than_a_lease() {
+    fn warm_up_covers_renewals_and_hold_outlasts_lease() {
         let times = Times::derived();
         assert!(times.hold > times.takeover_wait);
         assert!(times.warm_up > times.renew * 2);
     }
 
     #[test]
-    fn people_read_two_or_three_digits() {
+    fn durations_show_two_or_three_digits() {
         let texts = [2_345, 45_600, 2_187_000]
             .map(|us| format_duration(Duration::from_micros(us)).replace(NO_BREAK_SPACE, " "));
         assert_eq!(texts, ["2.3 ms", "46 ms", "2.19 s"]);

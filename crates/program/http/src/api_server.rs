@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_proxy_of_the_environment_is_ignored_if_no_proxy_covers_the_server_and_named_otherwise() {
+    fn https_proxy_is_rejected_unless_no_proxy_matches() {
         let refusal = |variable: &str, no_proxy: &str| {
             let mut config = Config::new(hyper::Uri::from_static("https://api.example.com:6443"));
             config.proxy_url = Some(hyper::Uri::from_static("http://proxy.example.com:3128"));

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_taken_as_people_write_them() {
+    fn annotation_values_tolerate_case_and_whitespace() {
         let given = [
             ("container", "a, b\r\nc"),
             ("election", ""),
@@ -129,14 +129,14 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_annotation_is_refused_with_the_nearest_one() {
+    fn unknown_annotation_is_refused_with_suggestion() {
         let refusal = |name| flags(&[(name, "a")]).err().unwrap_or_default();
         assert!(refusal("Elction").ends_with("did you mean quorate.dev/election?"));
         assert!(refusal("release").contains("remove it. The options are agent, command,"));
     }
 
     #[test]
-    fn a_message_names_the_annotations_of_its_flags() {
+    fn message_names_annotation_for_each_flag() {
         assert_eq!(
             append_annotation_hints("give --image-pull-secret, too"),
             "give --image-pull-secret, too (in a pod, --image-pull-secret is the annotation quorate.dev/image-pull-secret)"
@@ -148,7 +148,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_value_never_becomes_another_flag(index in 0..OPTIONS.len(), value in "( |,|\n|--voter=a|true|'|\\PC){0,8}") {
+        fn annotation_value_cannot_inject_flags(index in 0..OPTIONS.len(), value in "( |,|\n|--voter=a|true|'|\\PC){0,8}") {
             let (name, _) = OPTIONS[index];
             for flag in flags(&[(name, &value)]).unwrap_or_default() {
                 prop_assert_eq!(flag.split('=').next().and_then(|flag| flag.strip_prefix("--")), Some(name));

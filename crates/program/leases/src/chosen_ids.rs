@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_ids_are_forgotten_unless_their_request_is_open() {
+    fn old_lease_ids_are_evicted_unless_pending() {
         let ids = ClientChosenIds::default();
         let [waiting, ended] = [(); 2].map(|()| LeaseId::new().unwrap());
         let _open = ids.open(waiting).unwrap();
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_lease_that_is_granted_at_the_moment_of_its_deletion_is_not_delivered() {
+    async fn lease_deleted_during_grant_is_not_delivered() {
         let ids = ClientChosenIds::default();
         let id = LeaseId::new().unwrap();
         let granted_too_late = async { ids.delete(id) };

@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_read_in_each_spelling_and_with_no_character_more_or_less() {
+    fn lease_id_requires_exactly_32_hex_digits() {
         let mut bits = 54_u128;
         for round in 0..1000 {
             bits = bits.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_cache_drops_failures_first_and_then_what_was_used_longest_ago() {
+    fn full_cache_evicts_failures_then_least_recently_used() {
         let key = |number: usize| (number.to_string().parse().unwrap(), String::new());
         let mut slots = Slots::default();
         // A slot with a request under way counts as useful.

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn an_image_gets_the_logins_that_the_kubelet_would_give_it() {
+    fn logins_match_images_like_kubelet() {
         for (address, image, is_matched) in [
             ("r.test", "r.test/a:1", true),
             ("https://r.test/v2/", "r.test/a", true),
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_logins_for_an_image_count_for_its_digest() {
+    fn digest_covers_only_matching_logins() {
         let digest = |addresses: &[&str]| credentials_for(addresses).digest(&"r.test/a".parse().unwrap());
         assert_eq!(digest(&["r.test"]), digest(&["r.test", "other.test"]));
         assert_ne!(digest(&["r.test"]), digest(&["*.test"]));
@@ -229,7 +229,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(53), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_login_is_read_from_both_formats(user in "[^:]{0,9}", password in ".{0,70}", is_legacy: bool, end in "(=*\n)?") {
+        fn both_pull_secret_formats_are_parsed(user in "[^:]{0,9}", password in ".{0,70}", is_legacy: bool, end in "(=*\n)?") {
             let auth = STANDARD_NO_PAD.encode(format!("{user}:{password}")) + &end;
             let entries = json!({"broken.test": {"auth": "!"}, "r.test": {"auth": auth, "username": "other"}});
             let mut credentials = Credentials::default();
@@ -240,7 +240,7 @@ mod tests {
         }
 
         #[test]
-        fn a_glob_matches_as_its_definition_says(glob in "[ab*]{0,6}", text in "[ab]{0,6}") {
+        fn glob_agrees_with_reference_implementation(glob in "[ab*]{0,6}", text in "[ab]{0,6}") {
             fn reference_match(glob: &[u8], text: &[u8]) -> bool {
                 match glob.split_first() {
                     None => text.is_empty(),

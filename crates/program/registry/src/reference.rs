@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_dot_a_port_or_localhost_before_the_first_slash_makes_a_registry() {
+    fn registry_host_needs_dot_port_or_localhost() {
         for (name, expected) in [
             ("nginx", "docker.io library/nginx latest"),
             ("team/app:1", "docker.io team/app 1"),
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_runtime_would_refuse_is_refused() {
+    fn malformed_image_names_are_refused() {
         let malformed = "App a: a:.1 a:ä a/ /a a..b a___b a.-b a/../b -r.test/a r.test:/a r.test:x/a me@r.test/a a@sha256:00";
         for name in malformed.split(' ').chain(["", " a", "a\n"]) {
             assert_eq!(parts(name), None, "{name}");
@@ -180,7 +180,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(64), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_name_yields_the_parts_that_it_was_made_of(
+        fn image_name_parses_into_original_parts(
             registry in r"[aB1](-{0,2}[aB1]){0,2}\.test(:[0-9]{1,5})?",
             repository in r"[a1]((\.|_|__|-{0,3}|/)[a1]){0,6}",
             tag in "[aB1_][aB1_.-]{0,6}",
@@ -191,7 +191,7 @@ mod tests {
         }
 
         #[test]
-        fn an_accepted_name_leads_to_the_host_and_the_path_that_logins_are_chosen_by(
+        fn accepted_image_name_cannot_alter_url_structure(
             at in 0..=15_usize,
             inserted in r"[a./:@?#%\\ ä_-]{1,2}",
         ) {

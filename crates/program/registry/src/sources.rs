@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn mirrors_come_in_their_order_and_the_default_is_for_other_registries() {
+    fn mirrors_keep_order_and_wildcard_covers_other_registries() {
         let mirrors = ["*=any.test", " Index.Docker.io = https://a.test/v2/hub/ ", "docker.io=b.test:5000"];
         assert_eq!(
             tried_sources("nginx", &mirrors, &[]).unwrap(),
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_registry_that_is_not_allowed_is_asked_only_through_its_mirrors() {
+    fn disallowed_registry_is_read_only_through_mirrors() {
         let allowed = ["*.own.test", "r.test:5000"];
         for image in ["eu.own.test/a", "r.test:5000/a"] {
             assert_eq!(tried_sources(image, &[], &allowed).unwrap(), image);
@@ -125,7 +125,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(67), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn an_accepted_mirror_leads_to_its_host_and_its_path(at in 0..=18_usize, inserted in r"[a./:@?#%=\\ ä_*-]{1,2}") {
+        fn accepted_mirror_cannot_alter_url_structure(at in 0..=18_usize, inserted in r"[a./:@?#%=\\ ä_*-]{1,2}") {
             let mut text = "r.test=m.test:50/p".to_owned();
             text.insert_str(at, &inserted);
             if let Ok(Mirror { host, path, .. }) = text.parse() {

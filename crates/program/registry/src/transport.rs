@@ -184,7 +184,7 @@ mod tests {
 
     /// Only compares addresses: nothing is sent.
     #[test]
-    fn a_registry_cannot_lead_to_plain_http_or_into_this_host() {
+    fn redirect_to_plain_http_or_local_address_is_refused() {
         let transport = Transport::new(vec!["plain.test:81".into(), "ANY.test".into()], None).unwrap();
         for (from, to, is_followed) in [
             ("https://a.test", "/v2/other", true),

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gate_whose_thread_is_gone_has_proven_nothing() {
+    fn close_stays_pending_if_gate_thread_died() {
         let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let mut remote = threaded_gate(
             GateKind::Command,

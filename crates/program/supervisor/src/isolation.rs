@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_covers_a_part_of_proc_is_distinguished_from_what_belongs_there() {
+    fn proc_masking_check_ignores_standard_mounts() {
         for (mount, covers) in [
             ("24 30 0:22 / /proc rw,nosuid shared:12 - proc proc rw", false),
             ("35 24 0:33 / /proc/sys/fs/binfmt_misc rw shared:16 - autofs systemd-1 rw,fd=29", false),

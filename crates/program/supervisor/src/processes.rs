@@ -200,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_end_by_a_signal_is_reported_as_shells_do() {
+    fn signal_exit_code_follows_shell_convention() {
         let ended = ProcessExit::from_signal(Signal::SIGTERM);
         assert_eq!((ended.code, ended.signal), (143, Some(Signal::SIGTERM)));
         assert!(ended.is_caused_by(Signal::SIGTERM) && !ended.is_caused_by(Signal::SIGINT));

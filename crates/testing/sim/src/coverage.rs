@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_long_run_fails_for_an_oracle_that_has_not_applied() {
+    fn unapplied_oracle_fails_only_long_runs() {
         assert!(shortfalls(&Verdict::default(), MIN_SEEDS_FOR_RARE_ORACLES - 1).is_empty());
         assert_eq!(shortfalls(&Verdict::default(), MIN_SEEDS), ["Order has applied in only 0 of 25 seeds"]);
     }

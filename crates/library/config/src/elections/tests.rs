@@ -15,7 +15,7 @@ fn file(text: &str) -> Result<ElectionNames, InvalidText> {
 }
 
 #[test]
-fn a_range_stands_for_its_numbers_and_other_braces_for_themselves() {
+fn ranges_expand_and_other_braces_stay_literal() {
     for (text, names) in [
         ("orders", vec!["orders"]),
         ("shard-{0..2}", vec!["shard-0", "shard-1", "shard-2"]),
@@ -31,7 +31,7 @@ fn a_range_stands_for_its_numbers_and_other_braces_for_themselves() {
 }
 
 #[test]
-fn ranges_that_cannot_be_meant_are_refused() {
+fn invalid_or_oversized_ranges_are_rejected() {
     for (text, reason) in [
         ("{3..1}", "must be ascending"),
         ("{0..10000}", "at most 10000 elections"),
@@ -61,14 +61,14 @@ fn limits_are_checked_before_ranges_are_expanded() {
 }
 
 #[test]
-fn a_name_that_is_written_twice_counts_once() {
+fn duplicate_election_names_count_once() {
     let text = "a{0..9999}\n".repeat(100) + "a{0..4999}\na7\n";
     assert_eq!(file(&text).unwrap().names.len(), MAX_ELECTIONS);
     assert_eq!(file(&(text + "b")), Err(too_many()));
 }
 
 #[test]
-fn a_file_of_comments_is_an_empty_list_and_an_empty_file_is_an_error() {
+fn election_file_may_be_comment_only_but_not_empty() {
     for text in ["# none", "\n# orders\r\n  # invoices\n"] {
         assert_eq!(file(text), Ok(ElectionNames { names: BTreeSet::new(), warnings: Vec::new() }));
     }
@@ -79,7 +79,7 @@ fn a_file_of_comments_is_an_empty_list_and_an_empty_file_is_an_error() {
 }
 
 #[test]
-fn what_other_tools_read_in_another_way_gets_a_warning() {
+fn likely_typos_in_election_names_warn() {
     let mistakes: [(&str, &[&str]); 6] = [
         ("like a range", &["s{0...3}", "s{0-3}", "s[0-3]", "s[00:15]", "s{a..d}", "s[a-d]", "s{0..=3}"]),
         ("like a range", &["s{0..8..2}", "s{ 0 .. 3 }", "s{0…3}", "s-0..3", "s{0..3", "{0..1}-{0-3}"]),
@@ -96,7 +96,7 @@ fn what_other_tools_read_in_another_way_gets_a_warning() {
 }
 
 #[test]
-fn usual_names_get_no_warning() {
+fn ordinary_election_names_do_not_warn() {
     let usual =
         ["orders-writer", "invoice:42", "Заказ 7", "queue#1", "it's", "{tenant}:jobs", "s-{00..63}", "-x"];
     let rare =
@@ -107,7 +107,7 @@ fn usual_names_get_no_warning() {
 }
 
 #[test]
-fn warnings_name_the_line_and_are_few() {
+fn typo_warnings_have_line_numbers_and_are_capped() {
     let read = file(&format!("# tenants\norders\n\n{}", "\"a\"\n".repeat(8))).unwrap();
     assert_eq!(Vec::from_iter(read.names), ["\"a\"", "orders"]);
     assert!(read.warnings[0].contains("(names:4) has quotes"), "{:?}", read.warnings);
@@ -115,7 +115,7 @@ fn warnings_name_the_line_and_are_few() {
 }
 
 #[test]
-fn a_url_among_the_names_shows_no_password() {
+fn election_file_messages_mask_passwords() {
     let refused = file("redis://user:hunter2@host").unwrap_err().to_string();
     let warnings = file("a=redis://user:hunter2@host,b=redis://host").unwrap().warnings.concat();
     assert!(!refused.contains("hunter2") && !warnings.contains("hunter2"), "{refused} {warnings}");
@@ -146,7 +146,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(35), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_legal_text_stands_for_the_names_that_it_always_stood_for(
+    fn range_expansion_matches_reference_implementation(
         text in r#"(\{0?[0-2]\.\.0?[2-4]\}|\{0\.\.\.3\}|[{}ä,"]|\.\.|a #b|x[0-9]){1,6}"#,
     ) {
         let expected: BTreeSet<String> = expanded_by_reference(&text).into_iter().collect();
@@ -154,7 +154,7 @@ proptest! {
     }
 
     #[test]
-    fn any_file_gives_valid_names_or_an_error(text in r"(\PC|[{}\[\]().,#0-9 \r\n-]|\.\.|\{[0-9]{1,5}\.\.[0-9]{1,2}\}){0,30}") {
+    fn arbitrary_election_file_yields_valid_names_or_error(text in r"(\PC|[{}\[\]().,#0-9 \r\n-]|\.\.|\{[0-9]{1,5}\.\.[0-9]{1,2}\}){0,30}") {
         if let Ok(read) = file(&text) {
             prop_assert!(read.names.len() <= MAX_ELECTIONS && read.warnings.len() <= 6);
             prop_assert!(read.names.iter().all(|name| check_election(name).as_ref() == Ok(name)));

@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_became_due_in_a_suspend_expires_after_it_and_once() {
+    async fn timer_due_during_suspend_fires_once_on_resume() {
         const HOUR_NS: u64 = 3_600_000_000_000;
         static BOOT_NS: AtomicU64 = AtomicU64::new(0);
         let timer = PollingTimer::new(|| BOOT_NS.load(Ordering::SeqCst));

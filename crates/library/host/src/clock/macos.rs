@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_uuid_tells_hosts_apart() {
+    fn boot_id_must_be_nonzero_uuid() {
         let read = |text: &str| printed_uuid(Command::new("echo").arg(text)).ok();
         let digits = b"5B3E0A5C7D114F0E9A421C6D8E2F7B90".to_vec();
         assert_eq!(read("5B3E0A5C-7D11-4F0E-9A42-1C6D8E2F7B90"), Some(digits));

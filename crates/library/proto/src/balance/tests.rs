@@ -84,7 +84,7 @@ fn random(seed: u64) -> (TestRng, Members, Leaders) {
 }
 
 #[test]
-fn members_that_know_the_same_agree_and_move_as_little_as_possible() {
+fn members_with_same_view_agree_on_minimal_moves() {
     for seed in 0..2000 {
         let (_, members, mut leaders) = random(seed);
         let fewest = fewest_moves(&members, &leaders);
@@ -104,7 +104,7 @@ fn members_that_know_the_same_agree_and_move_as_little_as_possible() {
 }
 
 #[test]
-fn in_whatever_order_they_act_nothing_moves_twice() {
+fn rebalancing_is_minimal_in_any_action_order() {
     for seed in 0..300 {
         let (mut rng, members, mut leaders) = random(seed);
         let fewest = fewest_moves(&members, &leaders);
@@ -128,7 +128,7 @@ fn in_whatever_order_they_act_nothing_moves_twice() {
 }
 
 #[test]
-fn what_a_member_leaves_behind_goes_to_all_others_without_another_move() {
+fn departed_members_elections_spread_without_extra_moves() {
     for seed in 0..500 {
         let (mut rng, mut members, mut leaders) = random(seed);
         let (_, next) = plan(&members, &leaders);
@@ -268,7 +268,7 @@ impl SimulatedMember {
 }
 
 #[test]
-fn after_wrong_and_missing_knowledge_everybody_leads_its_share_and_nothing_moves_any_more() {
+fn balance_converges_after_stale_views() {
     for seed in 0..60 {
         let mut simulation = BalanceSimulation::new(seed);
         simulation.rounds(20, 40);
@@ -290,7 +290,7 @@ fn after_wrong_and_missing_knowledge_everybody_leads_its_share_and_nothing_moves
 }
 
 #[test]
-fn a_new_member_gets_its_share_by_as_few_moves_as_possible_and_a_crash_takes_none() {
+fn join_causes_minimal_handovers_and_crash_none() {
     for seed in 0..150 {
         let mut simulation = BalanceSimulation::new(seed);
         assert_eq!(simulation.rounds(10, 0), 0, "seed {seed}: nobody leads yet");
@@ -307,7 +307,7 @@ fn a_new_member_gets_its_share_by_as_few_moves_as_possible_and_a_crash_takes_non
 }
 
 #[test]
-fn an_election_that_its_member_does_not_take_is_led_by_another_and_not_handed_over_each_time() {
+fn unclaimed_election_is_adopted_with_handover_backoff() {
     let mut simulation = BalanceSimulation::new(0);
     simulation.leaders = vec![None; 10];
     simulation.members = Members::from([(1, 1)]);

@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_polls_for_one_interval_the_first_goes_out_and_the_others_have_the_reading_before() {
+    fn elections_share_one_poll_per_interval() {
         let mut polls = SharedPolls::default();
         assert_eq!(polls.share(at(1000), INTERVAL, Some(read(500)), None), None);
         assert_eq!(polls.share(at(1001), INTERVAL, Some(read(500)), None), Some(read(500)));
@@ -97,14 +97,14 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_with_a_backlog_is_not_polled_by_everybody() {
+    fn polls_stay_shared_while_voter_has_backlog() {
         let mut polls = SharedPolls::default();
         assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000)), Some(at(2990))), None);
         assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000)), Some(at(2990))), Some(read(1000)));
     }
 
     #[test]
-    fn a_voter_that_has_stopped_answering_is_polled_by_everybody() {
+    fn polls_of_unresponsive_voter_are_not_shared() {
         let mut polls = SharedPolls::default();
         assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000)), None), None);
         assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000)), None), None);

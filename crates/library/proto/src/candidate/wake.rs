@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_past_wakes_nobody_and_the_earliest_of_the_rest_does() {
+    fn next_wakeup_is_earliest_future_deadline() {
         let at = |ms: u64| Moment::from_nanos(ms * 1_000_000, ms * 1_000_000);
         let mut wake = Wake::after(at(10));
         for due in [at(9), at(10), at(30), at(20), at(40)] {
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_collected_cannot_be_due_before_its_time_has_passed_on_the_faster_clock() {
+    fn wakeup_may_be_due_once_faster_clock_elapses() {
         let mut wake = Wake::after(Moment::from_nanos(100, 100));
         wake.at(Moment::from_nanos(110, 130));
         assert!(!wake.may_be_due(Moment::from_nanos(129, 129)));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_suspend_no_mixture_of_two_instants_is_waited_for() {
+    fn wakeup_after_suspend_does_not_mix_two_deadlines() {
         let now = Moment::from_nanos(9_000, 500);
         let before_the_suspend = Moment::from_nanos(4_000, 900);
         let after_it = Moment::from_nanos(9_001, 499);

@@ -16,7 +16,7 @@ fn elected_without(ms: u64, planted: Mutation) -> Ledger {
 }
 
 #[test]
-fn validity_counts_from_the_qth_latest_acknowledged_sending() {
+fn validity_starts_at_latest_quorum_acknowledged_send_time() {
     let mut ledger = elected_at(100);
     assert_eq!(ledger.renewed_at(), Some(at(100)));
     ledger.record_confirmed(0, at(200), at(201));
@@ -27,7 +27,7 @@ fn validity_counts_from_the_qth_latest_acknowledged_sending() {
 }
 
 #[test]
-fn a_slow_voter_merely_does_not_move_it() {
+fn slow_voter_does_not_hold_back_renewal() {
     let mut ledger = elected_at(100);
     ledger.record_granted(3, at(90), at(101));
     for voter in [0, 1, 3] {
@@ -37,7 +37,7 @@ fn a_slow_voter_merely_does_not_move_it() {
 }
 
 #[test]
-fn a_voter_taken_later_does_not_count_for_what_came_before() {
+fn late_grant_does_not_count_for_earlier_renewal() {
     let adopted_late = |planted| {
         let mut ledger = elected_without(100, planted);
         ledger.remove_entry(2, at(120));
@@ -56,7 +56,7 @@ fn a_voter_taken_later_does_not_count_for_what_came_before() {
 }
 
 #[test]
-fn a_removed_voter_comes_back_from_the_receipt_of_its_next_confirm() {
+fn removed_voter_counts_again_after_next_confirm() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
     ledger.record_confirmed(0, at(200), at(210));
@@ -64,7 +64,7 @@ fn a_removed_voter_comes_back_from_the_receipt_of_its_next_confirm() {
 }
 
 #[test]
-fn what_was_sent_before_a_voter_was_removed_does_not_bring_it_back() {
+fn stale_acknowledgement_does_not_restore_removed_voter() {
     let mut ledger = elected_at(100);
     ledger.remove_entry(0, at(150));
     ledger.record_confirmed(0, at(140), at(210));

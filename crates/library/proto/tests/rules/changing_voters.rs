@@ -5,7 +5,7 @@ use quorate_proto::{
     TrustServers, VoterList, observer_wait,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::two_lists::{HUGE_TERM, LEGACY_JOINT_LIST_BEHAVIOUR, list_of};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
@@ -20,7 +20,7 @@ fn with_leader_of_former_list(planted: Mutation) -> Simulator {
 }
 
 #[test]
-fn while_both_lists_decide_a_leader_of_the_former_one_is_waited_for() {
+fn joint_quorum_waits_for_leader_of_former_list() {
     assert_only_with_bug(Bug::PresentMajorityOnly, |planted| {
         let mut sim = with_leader_of_former_list(planted);
         sim.run_until_lease_wait(&mut sim.command("0>1", &[]));
@@ -30,7 +30,7 @@ fn while_both_lists_decide_a_leader_of_the_former_one_is_waited_for() {
 }
 
 #[test]
-fn the_present_list_decides_only_when_the_leases_of_the_former_one_are_over() {
+fn voter_change_waits_for_former_leases_to_expire() {
     assert_only_with_bug(Bug::NoWaitForFormerLeases, |planted| {
         let mut sim = with_leader_of_former_list(planted);
         sim.run(&mut sim.command("0>1", &[]), TTL / 5);
@@ -55,7 +55,7 @@ fn with_candidate_missing_change_end(lists: &'static str, planted: Mutation) -> 
 }
 
 #[test]
-fn a_candidate_that_missed_the_end_of_a_change_is_not_elected_by_retired_voters() {
+fn retired_voters_cannot_elect_candidate_with_stale_list() {
     assert_only_with_bug(Bug::FormerMajorityOnly, |planted| {
         let mut sim = with_candidate_missing_change_end("0>1", planted);
         sim.advance(2 * TTL);
@@ -64,7 +64,7 @@ fn a_candidate_that_missed_the_end_of_a_change_is_not_elected_by_retired_voters(
 }
 
 #[test]
-fn a_candidate_that_missed_the_end_of_a_change_takes_no_floor_from_retired_voters() {
+fn stale_candidate_takes_no_term_floor_from_retired_voters() {
     assert_only_with_bug(Bug::ReseedFromFormerOnly, |planted| {
         let mut sim = with_candidate_missing_change_end("0>1,2,3", planted);
         sim.crash(0);
@@ -77,7 +77,7 @@ fn a_candidate_that_missed_the_end_of_a_change_takes_no_floor_from_retired_voter
 }
 
 #[test]
-fn a_grant_of_the_former_list_does_not_count_for_the_present_one() {
+fn grant_under_former_list_is_void_after_voter_change() {
     assert_only_without_bug(Bug::AttemptOutlivesList, |planted| {
         let mut sim = Simulator::with_joint_list_and_no_leader("0,1,2>0", 2, planted);
         sim.store_huge_term(&[1, 2]);
@@ -100,7 +100,7 @@ fn a_grant_of_the_former_list_does_not_count_for_the_present_one() {
 }
 
 #[test]
-fn a_candidate_of_an_earlier_change_moves_no_voter_back() {
+fn stale_candidate_cannot_roll_back_voter_list() {
     assert_only_with_bug(Bug::LaterListMovedBack, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0>1", 2, planted);
         sim.change("0>1");
@@ -115,7 +115,7 @@ fn a_candidate_of_an_earlier_change_moves_no_voter_back() {
 }
 
 #[test]
-fn of_two_different_changes_the_second_changes_nothing() {
+fn conflicting_second_voter_change_has_no_effect() {
     assert_only_with_bug(Bug::AnyListMoved, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0,1,2>0", 2, planted);
         sim.change("0,1,2>0");
@@ -132,7 +132,7 @@ fn of_two_different_changes_the_second_changes_nothing() {
 }
 
 #[test]
-fn a_retired_voter_without_data_is_not_reset_while_the_present_ones_are_silent() {
+fn empty_retired_voter_is_not_reset_without_new_voters() {
     assert_only_with_bug(Bug::ResetWithoutPresentVoters, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0>1", 3, planted);
         sim.change("0>1");
@@ -155,7 +155,7 @@ fn a_retired_voter_without_data_is_not_reset_while_the_present_ones_are_silent()
 }
 
 #[test]
-fn one_loss_of_data_after_a_change_does_not_bring_the_former_list_back() {
+fn single_data_loss_does_not_revive_former_voter_list() {
     assert_only_with_bug(Bug::MajorityMarked, |planted| {
         let mut sim = Simulator::with_joint_list_and_no_leader("0,1,2>0", 2, planted);
         let mut command = sim.command("0,1,2>0", &[]);
@@ -172,7 +172,7 @@ fn one_loss_of_data_after_a_change_does_not_bring_the_former_list_back() {
 }
 
 #[test]
-fn a_trusted_voter_that_has_never_granted_is_marked_all_the_same() {
+fn voter_change_is_recorded_at_unused_trusted_voter() {
     assert_only_with_bug(Bug::UnusedVoterNotMarked, |planted| {
         let mut sim = Simulator::new(2, 2, planted).trusting(TrustServers::All);
         let mut command = sim.command("0>1", &[]);
@@ -197,7 +197,7 @@ fn with_term_at_former_voter(planted: Mutation) -> Simulator {
 }
 
 #[test]
-fn the_terms_of_the_present_list_exceed_those_of_the_former_one() {
+fn terms_increase_across_voter_change() {
     assert_only_without_bug(Bug::FloorsNotRaised, |planted| {
         let mut sim = with_term_at_former_voter(planted);
         sim.change("0>1");
@@ -206,7 +206,7 @@ fn the_terms_of_the_present_list_exceed_those_of_the_former_one() {
 }
 
 #[test]
-fn a_record_with_a_small_term_does_not_hide_a_raised_floor() {
+fn raised_term_floor_overrides_smaller_stored_term() {
     assert_only_without_bug(Bug::RecordHidesFloor, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0>1", 2, planted);
         sim.crash(0);
@@ -217,7 +217,7 @@ fn a_record_with_a_small_term_does_not_hide_a_raised_floor() {
 }
 
 #[test]
-fn a_change_does_not_lose_the_terms_of_a_former_voter_in_silence() {
+fn voter_change_does_not_silently_lose_former_terms() {
     assert_only_with_bug(Bug::MarkedWithoutFloor, |planted| {
         let mut sim = with_term_at_former_voter(planted);
         sim.restart_empty(0);
@@ -227,7 +227,7 @@ fn a_change_does_not_lose_the_terms_of_a_former_voter_in_silence() {
 }
 
 #[test]
-fn a_voter_that_lost_its_data_after_it_was_read_is_read_again() {
+fn voter_change_rereads_voter_after_data_loss() {
     assert_only_without_bug(Bug::AnyInstanceRaised, |planted| {
         let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
         let mut command = sim.command("0>1", &[]);
@@ -242,7 +242,7 @@ fn a_voter_that_lost_its_data_after_it_was_read_is_read_again() {
 }
 
 #[test]
-fn a_leader_keeps_its_term_and_standbys_show_it_all_the_time() {
+fn leader_stays_elected_and_visible_during_voter_change() {
     for (lists, voters) in
         [("0>0,1,2", 3), ("0,1,2>0,1,2,3,4", 5), ("0,1,2,3,4>0,1,2", 5), ("0,1,2>3,4,5", 6)]
     {
@@ -290,7 +290,7 @@ fn a_leader_keeps_its_term_and_standbys_show_it_all_the_time() {
 }
 
 #[test]
-fn a_renewal_that_meets_a_later_list_is_sent_again_at_once() {
+fn renewal_is_resent_immediately_on_newer_voter_list() {
     let mut sim = Simulator::with_joint_list_leader("0,1,2>3,4,5", 1, Mutation::none());
     sim.run_until_lease_wait(&mut sim.command("0,1,2>3,4,5", &[]));
     sim.send_event(0, Event::Verify { request: 1 });
@@ -301,7 +301,7 @@ fn a_renewal_that_meets_a_later_list_is_sent_again_at_once() {
 }
 
 #[test]
-fn a_release_that_meets_a_later_list_is_sent_again_at_once() {
+fn release_is_resent_immediately_on_newer_voter_list() {
     let mut sim = Simulator::with_joint_list_leader("0,1,2>3,4,5", 1, Mutation::none());
     sim.run_until_lease_wait(&mut sim.command("0,1,2>3,4,5", &[]));
     // Like a lock, the process ends soon after its release.
@@ -312,7 +312,7 @@ fn a_release_that_meets_a_later_list_is_sent_again_at_once() {
 }
 
 #[test]
-fn a_dead_voter_holds_a_change_up_until_it_is_called_gone() {
+fn dead_voter_blocks_change_until_declared_gone() {
     const LISTS: &str = "0,1,2>0,1,3";
     let mut sim = Simulator::with_joint_list_leader(LISTS, 1, Mutation::none());
     sim.set_links_for_all([2], Link::Cut);
@@ -342,7 +342,7 @@ fn with_assumed_ttl(planted: Mutation) -> Simulator {
 const REPLACING: &str = "0,1,2>0,1,3";
 
 #[test]
-fn an_assumed_ttl_holds_a_change_up_unless_the_operator_states_the_longest_one() {
+fn max_ttl_option_overrides_assumed_ttl_in_voter_change() {
     let mut sim = with_assumed_ttl(Mutation::none());
     let mut command = sim.command(REPLACING, &[2]);
     assert!(!sim.run(&mut command, 10 * TTL));
@@ -353,7 +353,7 @@ fn an_assumed_ttl_holds_a_change_up_unless_the_operator_states_the_longest_one()
 }
 
 #[test]
-fn a_stated_ttl_does_not_shorten_the_wait_for_one_that_a_voter_has_stored() {
+fn max_ttl_option_does_not_cap_stored_ttl() {
     assert_only_with_bug(Bug::MaxTtlCapsStoredTtl, |planted| {
         let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 2, planted);
         sim.participants[0].electorate = Some("0");
@@ -369,7 +369,7 @@ fn a_stated_ttl_does_not_shorten_the_wait_for_one_that_a_voter_has_stored() {
 }
 
 #[test]
-fn the_command_repairs_a_voter_that_is_back_with_data_from_before_the_change() {
+fn change_voters_repairs_voter_restored_from_old_snapshot() {
     const LISTS: &str = "0>0,1,2";
     let mut sim = Simulator::with_joint_list_leader(LISTS, 2, Mutation::none());
     let snapshot = sim.voters[1].clone();
@@ -390,7 +390,7 @@ fn the_command_repairs_a_voter_that_is_back_with_data_from_before_the_change() {
 }
 
 #[test]
-fn new_voters_that_all_lost_their_data_do_not_get_the_retired_list() {
+fn wiped_new_voters_do_not_store_retired_list() {
     let mut sim = Simulator::with_joint_list_and_no_leader("0>1", 3, Mutation::none());
     sim.change("0>1");
     sim.set_links_for_all([0], Link::Cut);
@@ -401,7 +401,7 @@ fn new_voters_that_all_lost_their_data_do_not_get_the_retired_list() {
 }
 
 #[test]
-fn new_voters_are_ready_only_when_they_can_grant_the_longest_ttl_in_use() {
+fn new_voters_are_ready_only_after_longest_ttl() {
     let mut sim = Simulator::with_joint_list_leader("0>1", 1, Mutation::none());
     let poll = quorate_proto::Operation::observe(None).into();
     let quorate_proto::VoterResponse::Observed(shown) = sim.apply("long", 0, &poll, Some("0>1")).response

@@ -3,7 +3,7 @@
 use quorate_fakes::VoterModel;
 use quorate_proto::{EndReason, Mutation};
 
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 
 /// Its `CLOCK_BOOTTIME` advances by a ttl, and `CLOCK_MONOTONIC_RAW` does not.
 fn suspend(sim: &mut Simulator, participant: usize) {
@@ -12,7 +12,7 @@ fn suspend(sim: &mut Simulator, participant: usize) {
 }
 
 #[test]
-fn a_leader_that_was_suspended_does_not_believe_the_clock_that_stood_still() {
+fn lease_expires_while_leader_host_is_suspended() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     suspend(&mut sim, 0);
     sim.advance(TTL / 20);
@@ -20,7 +20,7 @@ fn a_leader_that_was_suspended_does_not_believe_the_clock_that_stood_still() {
 }
 
 #[test]
-fn an_observer_waits_until_both_of_its_clocks_have_counted_o() {
+fn standby_waits_for_expiry_on_both_clocks() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.start(1);
     sim.advance(TTL);
@@ -34,7 +34,7 @@ fn an_observer_waits_until_both_of_its_clocks_have_counted_o() {
 }
 
 #[test]
-fn of_the_time_that_a_memory_has_existed_for_only_what_both_clocks_counted_is_added() {
+fn suspended_time_does_not_add_to_voter_data_age() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.set_links(0, [4], Link::Cut);
     sim.restart_empty(4);

@@ -6,7 +6,7 @@ use quorate_proto::{
     Bug, CandidateSettings, Cooldown, Instance, Mutation, Operation, ResetPolicy, TrustServers, VoterResponse,
 };
 
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 const RIGHT: [usize; 3] = [0, 1, 2];
@@ -53,7 +53,7 @@ fn without_holder(planted: Mutation) -> Simulator {
 }
 
 #[test]
-fn voters_that_stored_each_others_names_vote_again_with_a_larger_term() {
+fn voters_with_swapped_names_recover_with_larger_term() {
     for (&trust, time) in TrustServers::ALL.iter().flat_map(|trust| [(trust, TTL / 2), (trust, 5 * TTL)]) {
         assert_only_without_bug(Bug::WrongNameKept, |planted| {
             let mut sim = with_addresses_swapped_for(time, trust, planted);
@@ -64,7 +64,7 @@ fn voters_that_stored_each_others_names_vote_again_with_a_larger_term() {
 }
 
 #[test]
-fn short_tries_add_up_to_a_renaming() {
+fn repeated_short_lock_attempts_repair_swapped_voter_names() {
     let mut sim = with_addresses_swapped_for(TTL / 2, TrustServers::None, Mutation::none());
     sim.crash(0);
     let succeeds = |_| {
@@ -75,7 +75,7 @@ fn short_tries_add_up_to_a_renaming() {
 }
 
 #[test]
-fn a_voter_that_is_polled_under_its_name_keeps_it() {
+fn voter_polled_under_stored_name_is_not_renamed() {
     for addresses in [CROSSED, [0, 0, 2]] {
         assert_only_without_bug(Bug::PolledVoterRenamed, |planted| {
             let mut sim = without_holder(planted);
@@ -89,7 +89,7 @@ fn a_voter_that_is_polled_under_its_name_keeps_it() {
 
 /// Only with `all` does the new memory not wait for that lease itself.
 #[test]
-fn a_voter_keeps_its_name_until_the_longest_lease_there_is_over() {
+fn voter_is_not_renamed_before_longest_lease_expires() {
     assert_only_with_bug(Bug::HeldVoterRenamed, |planted| {
         let mut sim = Simulator::new(3, 2, planted).trusting(TrustServers::All);
         sim.start_with_ttl(0, 4 * TTL);
@@ -105,7 +105,7 @@ fn a_voter_keeps_its_name_until_the_longest_lease_there_is_over() {
 
 /// The server may have missed terms that the voter of its new name had to know.
 #[test]
-fn a_renamed_voter_has_no_floor() {
+fn renamed_voter_loses_term_floor() {
     assert_only_with_bug(Bug::RenamedWithItsData, |planted| {
         let mut sim = without_holder(planted);
         sim.crash(0);
@@ -118,7 +118,7 @@ fn a_renamed_voter_has_no_floor() {
 }
 
 #[test]
-fn a_candidate_that_would_halt_renames_no_majority() {
+fn halt_policy_prevents_renaming_majority_of_voters() {
     let mut sim = without_holder(Mutation::none());
     sim.crash(0);
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
@@ -126,7 +126,7 @@ fn a_candidate_that_would_halt_renames_no_majority() {
 }
 
 #[test]
-fn a_dead_voter_whose_address_once_led_to_another_server_does_not_keep_that_from_voting() {
+fn dead_duplicate_voter_stops_disqualifying_live_server() {
     assert_only_without_bug(Bug::SilentDuplicateKept, |planted| {
         let mut sim = with_addresses_swapped_for(TTL / 2, TrustServers::None, planted);
         sim.set_links(0, [0], Link::Cut);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Action, AttemptFailure, Cooldown, Decision, Event, Mutation, VoterSet, WaitReason};
 
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 
 fn last_wait(sim: &Simulator, participant: usize) -> WaitReason {
     match sim.participants[participant].decisions.last() {
@@ -14,7 +14,7 @@ fn last_wait(sim: &Simulator, participant: usize) -> WaitReason {
 }
 
 #[test]
-fn a_first_election_is_explained_from_the_first_poll_to_the_verification() {
+fn first_election_traces_each_decision() {
     let sim = Simulator::with_leader(3, 1, Mutation::none());
     let decisions = &sim.participants[0].decisions;
     let messages: Vec<_> = decisions.iter().map(Decision::to_string).collect();
@@ -35,7 +35,7 @@ fn a_first_election_is_explained_from_the_first_poll_to_the_verification() {
 }
 
 #[test]
-fn a_standby_names_the_holder_once_however_often_that_renews() {
+fn standby_traces_holder_once_despite_renewals() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     let reported = sim.participants[1].decisions.len();
     sim.advance(TTL);
@@ -48,7 +48,7 @@ fn a_standby_names_the_holder_once_however_often_that_renews() {
 }
 
 #[test]
-fn a_candidate_says_why_it_leaves_a_free_election_to_others() {
+fn standby_traces_reason_for_not_campaigning() {
     let cases = [
         (Event::Defer { by: Duration::MAX }, WaitReason::Paused),
         (Event::Defer { by: TTL }, WaitReason::Deferring { by: TTL }),
@@ -66,7 +66,7 @@ fn a_candidate_says_why_it_leaves_a_free_election_to_others() {
 }
 
 #[test]
-fn a_standby_says_what_is_wrong_with_each_voter() {
+fn standby_traces_why_each_voter_is_ineligible() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     sim.advance(TTL / 10);
@@ -90,7 +90,7 @@ fn after_a_timeout() -> Simulator {
 }
 
 #[test]
-fn a_failed_attempt_names_the_silent_voters_and_is_followed_by_a_backoff() {
+fn failed_attempt_traces_silent_voters_then_backoff() {
     let mut sim = after_a_timeout();
     let last = sim.participants[1].decisions.last();
     let Some(&Decision::AttemptFailed { reason, backoff }) = last else { panic!("{last:?}") };
@@ -101,7 +101,7 @@ fn a_failed_attempt_names_the_silent_voters_and_is_followed_by_a_backoff() {
 }
 
 #[test]
-fn a_candidate_does_not_name_its_own_released_ballot_as_the_holder() {
+fn own_released_ballot_is_not_traced_as_holder() {
     let mut sim = after_a_timeout();
     sim.participants[1].decisions.clear();
     sim.advance(TTL / 100);

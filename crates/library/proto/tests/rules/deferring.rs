@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use quorate_proto::{Cooldown, Event, Mutation, Operation, observer_wait};
 
-use super::lab::{ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{ONE_WAY_DELAY, Simulator, TTL};
 
 fn defer(sim: &mut Simulator, participant: usize, by: Duration) {
     sim.send_event(participant, Event::Defer { by });
 }
 
 #[test]
-fn of_several_standbys_the_one_that_does_not_wait_is_the_next_leader() {
+fn standby_without_deferral_wins_handover() {
     for next in 1..=3 {
         let mut sim = Simulator::with_standbys(3, 3, Mutation::none());
         (0..=3).filter(|&other| other != next).for_each(|other| defer(&mut sim, other, TTL / 5));
@@ -24,7 +24,7 @@ fn of_several_standbys_the_one_that_does_not_wait_is_the_next_leader() {
 }
 
 #[test]
-fn if_that_one_is_gone_another_leads_when_its_wait_is_over() {
+fn deferring_standby_leads_if_preferred_standby_crashed() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     defer(&mut sim, 2, TTL / 5);
     sim.crash(1);
@@ -42,7 +42,7 @@ fn if_that_one_is_gone_another_leads_when_its_wait_is_over() {
 }
 
 #[test]
-fn a_candidate_that_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise() {
+fn paused_candidate_readmits_voters_but_does_not_campaign() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     defer(&mut sim, 0, Duration::MAX);
     sim.advance(TTL);
@@ -66,7 +66,7 @@ fn a_candidate_that_defers_for_ever_does_not_lead_but_helps_voters_until_told_ot
 }
 
 #[test]
-fn a_queued_candidate_asks_only_in_its_turn_and_polls_first() {
+fn queued_candidate_awaits_turn_and_polls_before_campaigning() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     sim.send_event(1, Event::Queued);
     sim.send_event(2, Event::Queued);
@@ -100,14 +100,14 @@ fn handover_latency(turn_after: Duration) -> Duration {
 }
 
 #[test]
-fn a_waiter_in_its_turn_leads_three_round_trips_after_the_release() {
+fn next_waiter_leads_three_round_trips_after_release() {
     let round_trip = 2 * ONE_WAY_DELAY;
     assert_eq!(handover_latency(ONE_WAY_DELAY), 3 * round_trip);
     assert_eq!(handover_latency(round_trip), 3 * round_trip, "the notifications overtake the turn");
 }
 
 #[test]
-fn a_queued_candidate_does_not_poll_because_of_a_notification() {
+fn queued_candidate_does_not_poll_on_release_notification() {
     let mut sim = Simulator::with_standbys(3, 1, Mutation::none());
     sim.send_event(1, Event::Queued);
     sim.requests.clear();
@@ -117,7 +117,7 @@ fn a_queued_candidate_does_not_poll_because_of_a_notification() {
 }
 
 #[test]
-fn a_waiter_that_relied_on_the_release_before_the_last_polls_again_without_a_pause() {
+fn waiter_retries_without_backoff_after_stale_release_notification() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     sim.send_event(2, Event::Queued);
     sim.resign(0, Cooldown::Indefinite);

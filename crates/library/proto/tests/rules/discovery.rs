@@ -57,7 +57,7 @@ fn new_process_finds_primary(reports: &[SentinelReport<char>]) -> bool {
 }
 
 #[test]
-fn sentinels_behind_one_address_need_their_majority() {
+fn sentinels_behind_one_address_need_majority() {
     assert_only_with_bug(Bug::NoSentinelDiscovery, |bug| {
         Process::with_three_known_sentinels(bug).finds_primary(&[report('1', "23", "")])
     });
@@ -68,7 +68,7 @@ fn sentinels_behind_one_address_need_their_majority() {
 }
 
 #[test]
-fn a_sentinel_speaks_for_unreachable_peers_only_while_it_hears_from_them() {
+fn sentinel_vouches_only_for_responsive_peers() {
     assert_only_with_bug(Bug::SilentSentinelVouched, |bug| {
         Process::new(bug).finds_primary(&[report('1', "", "23")])
     });
@@ -81,7 +81,7 @@ fn a_sentinel_speaks_for_unreachable_peers_only_while_it_hears_from_them() {
 }
 
 #[test]
-fn a_sentinel_that_has_lost_its_file_is_not_a_majority_for_a_minute() {
+fn reset_sentinel_is_no_majority_for_one_minute() {
     let alone = [report('4', "", "")];
     assert_only_with_bug(Bug::ForgetsSentinelCount, |bug| {
         Process::with_three_known_sentinels(bug).finds_primary(&alone)
@@ -94,7 +94,7 @@ fn a_sentinel_that_has_lost_its_file_is_not_a_majority_for_a_minute() {
 }
 
 #[test]
-fn the_sentinel_at_the_configured_address_must_agree() {
+fn configured_sentinel_must_agree_on_primary() {
     let moved_on = |mut report: SentinelReport<char>| {
         report.witness_report.primary = Primary { server: 'b', epoch: 1 };
         report
@@ -104,7 +104,7 @@ fn the_sentinel_at_the_configured_address_must_agree() {
 }
 
 #[test]
-fn sentinels_that_a_newer_one_does_not_know_were_replaced() {
+fn silent_sentinels_unknown_to_newer_peer_count_as_replaced() {
     let mut process = Process::new(Mutation::none());
     assert!(process.finds_primary(&[report('1', "23", "wxyz"), report('3', "12", "")]));
     assert!(!process.discovery.is_member(&'w'));
@@ -119,7 +119,7 @@ fn sentinels_that_a_newer_one_does_not_know_were_replaced() {
 }
 
 #[test]
-fn dead_sentinels_that_all_know_stop_three_others_only_for_a_minute() {
+fn dead_sentinels_block_majority_for_only_one_minute() {
     let three = |seconds, quorum| {
         [('1', "23"), ('2', "13"), ('3', "12")].map(|(id, up)| {
             let mut report = SentinelReport { quorum, ..report(id, up, "wxyz") };
@@ -135,7 +135,7 @@ fn dead_sentinels_that_all_know_stop_three_others_only_for_a_minute() {
 
 /// As after a rolling update that starts each new Sentinel before it stops the old one.
 #[test]
-fn after_a_minute_dead_sentinels_count_only_as_far_as_the_quorum_says() {
+fn long_dead_sentinels_count_only_through_quorum_setting() {
     let long_dead = |id, up: &str, dead, quorum| {
         let mut report = SentinelReport { quorum, ..report(id, up, dead) };
         report.peers[up.len()..].iter_mut().for_each(|peer| peer.silent_for = Duration::from_mins(1));

@@ -7,11 +7,11 @@ use quorate_proto::{
     VoterResponse, leader_validity, observer_wait,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 #[test]
-fn a_first_start_waits_out_the_quarantine_and_then_elects() {
+fn first_election_waits_one_ttl() {
     let mut sim = Simulator::new(5, 1, Mutation::none());
     sim.start(0);
     sim.advance(observer_wait(TTL) - Duration::from_millis(1));
@@ -22,7 +22,7 @@ fn a_first_start_waits_out_the_quarantine_and_then_elects() {
 }
 
 #[test]
-fn a_released_lease_is_taken_at_once_in_two_round_trips() {
+fn released_lease_is_acquired_in_two_round_trips() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let begun = sim.now();
     sim.resign(0, Cooldown::Indefinite);
@@ -59,7 +59,7 @@ fn verifying() -> Simulator {
 }
 
 #[test]
-fn validity_counts_from_before_the_verifying_confirm_was_sent() {
+fn lease_validity_starts_when_verification_is_sent() {
     let mut sim = verifying();
     sim.advance(TTL / 40);
     sim.deliver_held(1);
@@ -68,7 +68,7 @@ fn validity_counts_from_before_the_verifying_confirm_was_sent() {
 }
 
 #[test]
-fn a_verification_whose_last_answer_is_read_past_its_budget_elects_nobody() {
+fn verification_response_after_timeout_fails_attempt() {
     let mut sim = verifying();
     sim.deliver_oldest_held(1, 1);
     sim.advance_with_paused(1, TTL / 2);
@@ -78,7 +78,7 @@ fn a_verification_whose_last_answer_is_read_past_its_budget_elects_nobody() {
 }
 
 #[test]
-fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
+fn differing_granted_terms_are_raised_before_verification() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     // Another ballot has raised the term of voter 0 alone, and a notification reports its release before any poll.
     let orphan = Ballot(99);
@@ -103,7 +103,7 @@ fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
 }
 
 #[test]
-fn a_voter_lost_between_grant_and_verify_makes_the_attempt_fail_and_everything_is_released() {
+fn data_loss_before_verification_fails_attempt_and_releases_grants() {
     let leads = |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.set_links(1, 0..3, Link::ResponsesHeld);
@@ -129,7 +129,7 @@ fn a_voter_lost_between_grant_and_verify_makes_the_attempt_fail_and_everything_i
 }
 
 #[test]
-fn silence_in_a_round_is_not_agreement() {
+fn missing_responses_do_not_count_towards_quorum() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.set_links(1, [0, 1], Link::ResponsesHeld);
     sim.resign(0, Cooldown::Indefinite);
@@ -144,7 +144,7 @@ fn silence_in_a_round_is_not_agreement() {
 }
 
 #[test]
-fn a_split_vote_does_not_wait_out_the_ttl() {
+fn split_vote_resolves_without_waiting_for_ttl() {
     let mut sim = Simulator::with_standbys(5, 3, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     let took = sim.advance_until(TTL, |sim| sim.leaders().len() == 1);
@@ -152,7 +152,7 @@ fn a_split_vote_does_not_wait_out_the_ttl() {
 }
 
 #[test]
-fn each_attempt_has_a_ballot_of_its_own() {
+fn each_attempt_uses_fresh_ballot() {
     assert_only_without_bug(Bug::BallotReused, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.set_links(1, [0, 1], Link::OnlyObserve);
@@ -175,7 +175,7 @@ fn each_attempt_has_a_ballot_of_its_own() {
 }
 
 #[test]
-fn a_candidate_that_finds_its_own_dead_ballot_releases_it_again() {
+fn lost_release_is_resent_when_poll_shows_old_ballot() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     let ballot = sim.observe(0).seen.holder.unwrap();
     sim.set_links(0, [0], Link::Cut);
@@ -189,7 +189,7 @@ fn a_candidate_that_finds_its_own_dead_ballot_releases_it_again() {
 }
 
 #[test]
-fn an_answer_to_an_earlier_attempt_does_not_count_for_this_one() {
+fn response_to_earlier_attempt_is_ignored() {
     assert_only_with_bug(Bug::StaleReplyAccepted, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.set_links(1, 0..3, Link::NonPollResponsesHeld);
@@ -207,7 +207,7 @@ fn an_answer_to_an_earlier_attempt_does_not_count_for_this_one() {
 }
 
 #[test]
-fn half_of_the_voters_are_not_a_quorum() {
+fn minority_of_voters_cannot_elect() {
     assert_only_with_bug(Bug::QuorumOfHalf, |planted| {
         let mut sim = Simulator::with_leader(3, 2, Mutation::none());
         sim.start_with(1, quorate_proto::CandidateSettings { planted, ..sim.settings() });
@@ -220,7 +220,7 @@ fn half_of_the_voters_are_not_a_quorum() {
 }
 
 #[test]
-fn a_confirm_with_another_term_than_m_elects_nobody() {
+fn confirm_with_unexpected_term_fails_attempt() {
     let mut sim = granted();
     // One voter's term is raised beyond the one that it granted.
     let granted = sim.observe(0);

@@ -5,10 +5,10 @@ use std::time::Duration;
 use quorate_proto::{Action, Bug, Cooldown, EndReason, Event, Mutation, Operation, leader_validity};
 
 use super::assert_only_with_bug;
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 
 #[test]
-fn without_a_quorum_of_renewals_the_leadership_ends_at_its_until_and_not_later() {
+fn unrenewed_leadership_ends_exactly_at_lease_expiry() {
     assert_only_with_bug(Bug::LeadershipIsAFlag, |planted| {
         let mut sim = Simulator::with_leader(5, 1, planted);
         sim.set_links(0, 0..3, Link::Cut);
@@ -21,7 +21,7 @@ fn without_a_quorum_of_renewals_the_leadership_ends_at_its_until_and_not_later()
 }
 
 #[test]
-fn a_leader_that_slept_through_its_validity_does_not_use_the_answer_it_wakes_up_with() {
+fn resumed_leader_ignores_renewal_response_after_expiry() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, 0..3, Link::ResponsesHeld);
     sim.advance(TTL / 4);
@@ -33,7 +33,7 @@ fn a_leader_that_slept_through_its_validity_does_not_use_the_answer_it_wakes_up_
 }
 
 #[test]
-fn after_a_loss_the_candidate_campaigns_again() {
+fn candidate_campaigns_again_after_losing_lease() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, 0..3, Link::Cut);
     sim.advance(2 * TTL);
@@ -45,7 +45,7 @@ fn after_a_loss_the_candidate_campaigns_again() {
 }
 
 #[test]
-fn a_lapsed_lease_is_released_only_after_the_work_has_stopped() {
+fn expired_lease_is_released_only_after_work_stops() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.ignore_stop_requests(0);
     sim.set_links(0, 0..2, Link::Cut);
@@ -65,7 +65,7 @@ fn a_lapsed_lease_is_released_only_after_the_work_has_stopped() {
 }
 
 #[test]
-fn a_resigning_leader_renews_until_its_work_has_stopped_and_then_releases() {
+fn resigning_leader_renews_until_work_stops() {
     assert_only_with_bug(Bug::ReleaseBeforeStop, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         sim.ignore_stop_requests(0);
@@ -84,7 +84,7 @@ fn a_resigning_leader_renews_until_its_work_has_stopped_and_then_releases() {
 }
 
 #[test]
-fn a_candidate_that_stands_back_leaves_the_lease_to_others_for_so_long() {
+fn resigned_candidate_does_not_campaign_during_cooldown() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.resign(0, Cooldown::For(2 * TTL));
     sim.advance(2 * TTL - Duration::from_millis(1));
@@ -94,7 +94,7 @@ fn a_candidate_that_stands_back_leaves_the_lease_to_others_for_so_long() {
 }
 
 #[test]
-fn of_several_times_to_stand_back_the_longest_counts() {
+fn longest_requested_cooldown_applies() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.ignore_stop_requests(0);
     sim.resign(0, Cooldown::For(2 * TTL));
@@ -108,7 +108,7 @@ fn of_several_times_to_stand_back_the_longest_counts() {
 }
 
 #[test]
-fn a_candidate_that_withdrew_only_polls_until_it_is_told_to_campaign_again() {
+fn withdrawn_candidate_only_polls_until_campaign_resumes() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     let since = sim.now();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Bug, Candidate, CandidateSettings, Cooldown, Event, Mutation, Randomness};
 
-use super::lab::{Simulator, TTL};
+use super::simulator::{Simulator, TTL};
 
 /// Breaks the assumption that ballots differ.
 struct ConstantRng;
@@ -30,17 +30,17 @@ fn reuse_a_ballot(planted: Mutation) -> Simulator {
 #[test]
 #[cfg(debug_assertions)]
 #[should_panic(expected = "a released ballot is used again")]
-fn a_broken_invariant_is_caught_in_the_step_that_breaks_it() {
+fn ballot_reuse_panics_in_invariant_check() {
     reuse_a_ballot(Mutation::none());
 }
 
 #[test]
-fn with_a_planted_bug_no_invariant_is_checked() {
+fn planted_bug_disables_invariant_checks() {
     let sim = reuse_a_ballot(Mutation::bug(Bug::BallotReused));
     assert!(sim.participants[0].reported.contains(&quorate_proto::Action::AttemptFailed));
 }
 
 #[test]
-fn a_standby_has_no_room_for_the_state_of_a_leader() {
+fn candidate_struct_stays_within_size_limit() {
     assert!(size_of::<Candidate>() <= 768, "{} bytes", size_of::<Candidate>());
 }

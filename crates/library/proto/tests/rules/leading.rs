@@ -7,10 +7,10 @@ use quorate_proto::{
     Action, Bug, CandidateSettings, Cooldown, EndReason, Event, Mutation, Operation, leader_validity,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 #[test]
-fn a_leader_with_its_voters_leads_on_and_on() {
+fn leader_keeps_term_while_voters_are_healthy() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.advance(20 * TTL);
     assert_eq!(sim.terms(0).len(), 1);
@@ -19,7 +19,7 @@ fn a_leader_with_its_voters_leads_on_and_on() {
 }
 
 #[test]
-fn renewals_come_about_every_fifth_of_the_ttl_and_observations_every_twentieth() {
+fn leader_renews_and_polls_at_default_intervals() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     let since = sim.now();
     sim.advance(10 * TTL);
@@ -32,7 +32,7 @@ fn renewals_come_about_every_fifth_of_the_ttl_and_observations_every_twentieth()
 }
 
 #[test]
-fn while_one_voter_is_away_the_others_are_renewed_no_more_often() {
+fn unreachable_voter_does_not_increase_renewal_rate() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, [2], Link::Refused);
     let since = sim.now();
@@ -49,7 +49,7 @@ fn while_one_voter_is_away_the_others_are_renewed_no_more_often() {
 }
 
 #[test]
-fn one_of_thousands_of_elections_renews_as_often_as_any_and_after_an_outage_in_its_turn() {
+fn many_elections_keep_renewal_rate_and_stagger_after_outage() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     let settings =
         CandidateSettings { timing: sim.settings().timing.for_election_count(10_000), ..sim.settings() };
@@ -78,7 +78,7 @@ fn one_of_thousands_of_elections_renews_as_often_as_any_and_after_an_outage_in_i
 }
 
 #[test]
-fn a_renewal_counts_from_when_it_was_sent() {
+fn renewal_validity_starts_at_send_time() {
     let remaining = |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         sim.set_links(0, 0..3, Link::ResponsesHeld);
@@ -95,7 +95,7 @@ fn a_renewal_counts_from_when_it_was_sent() {
 }
 
 #[test]
-fn one_frozen_voter_of_five_costs_nothing() {
+fn leader_survives_one_frozen_voter_of_five() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [3], Link::Cut);
     sim.advance(10 * TTL);
@@ -104,7 +104,7 @@ fn one_frozen_voter_of_five_costs_nothing() {
 }
 
 #[test]
-fn a_blip_of_the_majority_is_survived() {
+fn leader_survives_brief_majority_outage() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, 0..4, Link::Cut);
     sim.advance(TTL / 2);
@@ -114,7 +114,7 @@ fn a_blip_of_the_majority_is_survived() {
 }
 
 #[test]
-fn a_quorum_that_says_lost_ends_the_leadership_at_once() {
+fn lease_lost_at_quorum_ends_leadership_immediately() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.restart_empty(0);
     sim.restart_empty(1);
@@ -124,7 +124,7 @@ fn a_quorum_that_says_lost_ends_the_leadership_at_once() {
 }
 
 #[test]
-fn verification_needs_q_confirms_sent_after_the_request() {
+fn verification_needs_quorum_of_fresh_confirms() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.send_event(0, Event::Verify { request: 1 });
     sim.advance(2 * ONE_WAY_DELAY);
@@ -142,7 +142,7 @@ fn verification_needs_q_confirms_sent_after_the_request() {
 }
 
 #[test]
-fn a_standby_verifies_nothing() {
+fn verification_fails_on_standby() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     sim.start(0);
     sim.send_event(0, Event::Verify { request: 7 });
@@ -150,7 +150,7 @@ fn a_standby_verifies_nothing() {
 }
 
 #[test]
-fn a_wall_clock_that_leaves_the_boot_clock_makes_the_leader_step_down_and_be_elected_again() {
+fn wall_clock_step_causes_step_down_and_reelection() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.participants[0].wall_ahead = Duration::from_millis(300);
     sim.advance(TTL / 10);
@@ -160,7 +160,7 @@ fn a_wall_clock_that_leaves_the_boot_clock_makes_the_leader_step_down_and_be_ele
 }
 
 #[test]
-fn a_leader_whose_own_clock_stood_still_finds_out_from_the_voters() {
+fn leader_detects_own_stopped_clock_from_voter_clocks() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.advance(TTL);
     // The voters' clocks count 4 s that the host's clocks do not.
@@ -170,7 +170,7 @@ fn a_leader_whose_own_clock_stood_still_finds_out_from_the_voters() {
 }
 
 #[test]
-fn one_voter_whose_clock_steps_is_not_a_reason_to_step_down() {
+fn clock_step_at_one_voter_keeps_leader() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.servers[1].time_us += 60_000_000;
     sim.advance(3 * TTL);
@@ -178,7 +178,7 @@ fn one_voter_whose_clock_steps_is_not_a_reason_to_step_down() {
 }
 
 #[test]
-fn a_voter_whose_last_acknowledgement_has_lapsed_holds_nothing() {
+fn voter_with_expired_acknowledgement_is_not_counted_as_held() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [4], Link::Cut);
     sim.advance(TTL / 2);
@@ -190,7 +190,7 @@ fn a_voter_whose_last_acknowledgement_has_lapsed_holds_nothing() {
 
 /// Each of two voters loses its data, denies a renewal, and is adopted before that response arrives.
 #[test]
-fn what_voters_denied_before_they_confirmed_again_is_not_a_loss() {
+fn stale_renewal_denials_do_not_end_leadership() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     for voter in [0, 1] {
         sim.restart_empty(voter);
@@ -208,7 +208,7 @@ fn what_voters_denied_before_they_confirmed_again_is_not_a_loss() {
 }
 
 #[test]
-fn what_a_voter_confirmed_to_an_earlier_ballot_does_not_make_it_this_one_s() {
+fn confirm_for_earlier_ballot_is_ignored() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, [2], Link::ResponsesHeld);
     sim.send_event(0, Event::Verify { request: 1 });
@@ -222,7 +222,7 @@ fn what_a_voter_confirmed_to_an_earlier_ballot_does_not_make_it_this_one_s() {
 }
 
 #[test]
-fn a_grant_is_not_a_confirm_where_confirms_are_counted() {
+fn grant_does_not_count_towards_verification_quorum() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [4], Link::OnlyObserve);
     sim.restart_empty(4);

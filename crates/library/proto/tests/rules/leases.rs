@@ -27,7 +27,7 @@ fn granted(requested: Mutation) -> (Lease, ClientLease) {
 }
 
 #[test]
-fn a_late_response_promises_a_client_nothing_more() {
+fn delayed_response_gives_client_no_extra_time() {
     assert_only_without_bug(Bug::LeaseFromResponse, |planted| {
         let (mut lease, mut client) = granted(planted);
         let promise = lease.keep(at(1000), at(1000), Some(renewed(1000)));
@@ -37,7 +37,7 @@ fn a_late_response_promises_a_client_nothing_more() {
 }
 
 #[test]
-fn a_lease_that_is_over_stays_over() {
+fn expired_lease_cannot_be_renewed() {
     assert_only_without_bug(Bug::LeaseRevived, |planted| {
         let (mut lease, _) = granted(planted);
         // The agent hung with the request in its hands.
@@ -46,7 +46,7 @@ fn a_lease_that_is_over_stays_over() {
 }
 
 #[test]
-fn no_response_undoes_the_stop_or_the_end_of_a_client() {
+fn response_cannot_revive_stopped_or_expired_client_lease() {
     let (mut lease, mut client) = granted(Mutation::none());
     let promise = lease.keep(at(6000), at(6000), Some(renewed(6000)));
     let mut ended = client;
@@ -60,7 +60,7 @@ fn no_response_undoes_the_stop_or_the_end_of_a_client() {
 }
 
 #[test]
-fn after_a_long_wait_the_work_begins_only_with_a_keep() {
+fn client_needs_keep_alive_after_long_acquire_wait() {
     let hour = 3_600_000;
     let none = planted(Mutation::none());
     let mut lease = Lease::new(renewed(hour), DRAIN, none);
@@ -71,7 +71,7 @@ fn after_a_long_wait_the_work_begins_only_with_a_keep() {
 }
 
 #[test]
-fn a_stopped_lease_is_released_only_when_deleted_or_past_its_end() {
+fn stopped_lease_is_released_only_when_deleted_or_expired() {
     assert_only_without_bug(Bug::LeaseReleasedAtStop, |planted| {
         let (mut lease, _) = granted(planted);
         lease.stop(at(1000), RESIGNED);
@@ -82,7 +82,7 @@ fn a_stopped_lease_is_released_only_when_deleted_or_past_its_end() {
 }
 
 #[test]
-fn a_promise_outlasts_the_loss_of_the_leadership() {
+fn client_lease_delays_release_after_leadership_loss() {
     assert_only_without_bug(Bug::LeasePromiseTakenBack, |planted| {
         let (mut lease, client) = granted(planted);
         let promise = lease.keep(at(1000), at(1000), None).unwrap();
@@ -91,12 +91,12 @@ fn a_promise_outlasts_the_loss_of_the_leadership() {
 }
 
 #[test]
-fn no_promise_reaches_beyond_the_claim() {
+fn client_lease_ends_by_leaders_hard_deadline() {
     assert_only_without_bug(Bug::LeaseBeyondClaim, |planted| granted(planted).1.has_ended(renewed(0).hard));
 }
 
 #[test]
-fn a_lease_without_a_keep_ends_although_the_voters_renew() {
+fn client_lease_expires_without_keep_alive() {
     assert_only_without_bug(Bug::LeaseWithoutClient, |planted| {
         let (mut lease, _) = granted(planted);
         lease.check(lease.next_deadline(), Some(renewed(6000)));
@@ -105,7 +105,7 @@ fn a_lease_without_a_keep_ends_although_the_voters_renew() {
 }
 
 #[test]
-fn a_client_that_drains_keeps_its_lease_up_to_the_drain_timeout() {
+fn draining_client_keeps_lease_until_drain_timeout() {
     let (mut lease, _) = granted(Mutation::none());
     lease.stop(at(1000), RESIGNED);
     for now in (1000..31_000).step_by(2000) {

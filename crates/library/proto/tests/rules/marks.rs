@@ -8,8 +8,8 @@ use quorate_proto::{
     VersionHighWaterMark, VoterRequest, VoterResponse, observer_wait,
 };
 
-use super::lab::{ELECTION, Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::names::grant;
+use super::simulator::{ELECTION, Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 const SINGLE_ATTEMPT_WAIT: Duration = Duration::from_millis(3);
@@ -45,7 +45,7 @@ fn wait_time_report(unchanged: Duration) -> Operation {
 }
 
 #[test]
-fn the_host_of_a_crashed_holder_gets_the_lock_at_its_first_try_after_the_ttl() {
+fn crashed_holders_host_reacquires_lock_immediately_after_ttl() {
     assert_only_without_bug(Bug::NoMarks, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         let believed_until = sim.now() + sim.remaining(0);
@@ -58,7 +58,7 @@ fn the_host_of_a_crashed_holder_gets_the_lock_at_its_first_try_after_the_ttl() {
 }
 
 #[test]
-fn another_host_gets_it_a_ttl_after_its_own_first_try_however_long_that_was() {
+fn other_host_acquires_lock_one_ttl_after_first_attempt() {
     for wait in [SINGLE_ATTEMPT_WAIT, TTL / 3, TTL * 3 / 4] {
         let mut sim = Simulator::with_leader(3, 2, Mutation::none());
         sim.crash(0);
@@ -73,7 +73,7 @@ fn another_host_gets_it_a_ttl_after_its_own_first_try_however_long_that_was() {
 }
 
 #[test]
-fn a_candidate_that_is_killed_after_half_a_ttl_has_left_its_mark() {
+fn standby_persists_wait_time_after_half_ttl() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.crash(0);
     sim.start(1);
@@ -84,7 +84,7 @@ fn a_candidate_that_is_killed_after_half_a_ttl_has_left_its_mark() {
 }
 
 #[test]
-fn standbys_of_a_leader_that_renews_leave_no_marks() {
+fn standby_persists_no_wait_time_while_leader_renews() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.advance(5 * TTL);
     let leaves_one =
@@ -108,14 +108,14 @@ fn has_two_leaders_after_key_expiry(planted: Mutation, is_clone: bool, has_stepp
 }
 
 #[test]
-fn the_mark_of_another_host_counts_for_nothing() {
+fn wait_time_stored_by_other_host_is_ignored() {
     assert_only_with_bug(Bug::MarkOfAnyClock, |planted| {
         has_two_leaders_after_key_expiry(planted, false, true)
     });
 }
 
 #[test]
-fn a_clone_of_the_holder_s_machine_is_held_back_by_the_servers_clocks() {
+fn server_clock_caps_wait_time_of_cloned_host() {
     assert_only_with_bug(Bug::MarkWithoutServerTime, |planted| {
         has_two_leaders_after_key_expiry(planted, true, false)
     });
@@ -123,12 +123,12 @@ fn a_clone_of_the_holder_s_machine_is_held_back_by_the_servers_clocks() {
 
 /// As docs/reference/guarantees.md says.
 #[test]
-fn a_clone_and_a_step_of_the_servers_clocks_are_beyond_the_limits() {
+fn cloned_host_and_server_clock_step_allow_two_leaders() {
     assert!(has_two_leaders_after_key_expiry(Mutation::none(), true, true));
 }
 
 #[test]
-fn a_mark_that_arrives_after_a_renewal_is_not_kept() {
+fn wait_time_arriving_after_renewal_is_discarded() {
     assert_only_with_bug(Bug::MarkOfAnyVersion, |planted| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         let late = request(&mut sim, 1, wait_time_report(TTL));
@@ -139,7 +139,7 @@ fn a_mark_that_arrives_after_a_renewal_is_not_kept() {
 }
 
 #[test]
-fn a_renewal_that_was_overtaken_does_not_move_the_holder_s_mark_back() {
+fn reordered_renewal_does_not_rewind_holders_timestamp() {
     assert_only_with_bug(Bug::HolderMarkFalls, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         let shown = sim.observe(0);
@@ -153,7 +153,7 @@ fn a_renewal_that_was_overtaken_does_not_move_the_holder_s_mark_back() {
 }
 
 #[test]
-fn a_poll_that_was_sent_before_a_memory_began_does_not_make_it_older() {
+fn poll_sent_before_restart_adds_no_data_age() {
     assert_only_with_bug(Bug::MarkBeforeSeen, |planted| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         sim.crash(0);
@@ -168,7 +168,7 @@ fn a_poll_that_was_sent_before_a_memory_began_does_not_make_it_older() {
 }
 
 #[test]
-fn hosts_that_take_turns_do_not_remove_each_other_s_marks() {
+fn many_hosts_do_not_evict_stored_wait_times() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.crash(0);
     let begun = sim.now();
@@ -183,7 +183,7 @@ fn hosts_that_take_turns_do_not_remove_each_other_s_marks() {
 
 /// Each process that cannot read a boot id is a host of its own.
 #[test]
-fn hosts_that_never_come_back_leave_a_place_for_one_that_does() {
+fn departed_hosts_leave_room_for_new_wait_time() {
     for is_flushed in [false, true] {
         assert_only_without_bug(Bug::NoPlaceForAMark, |planted| {
             let mut sim = Simulator::with_leader(3, 2, planted);
@@ -200,7 +200,7 @@ fn hosts_that_never_come_back_leave_a_place_for_one_that_does() {
 }
 
 #[test]
-fn a_lock_knows_how_long_it_has_to_wait_and_when_the_holder_renewed() {
+fn wait_estimate_reports_remaining_wait_and_last_renewal() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     let renewed = sim.now() + sim.remaining(0) - quorate_proto::leader_validity(TTL);
     sim.crash(0);
@@ -214,7 +214,7 @@ fn a_lock_knows_how_long_it_has_to_wait_and_when_the_holder_renewed() {
 
 /// Each process takes a name of its own and is killed. Nobody runs for long enough to count time.
 #[test]
-fn a_crash_loop_clears_up_what_it_leaves() {
+fn crash_loop_leaves_bounded_number_of_records() {
     let mut sim = Simulator::with_leader(1, 1, Mutation::none());
     sim.crash(0);
     for number in 0..2000_u128 {
@@ -234,7 +234,7 @@ fn a_crash_loop_clears_up_what_it_leaves() {
 
 /// Voter 1 has died unnoticed, and voter 2 is slow. So the attempt lasts, and voter 0 is polled during it.
 #[test]
-fn a_lock_that_expected_a_free_name_reads_the_marks_of_a_crashed_holder() {
+fn optimistic_lock_reads_wait_time_of_crashed_holder() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.crash(0);
     sim.advance(2 * TTL);

@@ -7,7 +7,7 @@ use quorate_proto::{
     Event, Observation, Operation, ReleasedRecord, RequestId, Term, VoterIndex, VoterRequest, VoterResponse,
 };
 
-use super::lab::{ELECTION, Simulator, TTL};
+use super::simulator::{ELECTION, Simulator, TTL};
 
 /// How long every message takes.
 pub const ONE_WAY_DELAY: Duration = Duration::from_micros(100);

@@ -9,11 +9,11 @@ use quorate_proto::{
 };
 
 use super::assert_only_with_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 /// Another name in the group of the laboratory's election, and one in another group.
 pub(super) fn other_names() -> [String; 2] {
-    let group = hash_bucket_of(super::lab::ELECTION);
+    let group = hash_bucket_of(super::simulator::ELECTION);
     let name = |shares: bool| {
         let mut names = (0..).map(|number| format!("other-{number}"));
         names.find(|name| (hash_bucket_of(name) == group) == shares).unwrap()
@@ -35,7 +35,7 @@ pub(super) fn acquire_and_release(sim: &mut Simulator, name: &str, voter: usize)
 }
 
 #[test]
-fn a_new_name_is_led_within_three_round_trips() {
+fn new_election_has_leader_within_three_round_trips() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     sim.start_in(1, "new");
     let took = sim.advance_until(TTL, |sim| sim.leads(1));
@@ -44,7 +44,7 @@ fn a_new_name_is_led_within_three_round_trips() {
 }
 
 #[test]
-fn a_candidate_that_knows_the_voters_leads_a_new_name_within_two_round_trips_and_holds_a_quorum() {
+fn optimistic_acquire_takes_two_round_trips() {
     for has_removed in [false, true] {
         let mut sim = Simulator::with_leader(5, 2, Mutation::none());
         if has_removed {
@@ -64,7 +64,7 @@ fn a_candidate_that_knows_the_voters_leads_a_new_name_within_two_round_trips_and
 }
 
 #[test]
-fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
+fn lock_survives_voters_crashing_right_after_grant() {
     for voters in [3, 5] {
         let mut sim = Simulator::with_leader(voters, 2, Mutation::none());
         // After other locks a poll shows another version than the expected one.
@@ -80,9 +80,9 @@ fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
 }
 
 #[test]
-fn a_candidate_that_expects_wrongly_that_nobody_leads_takes_no_voter_and_is_next() {
+fn optimistic_acquire_of_held_lock_waits_for_release() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
-    sim.start_expecting_free(1, super::lab::ELECTION);
+    sim.start_expecting_free(1, super::simulator::ELECTION);
     sim.advance(TTL);
     assert_eq!((sim.leaders(), sim.voters_held_by(0)), (vec![0], 5));
     sim.resign(0, Cooldown::Indefinite);
@@ -91,7 +91,7 @@ fn a_candidate_that_expects_wrongly_that_nobody_leads_takes_no_voter_and_is_next
 }
 
 #[test]
-fn a_late_grant_of_a_name_that_was_free_is_refused_after_others_came_and_went() {
+fn stale_optimistic_grant_is_refused_after_intervening_holder() {
     let is_granted = |planted, comes_and_goes| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         let memory = sim.observe(0).memory;
@@ -118,7 +118,7 @@ fn a_late_grant_of_a_name_that_was_free_is_refused_after_others_came_and_went() 
 /// Many names were removed, so that `removals` is larger than the version of the held name; and the server has evicted
 /// the lease key.
 #[test]
-fn a_name_that_is_held_is_not_granted_as_a_free_one() {
+fn optimistic_grant_is_refused_while_lease_is_held() {
     assert_only_with_bug(Bug::HeldNameTakenAsFree, |planted| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         let [shares_group, _] = other_names();
@@ -137,7 +137,7 @@ fn a_name_that_is_held_is_not_granted_as_a_free_one() {
 
 /// A stale replica that took over knows nothing of the leader.
 #[test]
-fn a_name_that_is_missing_after_a_fail_over_is_not_free() {
+fn record_missing_after_failover_does_not_free_lease() {
     let mut sim = Simulator::with_leader(3, 3, Mutation::none());
     let stale = sim.voters[0].clone();
     sim.start_in(1, "new");
@@ -156,7 +156,7 @@ fn a_name_that_is_missing_after_a_fail_over_is_not_free() {
 }
 
 #[test]
-fn what_others_do_to_their_names_does_not_keep_a_leader_from_a_voter() {
+fn other_elections_traffic_does_not_block_voter_readmission() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     let [_, other] = other_names();
     sim.restart_empty(2);
@@ -169,7 +169,7 @@ fn what_others_do_to_their_names_does_not_keep_a_leader_from_a_voter() {
 }
 
 #[test]
-fn voters_that_lost_their_data_one_after_the_other_keep_no_new_name_waiting_for_a_person() {
+fn rolling_data_loss_does_not_halt_new_election() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     for voter in [1, 2] {
         sim.restart_empty(voter);

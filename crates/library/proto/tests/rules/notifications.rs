@@ -7,7 +7,7 @@ use quorate_proto::{
 };
 
 use super::assert_only_with_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 /// The notification that the voter would publish if its holder released it now.
 fn forged_notification(sim: &mut Simulator, voter: usize) -> Event {
@@ -22,7 +22,7 @@ fn forged_notification(sim: &mut Simulator, voter: usize) -> Event {
 }
 
 #[test]
-fn a_notification_that_tells_what_was_released_saves_the_observation() {
+fn release_notification_lets_standby_skip_poll() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let since = sim.now();
     sim.resign(0, Cooldown::Indefinite);
@@ -35,7 +35,7 @@ fn a_notification_that_tells_what_was_released_saves_the_observation() {
 }
 
 #[test]
-fn an_invented_notification_costs_an_attempt_and_never_the_leadership() {
+fn forged_release_notifications_do_not_unseat_leader() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let term = sim.terms(0)[0];
     let since = sim.now();
@@ -56,7 +56,7 @@ fn an_invented_notification_costs_an_attempt_and_never_the_leadership() {
 
 /// The leader has renewed since the standby's last poll, and is cut off. The servers have evicted its lease keys.
 #[test]
-fn a_false_notification_of_the_present_version_takes_no_voter_whose_lease_key_is_gone() {
+fn forged_notification_cannot_take_lease_after_key_eviction() {
     assert_only_with_bug(Bug::ReleaseNotChecked, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.send_event(0, Event::Verify { request: 1 });
@@ -74,7 +74,7 @@ fn a_false_notification_of_the_present_version_takes_no_voter_whose_lease_key_is
 }
 
 #[test]
-fn a_notification_about_what_has_been_seen_already_predicts_nothing() {
+fn stale_release_notification_triggers_no_grant() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let since = sim.now();
     for voter in 0..5 {
@@ -88,7 +88,7 @@ fn a_notification_about_what_has_been_seen_already_predicts_nothing() {
 
 /// A leader adopts a voter only over a version that it received itself (rule 7).
 #[test]
-fn a_leader_adopts_nothing_on_the_word_of_a_notification() {
+fn leader_readmits_no_voter_on_notification_alone() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let seen = sim.observe(4).seen;
     let grant = Operation::Grant {
@@ -115,7 +115,7 @@ fn a_leader_adopts_nothing_on_the_word_of_a_notification() {
 
 /// Grants after the election rely only on records that were known before the verification (ADR 0005).
 #[test]
-fn a_leader_whose_clock_stood_during_its_election_takes_no_voter_that_a_newer_one_released() {
+fn paused_leader_cannot_take_voters_released_by_newer_leader() {
     let mut sim = Simulator::with_leader(5, 3, Mutation::none());
     sim.participants[1].ahead = Duration::from_secs(100);
     sim.start(1);
@@ -151,7 +151,7 @@ fn a_leader_whose_clock_stood_during_its_election_takes_no_voter_that_a_newer_on
 }
 
 #[test]
-fn races_that_were_lost_long_ago_do_not_make_the_next_pause_longer() {
+fn old_failed_attempts_do_not_lengthen_backoff() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     for _ in 0..10 {
         (0..5).for_each(|voter| {
@@ -182,7 +182,7 @@ fn grants_after_notification(sim: &mut Simulator, voter: usize) -> usize {
 }
 
 #[test]
-fn a_notification_about_a_voter_that_lost_its_data_is_not_believed() {
+fn notification_from_wiped_voter_triggers_no_grant() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     assert_eq!(grants_after_notification(&mut sim, 0), 1);
     sim.advance(TTL);
@@ -193,7 +193,7 @@ fn a_notification_about_a_voter_that_lost_its_data_is_not_believed() {
 }
 
 #[test]
-fn a_notification_about_a_voter_with_a_foreign_key_is_not_believed() {
+fn notification_from_voter_with_foreign_key_triggers_no_grant() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.voters[0].drop_keys();
     sim.set_foreign_key(0, 3 * TTL);
@@ -203,7 +203,7 @@ fn a_notification_about_a_voter_with_a_foreign_key_is_not_believed() {
 }
 
 #[test]
-fn a_notification_is_forgotten_once_a_later_poll_has_not_shown_it() {
+fn later_poll_discards_unconfirmed_release_notification() {
     let believed_after = |pause| {
         let mut sim = Simulator::with_standby(5, Mutation::none());
         let since = sim.now();
@@ -233,7 +233,7 @@ fn a_notification_is_forgotten_once_a_later_poll_has_not_shown_it() {
 /// If a voter is taken and released while the leader goes on, the leader has to get it back. Standbys that ask for it
 /// in turns, each without a quorum, could keep it from the leader for ever.
 #[test]
-fn a_voter_that_comes_free_under_a_leader_goes_back_to_it() {
+fn leader_regains_released_voter_without_standby_contention() {
     for voters in [3, 5] {
         let mut sim = Simulator::with_standbys(voters, 3, Mutation::none());
         let ballot = Ballot(9);
@@ -257,7 +257,7 @@ fn a_voter_that_comes_free_under_a_leader_goes_back_to_it() {
 
 /// The poll shows no holder, and was sent before the notification. So the attempt cannot tell that it shows the release.
 #[test]
-fn a_poll_that_crosses_the_notification_of_a_needed_voter_does_not_stall_the_attempt() {
+fn poll_racing_with_notification_does_not_stall_attempt() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     // Voters of this age remove a released record.
     sim.advance(10 * TTL);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Action, Candidate, EndReason, Operation, ResetKind, Term};
 
-use super::lab::Simulator;
+use super::simulator::Simulator;
 
 impl Simulator {
     pub fn leads(&self, participant: usize) -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::{Bug, Cooldown, EndReason, Event, Mutation, default_fence_margin};
 
 use super::assert_only_without_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 const ALL: Duration = Duration::MAX;
 /// Longer than a handover takes.
@@ -26,7 +26,7 @@ fn handover(sim: &mut Simulator) -> Duration {
 }
 
 #[test]
-fn a_handover_waits_for_the_promised_time_and_the_fence_margin() {
+fn handover_waits_for_promised_time_and_fence_margin() {
     assert_only_without_bug(Bug::ReleaseWithinPromise, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         let promised = promise(&mut sim, ALL).unwrap();
@@ -39,7 +39,7 @@ fn a_handover_waits_for_the_promised_time_and_the_fence_margin() {
 }
 
 #[test]
-fn a_leader_that_steps_down_keeps_its_promise() {
+fn step_down_delays_release_for_promised_time() {
     assert_only_without_bug(Bug::PromiseEndsWithLeadership, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         let promised = promise(&mut sim, TTL / 2).unwrap();
@@ -51,7 +51,7 @@ fn a_leader_that_steps_down_keeps_its_promise() {
 }
 
 #[test]
-fn callers_cannot_prolong_a_handover_beyond_a_ttl() {
+fn callers_cannot_prolong_handover_beyond_ttl() {
     assert_only_without_bug(Bug::PromiseWhileStopping, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         promise(&mut sim, ALL).unwrap();
@@ -65,7 +65,7 @@ fn callers_cannot_prolong_a_handover_beyond_a_ttl() {
 }
 
 #[test]
-fn a_short_promise_delays_little_and_takes_no_longer_one_back() {
+fn handover_waits_only_for_longest_promised_time() {
     for (requested, longest) in [([TTL / 10, TTL / 20], TTL / 10), ([TTL / 20, TTL / 2], TTL / 2)] {
         let mut sim = Simulator::with_standby(3, Mutation::none());
         assert_eq!(requested.map(|at_most| promise(&mut sim, at_most)), requested.map(Some));
@@ -79,7 +79,7 @@ fn a_short_promise_delays_little_and_takes_no_longer_one_back() {
 }
 
 #[test]
-fn work_that_outlasts_the_promise_still_delays_the_release() {
+fn running_work_delays_release_beyond_promised_time() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.ignore_stop_requests(0);
     promise(&mut sim, ALL).unwrap();
@@ -91,7 +91,7 @@ fn work_that_outlasts_the_promise_still_delays_the_release() {
 }
 
 #[test]
-fn a_promise_holds_after_a_crash_and_without_voters() {
+fn promised_time_survives_leader_crash_or_partition() {
     let faults: [fn(&mut Simulator); 2] = [|sim| sim.crash(0), |sim| sim.set_links(0, 0..3, Link::Cut)];
     for fault in faults {
         let mut sim = Simulator::with_standby(3, Mutation::none());
@@ -103,7 +103,7 @@ fn a_promise_holds_after_a_crash_and_without_voters() {
 }
 
 #[test]
-fn nothing_is_promised_for_another_term() {
+fn no_time_is_promised_for_term_not_held() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     let now = sim.moment(0);
     let term = sim.terms(0)[0];

@@ -6,7 +6,7 @@ use quorate_proto::{
     Action, Ballot, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, VoterResponse,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 fn is_grant(operation: &Operation) -> bool {
     matches!(operation, Operation::Grant { .. })
@@ -47,7 +47,7 @@ fn release_voter_briefly(sim: &mut Simulator, voter: usize) {
 }
 
 #[test]
-fn a_quorum_is_asked_first_and_the_rest_once_elected() {
+fn grants_go_to_quorum_first_then_remaining_voters() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let before = sim.requests.len();
     sim.resign(0, Cooldown::Indefinite);
@@ -66,7 +66,7 @@ fn a_quorum_is_asked_first_and_the_rest_once_elected() {
 }
 
 #[test]
-fn a_voter_that_says_nothing_is_not_waited_for() {
+fn attempt_does_not_wait_for_unresponsive_voter() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.set_links(1, [1], Link::OnlyObserve);
     let seen = sim.observe(1).seen;
@@ -78,7 +78,7 @@ fn a_voter_that_says_nothing_is_not_waited_for() {
 }
 
 #[test]
-fn voters_that_say_no_are_replaced_when_all_have_answered() {
+fn attempt_replaces_refusing_voter_with_another() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     sim.advance(4 * ONE_WAY_DELAY);
@@ -103,7 +103,7 @@ fn voters_that_say_no_are_replaced_when_all_have_answered() {
 }
 
 #[test]
-fn if_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
+fn attempt_without_quorum_fails_and_releases_grants() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.set_links(1, 0..3, Link::WritesFail);
     let since = sim.now();
@@ -117,7 +117,7 @@ fn if_no_quorum_can_come_together_the_attempt_ends_with_the_last_answer() {
 }
 
 #[test]
-fn nothing_is_released_where_it_was_refused() {
+fn no_release_is_sent_to_refusing_voter() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let since = sim.now();
     send_forged_notifications(&mut sim);
@@ -132,7 +132,7 @@ fn nothing_is_released_where_it_was_refused() {
 }
 
 #[test]
-fn a_candidate_that_lost_leaves_the_voters_alone_for_eight_round_trips() {
+fn losing_candidate_backs_off_eight_round_trips() {
     for trial in 0..20 {
         let mut sim = Simulator::with_standby(5, Mutation::none());
         sim.advance(trial * Duration::from_millis(7));
@@ -152,7 +152,7 @@ fn a_candidate_that_lost_leaves_the_voters_alone_for_eight_round_trips() {
 
 /// ADR 0014: the vote is not split, and the voters have little to refuse.
 #[test]
-fn of_those_who_hear_of_a_release_only_one_asks_more_than_the_first_voter() {
+fn losing_standbys_request_grant_only_from_first_voter() {
     let mut sim = Simulator::with_standbys(5, 3, Mutation::none());
     let since = sim.now();
     sim.resign(0, Cooldown::Indefinite);
@@ -169,7 +169,7 @@ fn of_those_who_hear_of_a_release_only_one_asks_more_than_the_first_voter() {
 }
 
 #[test]
-fn if_the_first_voter_dies_with_its_notification_the_next_one_decides() {
+fn handover_stays_fast_if_first_voter_restarts() {
     let mut sim = Simulator::with_standbys(5, 3, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     sim.advance(ONE_WAY_DELAY * 3 / 2);
@@ -179,7 +179,7 @@ fn if_the_first_voter_dies_with_its_notification_the_next_one_decides() {
 }
 
 #[test]
-fn if_only_the_first_notification_arrives_the_other_voters_are_polled() {
+fn voters_with_lost_release_notifications_are_polled_early() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let seen = sim.observe(0).seen;
     let holder = seen.holder.unwrap();
@@ -201,7 +201,7 @@ fn if_only_the_first_notification_arrives_the_other_voters_are_polled() {
 
 /// The first voter is asked in a step of its own, so that the other responses come in time, too.
 #[test]
-fn a_round_trip_of_most_of_the_voter_timeout_leaves_time_for_both_steps() {
+fn attempt_succeeds_with_round_trip_near_voter_timeout() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     let mut settings = sim.settings();
     settings.timing.voter_timeout = ONE_WAY_DELAY * 3;
@@ -214,7 +214,7 @@ fn a_round_trip_of_most_of_the_voter_timeout_leaves_time_for_both_steps() {
 
 /// Two candidates hold one voter each, because one of them finds voter 0 slow. The third voter has just frozen.
 #[test]
-fn two_that_split_the_vote_do_not_wait_for_a_voter_of_which_nobody_knows() {
+fn split_vote_does_not_wait_for_newly_frozen_voter() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     make_voter_slow(&mut sim, 2, 0);
     sim.set_links_for_all([2], Link::Cut);
@@ -225,7 +225,7 @@ fn two_that_split_the_vote_do_not_wait_for_a_voter_of_which_nobody_knows() {
 
 /// The same, but the third voter was known to be free, and was asked.
 #[test]
-fn two_that_split_the_vote_do_not_wait_out_the_step_for_a_voter_that_says_nothing() {
+fn split_vote_does_not_wait_for_unanswered_grant() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     make_voter_slow(&mut sim, 2, 0);
     let holder = sim.observe(2).seen.holder.unwrap();
@@ -242,7 +242,7 @@ fn two_that_split_the_vote_do_not_wait_out_the_step_for_a_voter_that_says_nothin
 
 /// Each holds voters that others need. The one with the first voter goes on, and takes those that others release.
 #[test]
-fn if_the_vote_is_split_one_goes_on() {
+fn split_vote_has_immediate_winner() {
     for voters in [3, 5, 7] {
         let mut sim = Simulator::with_standbys(voters, 3, Mutation::none());
         make_voter_slow(&mut sim, 2, 0);
@@ -255,7 +255,7 @@ fn if_the_vote_is_split_one_goes_on() {
 
 /// A standby saw two voters free before the leader took them, and the leader's release reaches them last.
 #[test]
-fn what_was_free_before_the_leader_took_it_is_not_asked_for_a_grant() {
+fn stale_free_observation_triggers_no_grant_request() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     release_voter_briefly(&mut sim, 1);
     release_voter_briefly(&mut sim, 2);
@@ -270,7 +270,7 @@ fn what_was_free_before_the_leader_took_it_is_not_asked_for_a_grant() {
 }
 
 #[test]
-fn a_notification_of_a_release_outdates_what_was_observed_before() {
+fn release_notification_supersedes_earlier_poll() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     release_voter_briefly(&mut sim, 0);
     let since = sim.now();
@@ -292,7 +292,7 @@ fn split_vote_resolves_without_retry(sim: &mut Simulator) -> bool {
 }
 
 #[test]
-fn a_candidate_that_is_beaten_releases_before_the_other_gives_up() {
+fn split_vote_loser_releases_before_winner_times_out() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     make_voter_slow(&mut sim, 2, 0);
     sim.resign(0, Cooldown::Indefinite);
@@ -302,7 +302,7 @@ fn a_candidate_that_is_beaten_releases_before_the_other_gives_up() {
 }
 
 #[test]
-fn a_candidate_that_has_the_first_voter_waits_for_what_another_releases() {
+fn split_vote_winner_waits_for_losers_release() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     sim.set_links_for_all([2], Link::Cut);
     make_voter_slow(&mut sim, 2, 0);
@@ -311,7 +311,7 @@ fn a_candidate_that_has_the_first_voter_waits_for_what_another_releases() {
 }
 
 #[test]
-fn a_slow_voter_is_asked_last() {
+fn slow_voter_gets_grant_request_last() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     make_voter_slow(&mut sim, 1, 0);
     let before = sim.requests.len();

@@ -3,10 +3,10 @@
 use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing, Term};
 
 use super::assert_only_with_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 #[test]
-fn a_voter_restarted_empty_is_adopted_within_two_renewals_without_a_change_of_term() {
+fn wiped_voter_is_readmitted_within_two_renewals() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.restart_empty(2);
     sim.advance(2 * TTL / 5);
@@ -15,7 +15,7 @@ fn a_voter_restarted_empty_is_adopted_within_two_renewals_without_a_change_of_te
 }
 
 #[test]
-fn voters_restarted_empty_one_after_another_never_cost_the_leadership() {
+fn leader_survives_rolling_voter_restarts() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     for voter in (0..5).cycle().take(20) {
         sim.restart_empty(voter);
@@ -26,7 +26,7 @@ fn voters_restarted_empty_one_after_another_never_cost_the_leadership() {
 }
 
 #[test]
-fn a_voter_dead_and_another_restarted_empty_leave_the_leader_in_place() {
+fn leader_survives_one_dead_and_one_wiped_voter() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.set_links(0, [0], Link::Cut);
     sim.advance(TTL);
@@ -43,7 +43,7 @@ fn a_voter_dead_and_another_restarted_empty_leave_the_leader_in_place() {
 }
 
 #[test]
-fn nothing_is_adopted_without_fresh_confirms_of_a_quorum() {
+fn readmission_needs_fresh_quorum_confirms() {
     assert_only_with_bug(Bug::AdoptWithoutConfirms, |planted| {
         let mut sim = Simulator::with_leader(5, 1, planted);
         let since = sim.now();
@@ -57,7 +57,7 @@ fn nothing_is_adopted_without_fresh_confirms_of_a_quorum() {
 }
 
 #[test]
-fn a_voter_that_was_away_during_the_election_is_taken_over_when_it_is_back() {
+fn voter_unreachable_during_election_is_readmitted_later() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.set_links_for_all([4], Link::Cut);
     sim.crash(0);
@@ -69,7 +69,7 @@ fn a_voter_that_was_away_during_the_election_is_taken_over_when_it_is_back() {
 }
 
 #[test]
-fn a_voter_whose_adoption_was_never_answered_is_renewed_once_it_is_seen_to_be_held() {
+fn leader_renews_at_voter_despite_lost_readmission_response() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     sim.set_links(0, [4], Link::NonPollResponsesHeld);
     sim.restart_empty(4);
@@ -83,7 +83,7 @@ fn a_voter_whose_adoption_was_never_answered_is_renewed_once_it_is_seen_to_be_he
 /// A node is drained that runs the leader and one voter. The leader's release reaches another voter late, and the voter
 /// that ends is one of the two that elected the next leader.
 #[test]
-fn a_candidate_that_is_elected_by_a_bare_quorum_makes_sure_of_the_rest_before_it_loses_one_of_it() {
+fn leader_with_minimal_quorum_acquires_remaining_voters_promptly() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     let Some(holder) = sim.observe(2).seen.holder else { panic!("nobody leads") };
     sim.set_links(0, [2], Link::Cut);
@@ -117,7 +117,7 @@ fn bare_quorum_without_its_first_voter(planted: Mutation, term: fn(Term) -> Term
 }
 
 #[test]
-fn a_leader_that_has_lost_one_of_a_bare_quorum_adopts_a_voter_without_a_later_term() {
+fn leader_below_quorum_readmits_voter_with_older_term() {
     let mut sim = bare_quorum_without_its_first_voter(Mutation::none(), |term| term - 1);
     sim.advance(2 * TTL);
     assert_eq!((sim.leads(1), sim.terms(1).len()), (true, 1));
@@ -125,7 +125,7 @@ fn a_leader_that_has_lost_one_of_a_bare_quorum_adopts_a_voter_without_a_later_te
 
 /// That term may be the one of a newer leadership, which a leader with a stopped clock would not notice otherwise.
 #[test]
-fn a_voter_with_a_later_term_is_not_adopted_without_fresh_confirms() {
+fn readmitting_voter_with_newer_term_needs_fresh_confirms() {
     assert_only_with_bug(Bug::AdoptOverLaterTerm, |planted| {
         let mut sim = bare_quorum_without_its_first_voter(planted, |term| term + 1);
         sim.advance(TTL / 2);
@@ -135,7 +135,7 @@ fn a_voter_with_a_later_term_is_not_adopted_without_fresh_confirms() {
 
 /// The driver releases the remaining voters a little later, one after the other.
 #[test]
-fn a_new_leader_takes_each_of_the_rest_as_soon_as_it_hears_of_its_release() {
+fn new_leader_acquires_remaining_voters_on_release_notification() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     let Some(holder) = sim.observe(0).seen.holder else { panic!("nobody leads") };
     sim.set_links(0, [3, 4], Link::Cut);
@@ -155,7 +155,7 @@ fn a_new_leader_takes_each_of_the_rest_as_soon_as_it_hears_of_its_release() {
 /// The loser polls again just when the driver releases the remaining voters (5 ms later), and one voter has not
 /// responded yet. What that one showed before is not a sign that it is being released, too.
 #[test]
-fn a_candidate_that_lost_an_election_does_not_take_the_last_voter_from_the_new_leader() {
+fn losing_candidate_leaves_last_voter_to_new_leader() {
     let mut sim = Simulator::with_standbys(3, 2, Mutation::none());
     // Voter 1 is slow for candidate 2.
     sim.set_links(2, [1], Link::ResponsesHeld);

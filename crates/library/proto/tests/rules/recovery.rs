@@ -8,7 +8,7 @@ use quorate_proto::{
 };
 
 use super::assert_only_with_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 const SECOND: Duration = Duration::from_secs(1);
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -24,7 +24,7 @@ fn is_adopt(_: usize, _: usize, operation: &Operation) -> bool {
 }
 
 #[test]
-fn leader_keeps_its_term_through_a_restart_at_any_instant() {
+fn leader_keeps_term_through_single_voter_restart() {
     for tenths in 0..25 {
         for outage in [Duration::ZERO, SECOND, 4 * SECOND] {
             let mut sim = Simulator::with_standby(1, Mutation::none());
@@ -47,7 +47,7 @@ fn leader_keeps_its_term_through_a_restart_at_any_instant() {
 }
 
 #[test]
-fn leader_keeps_its_term_through_a_backup() {
+fn leader_keeps_term_when_backup_changes_replication_id() {
     let mut sim = Simulator::with_standby(1, Mutation::none());
     sim.servers[0].uptime = 100 * TTL;
     sim.servers[0].run.history = sim.fresh_run().history;
@@ -134,7 +134,7 @@ fn no_recovery_after_a_failover() {
 
 /// The second server has only just started, so it passes for a restart.
 #[test]
-fn leader_steps_down_if_the_address_leads_back_to_the_first_server() {
+fn leader_steps_down_if_address_reverts_to_old_server() {
     let mut sim = Simulator::with_leader(1, 1, Mutation::none());
     let first = (sim.voters[0].clone(), sim.servers[0]);
     sim.restart_empty(0);
@@ -165,7 +165,7 @@ fn no_recovery_after_the_machine_was_paused() {
 
 /// A step back could hide a pause.
 #[test]
-fn no_recovery_if_the_clock_of_the_voter_fell_behind() {
+fn no_recovery_if_voter_clock_fell_behind() {
     assert_only_with_bug(Bug::RecoveryWithoutClockCheck, |planted| {
         let mut sim = Simulator::with_standby(1, planted);
         sim.restart_empty(0);
@@ -176,7 +176,7 @@ fn no_recovery_if_the_clock_of_the_voter_fell_behind() {
 
 /// A rival with half the TTL has led, and a second loss of data has erased every trace of it.
 #[test]
-fn no_recovery_after_half_a_ttl() {
+fn no_recovery_after_outage_of_half_ttl() {
     assert_only_with_bug(Bug::RecoveryAfterLongOutage, |planted| {
         let mut sim = Simulator::with_leader(1, 2, planted);
         sim.set_links(0, [0], Link::Refused);
@@ -189,7 +189,7 @@ fn no_recovery_after_half_a_ttl() {
 }
 
 #[test]
-fn no_recovery_if_the_name_was_granted_and_released() {
+fn no_recovery_after_intervening_holder() {
     assert_only_with_bug(Bug::RecoveryOverGrant, |planted| {
         let mut sim = Simulator::with_leader(1, 2, planted);
         sim.set_links(0, [0], Link::Refused);
@@ -201,7 +201,7 @@ fn no_recovery_if_the_name_was_granted_and_released() {
 }
 
 #[test]
-fn leader_steps_down_if_the_adoption_is_not_acknowledged_in_time() {
+fn leader_steps_down_if_lease_recovery_times_out() {
     assert_only_with_bug(Bug::RecoveryWithoutDeadline, |planted| {
         let mut sim = Simulator::with_standby(1, planted);
         let since = sim.now();

@@ -6,11 +6,11 @@ use quorate_proto::{
     Ballot, Bug, Cooldown, GrantTerm, Mutation, Operation, RecordVersion, Standing, Term, observer_wait,
 };
 
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 #[test]
-fn a_voter_that_lost_its_data_gets_a_floor_at_once_above_the_terms_of_all_elections() {
+fn term_floor_of_wiped_voter_covers_all_elections() {
     let floor = |planted| {
         let mut sim = Simulator::with_standby(5, planted);
         let far = 1_900_000_000_000;
@@ -31,7 +31,7 @@ fn a_voter_that_lost_its_data_gets_a_floor_at_once_above_the_terms_of_all_electi
 }
 
 #[test]
-fn a_voter_that_lost_its_data_elects_nobody_as_long_as_a_leader_may_count_on_it() {
+fn wiped_voter_does_not_vote_until_old_lease_expires() {
     assert_only_with_bug(Bug::NoQuarantine, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.set_links(0, 0..3, Link::Cut);
@@ -42,7 +42,7 @@ fn a_voter_that_lost_its_data_elects_nobody_as_long_as_a_leader_may_count_on_it(
 }
 
 #[test]
-fn a_floor_does_not_rest_on_what_was_read_before_the_loss_was_seen() {
+fn term_floor_ignores_polls_from_before_data_loss() {
     assert_only_with_bug(Bug::EarlyReseedReads, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.crash(0);
@@ -73,21 +73,21 @@ fn waited_for_longer_ttl(planted: Mutation, lose: fn(&mut Simulator, usize), is_
 }
 
 #[test]
-fn a_lost_memory_is_waited_for_as_long_as_the_longest_ttl_that_was_ever_seen() {
+fn wait_after_data_loss_covers_longest_ttl_seen() {
     assert_only_without_bug(Bug::LongestTtlWithoutMemory, |planted| {
         waited_for_longer_ttl(planted, Simulator::restart_empty, true) >= observer_wait(2 * TTL)
     });
 }
 
 #[test]
-fn a_ttl_kept_as_a_hint_by_a_voter_that_restarted_with_data_counts() {
+fn wait_after_restart_covers_ttl_stored_at_voter() {
     assert_only_without_bug(Bug::LongestTtlWithoutHints, |planted| {
         waited_for_longer_ttl(planted, Simulator::restart_with_data, false) >= observer_wait(2 * TTL)
     });
 }
 
 #[test]
-fn a_voter_that_was_rolled_back_is_found_out_by_a_candidate_that_saw_it_further() {
+fn leader_detects_and_readmits_rolled_back_voter() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     let before = sim.voters[1].clone();
     sim.advance(TTL);
@@ -101,7 +101,7 @@ fn a_voter_that_was_rolled_back_is_found_out_by_a_candidate_that_saw_it_further(
 }
 
 #[test]
-fn a_fail_over_there_and_back_is_an_amnesia_although_the_process_is_the_same() {
+fn changed_replication_id_counts_as_data_loss() {
     assert_only_without_bug(Bug::RunWithoutReplid, |planted| {
         let mut sim = Simulator::with_leader(3, 1, planted);
         let since = sim.now();
@@ -112,7 +112,7 @@ fn a_fail_over_there_and_back_is_an_amnesia_although_the_process_is_the_same() {
 }
 
 #[test]
-fn a_replica_is_silence() {
+fn replicas_do_not_count_towards_quorum() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.servers[0].primary = false;
     sim.servers[1].primary = false;
@@ -121,7 +121,7 @@ fn a_replica_is_silence() {
 }
 
 #[test]
-fn a_voter_is_told_the_longest_ttl_that_anybody_may_rely_on() {
+fn rejoining_voter_stores_longest_ttl_in_use() {
     let mut sim = Simulator::new(5, 2, Mutation::none());
     sim.start_with_ttl(0, 2 * TTL);
     sim.advance(3 * TTL);
@@ -136,7 +136,7 @@ fn a_voter_is_told_the_longest_ttl_that_anybody_may_rely_on() {
 }
 
 #[test]
-fn an_inert_candidate_joins_no_voter() {
+fn misconfigured_candidate_sends_no_term_floor() {
     let mut sim = Simulator::new(5, 2, Mutation::none());
     sim.start_with_ttl(0, 3 * TTL);
     sim.advance(4 * TTL);
@@ -152,7 +152,7 @@ fn an_inert_candidate_joins_no_voter() {
 }
 
 #[test]
-fn a_leader_lets_a_voter_that_lost_its_data_vote_in_other_elections_too() {
+fn leader_restores_wiped_voter_for_all_elections() {
     let mut sim = Simulator::with_leader(5, 1, Mutation::none());
     let term = sim.terms(0)[0];
     sim.restart_empty(4);
@@ -201,20 +201,20 @@ fn has_two_leaders_after_data_loss(planted: Mutation, is_one_dead: bool) -> bool
 }
 
 #[test]
-fn a_candidate_that_lets_a_voter_vote_again_tells_it_the_longest_ttl_that_the_others_know() {
+fn rejoining_voter_inherits_longest_ttl_from_other_voters() {
     assert_only_with_bug(Bug::LongestTtlNotPassedOn, |planted| {
         has_two_leaders_after_data_loss(planted, false)
     });
 }
 
 #[test]
-fn if_too_few_can_be_read_somebody_may_have_any_ttl() {
+fn reset_with_unreadable_voters_assumes_max_ttl() {
     assert_only_with_bug(Bug::UnreadableTtlIgnored, |planted| has_two_leaders_after_data_loss(planted, true));
 }
 
 /// As in a first installation in which one server takes longer to start.
 #[test]
-fn voters_that_come_up_one_after_the_other_for_the_first_time_are_told_no_ttl_that_nobody_has() {
+fn staggered_first_start_does_not_assume_max_ttl() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     sim.set_links_for_all([0, 1], Link::Cut);
     (0..2).for_each(|candidate| sim.start(candidate));

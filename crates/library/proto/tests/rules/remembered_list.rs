@@ -8,13 +8,13 @@ use quorate_proto::{
 };
 
 use super::assert_only_with_bug;
-use super::lab::{ELECTION, Link, Simulator, TTL};
+use super::simulator::{ELECTION, Link, Simulator, TTL};
 use super::two_lists::LEGACY_JOINT_LIST_BEHAVIOUR;
 
 const REMEMBERED: ListVersion = ListVersion { number: 5, stage: ListStage::Former };
 
 #[test]
-fn a_higher_number_moves_no_voter_back_to_the_former_list() {
+fn higher_list_version_cannot_revert_voter_change() {
     assert_only_with_bug(Bug::VoterGoesBackToFormer, |planted| {
         let mut sim = Simulator::with_joint_list_leader("0>1", 2, planted);
         sim.change("0>1");
@@ -32,7 +32,7 @@ fn a_higher_number_moves_no_voter_back_to_the_former_list() {
 }
 
 #[test]
-fn a_leader_that_follows_back_to_the_former_list_steps_down() {
+fn leader_steps_down_if_voter_list_reverts() {
     const LISTS: &str = "0>1,2,3";
     assert_only_with_bug(Bug::LeaderGoesBackToFormer, |planted| {
         let mut sim = Simulator::with_joint_list_leader(LISTS, 2, planted);

@@ -5,10 +5,10 @@ use std::time::Duration;
 use quorate_proto::{Action, Bug, CandidateSettings, Mutation, ResetKind, ResetPolicy, observer_wait};
 
 use super::assert_only_with_bug;
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 
 #[test]
-fn a_quorum_that_lost_its_data_at_once_begins_a_new_epoch_with_larger_terms() {
+fn majority_data_loss_starts_epoch_with_larger_terms() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     (0..3).for_each(|voter| sim.restart_empty(voter));
     sim.advance(3 * TTL);
@@ -18,7 +18,7 @@ fn a_quorum_that_lost_its_data_at_once_begins_a_new_epoch_with_larger_terms() {
 }
 
 #[test]
-fn one_voter_keeps_everybody_from_leading_until_o_has_passed_after_its_restart() {
+fn single_voter_restart_blocks_takeover_for_one_ttl() {
     let mut sim = Simulator::with_standby(1, Mutation::none());
     sim.set_links(0, [0], Link::Cut);
     sim.restart_empty(0);
@@ -29,7 +29,7 @@ fn one_voter_keeps_everybody_from_leading_until_o_has_passed_after_its_restart()
 }
 
 #[test]
-fn a_voter_dead_and_another_without_data_are_overcome_after_twice_the_wait() {
+fn dead_plus_wiped_voter_cause_reset_after_two_ttls() {
     let reset = |planted, wait| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.crash(0);
@@ -46,7 +46,7 @@ fn a_voter_dead_and_another_without_data_are_overcome_after_twice_the_wait() {
 }
 
 #[test]
-fn a_candidate_that_was_asleep_does_not_mistake_its_own_silence_for_the_members() {
+fn candidate_pause_does_not_count_as_voter_outage() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.crash(0);
     sim.restart_empty(2);
@@ -59,7 +59,7 @@ fn a_candidate_that_was_asleep_does_not_mistake_its_own_silence_for_the_members(
 }
 
 #[test]
-fn a_double_collect_counts_only_polls_that_were_answered() {
+fn majority_loss_detection_ignores_unanswered_polls() {
     assert_only_with_bug(Bug::UnansweredPollCollected, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.crash(0);
@@ -78,7 +78,7 @@ fn a_double_collect_counts_only_polls_that_were_answered() {
 }
 
 #[test]
-fn halt_waits_for_an_operator_but_never_at_the_first_start() {
+fn halt_policy_applies_to_data_loss_not_first_start() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);
@@ -92,7 +92,7 @@ fn halt_waits_for_an_operator_but_never_at_the_first_start() {
 }
 
 #[test]
-fn a_halt_lasts_although_another_election_begins_anew_on_the_same_voters() {
+fn halt_persists_after_epoch_reset_by_other_election() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);
@@ -110,7 +110,7 @@ fn a_halt_lasts_although_another_election_begins_anew_on_the_same_voters() {
 }
 
 #[test]
-fn voters_that_lost_their_data_one_after_the_other_are_not_a_quorum_that_lost_its_data_at_once() {
+fn sequential_data_losses_cause_no_epoch_reset() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.crash(0);
     sim.restart_empty(0);
@@ -127,7 +127,7 @@ fn voters_that_lost_their_data_one_after_the_other_are_not_a_quorum_that_lost_it
 }
 
 #[test]
-fn if_fewer_than_a_quorum_answer_nothing_is_reset() {
+fn epoch_reset_needs_reachable_quorum() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.crash(0);
     sim.set_links(1, [0, 2], Link::Cut);
@@ -137,7 +137,7 @@ fn if_fewer_than_a_quorum_answer_nothing_is_reset() {
 }
 
 #[test]
-fn the_floor_of_a_reset_is_not_below_the_clocks_of_most_voters() {
+fn reset_term_floor_follows_median_voter_clock() {
     let hour = Duration::from_hours(1);
     let first_floor = |ahead: usize| {
         let mut sim = Simulator::new(3, 1, Mutation::none());

@@ -7,7 +7,7 @@ use quorate_proto::{
     observer_wait,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -23,7 +23,7 @@ fn adopts(sim: &Simulator, since: Duration, of: usize) -> usize {
 }
 
 #[test]
-fn a_voter_that_refuses_to_be_adopted_is_not_asked_again_and_again() {
+fn refused_readmission_retries_are_rate_limited() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.restart_empty(2);
     sim.set_foreign_key(2, TTL);
@@ -35,7 +35,7 @@ fn a_voter_that_refuses_to_be_adopted_is_not_asked_again_and_again() {
 }
 
 #[test]
-fn an_adopt_that_fails_at_once_is_not_repeated_at_once() {
+fn failed_readmission_retries_are_rate_limited() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.restart_empty(2);
     sim.set_links(0, 0..2, Link::ResponsesHeld);
@@ -47,7 +47,7 @@ fn an_adopt_that_fails_at_once_is_not_repeated_at_once() {
 }
 
 #[test]
-fn a_join_that_fails_at_once_is_not_repeated_at_once() {
+fn failed_join_retries_are_rate_limited() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     sim.start(0);
     sim.advance(observer_wait(TTL) - TTL / 10);
@@ -59,7 +59,7 @@ fn a_join_that_fails_at_once_is_not_repeated_at_once() {
 }
 
 #[test]
-fn a_first_start_whose_joins_got_half_way_is_still_a_first_start() {
+fn interrupted_bootstrap_does_not_halt() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);
@@ -72,7 +72,7 @@ fn a_first_start_whose_joins_got_half_way_is_still_a_first_start() {
 }
 
 #[test]
-fn a_first_epoch_whose_founder_died_half_way_is_completed_without_an_alarm() {
+fn second_candidate_completes_bootstrap_after_first_crashes() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.set_links(0, [1, 2], Link::OnlyObserve);
@@ -87,7 +87,7 @@ fn a_first_epoch_whose_founder_died_half_way_is_completed_without_an_alarm() {
 }
 
 #[test]
-fn a_second_halt_is_reported_too() {
+fn each_halt_is_reported() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);
@@ -108,7 +108,7 @@ fn a_second_halt_is_reported_too() {
 }
 
 #[test]
-fn a_voter_that_stayed_silent_is_not_asked_by_the_next_attempt() {
+fn next_attempt_skips_unresponsive_voter() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.set_links(1, [0], Link::NoConfirm);
     sim.set_links(1, [2], Link::ResponsesHeld);
@@ -121,7 +121,7 @@ fn a_voter_that_stayed_silent_is_not_asked_by_the_next_attempt() {
 }
 
 #[test]
-fn a_poll_that_was_lost_says_nothing_against_a_later_one_that_was_answered() {
+fn lost_poll_does_not_override_later_successful_poll() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.start(1);
     sim.advance(TTL);
@@ -144,7 +144,7 @@ fn a_poll_that_was_lost_says_nothing_against_a_later_one_that_was_answered() {
 }
 
 #[test]
-fn lost_polls_before_a_sleep_and_after_it_are_not_a_long_silence() {
+fn lost_polls_around_process_pause_cause_no_epoch_reset() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     // Only candidate 1 reaches voter 4, which lost its data. It loses two others briefly, before and after a sleep.
     sim.set_links(0, [4], Link::Cut);
@@ -161,7 +161,7 @@ fn lost_polls_before_a_sleep_and_after_it_are_not_a_long_silence() {
 }
 
 #[test]
-fn an_attempt_after_a_failed_one_does_not_start_from_what_the_failed_one_changed() {
+fn retry_after_failed_attempt_uses_fresh_polls() {
     let mut sim = Simulator::with_standby(5, Mutation::none());
     sim.set_links(1, 0..5, Link::ResponsesHeld);
     sim.resign(0, Cooldown::Indefinite);
@@ -182,7 +182,7 @@ fn an_attempt_after_a_failed_one_does_not_start_from_what_the_failed_one_changed
 }
 
 #[test]
-fn work_that_was_not_asked_to_stop_is_not_taken_for_stopped() {
+fn unsolicited_work_stopped_event_is_ignored() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.ignore_stop_requests(0);
     sim.send_event(0, Event::WorkStopped);
@@ -191,7 +191,7 @@ fn work_that_was_not_asked_to_stop_is_not_taken_for_stopped() {
 }
 
 #[test]
-fn two_first_starts_at_once_are_not_a_forgetting() {
+fn concurrent_bootstraps_are_not_treated_as_data_loss() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.start_with(0, settings);
@@ -207,7 +207,7 @@ fn two_first_starts_at_once_are_not_a_forgetting() {
 }
 
 #[test]
-fn a_first_start_that_was_slept_through_is_not_a_forgetting() {
+fn bootstrap_missed_while_paused_does_not_halt() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.set_links(1, 0..3, Link::OnlyObserve);
@@ -223,7 +223,7 @@ fn a_first_start_that_was_slept_through_is_not_a_forgetting() {
 }
 
 #[test]
-fn voters_that_come_up_one_after_the_other_are_a_first_start() {
+fn staggered_voter_start_counts_as_bootstrap() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     let settings = CandidateSettings { on_epoch_reset: ResetPolicy::Halt, ..sim.settings() };
     sim.set_links(0, [1, 2], Link::Cut);

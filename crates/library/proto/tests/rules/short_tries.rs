@@ -7,8 +7,8 @@ use quorate_proto::{
     VoterResponse, observer_wait,
 };
 
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::names::{acquire_and_release, grant, other_names};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::{assert_only_with_bug, assert_only_without_bug};
 
 const SINGLE_ATTEMPT_WAIT: Duration = Duration::from_millis(3);
@@ -43,7 +43,7 @@ fn after_an_unreadable_reset(planted: Mutation) -> Simulator {
 }
 
 #[test]
-fn after_a_flush_a_try_succeeds_a_ttl_after_the_first_one() {
+fn lock_succeeds_one_ttl_after_first_post_flush_attempt() {
     let mut sim = idle(1, Mutation::none());
     (0..3).for_each(|voter| sim.voters[voter].flush());
     assert_eq!(sim.try_lock(0, TTL, SINGLE_ATTEMPT_WAIT), None);
@@ -54,7 +54,7 @@ fn after_a_flush_a_try_succeeds_a_ttl_after_the_first_one() {
 }
 
 #[test]
-fn idle_time_counts_for_a_longer_ttl_than_any_before() {
+fn idle_time_counts_towards_wait_for_longer_ttl() {
     let mut sim = idle(2, Mutation::none());
     assert!(sim.try_lock(1, TTL, SINGLE_ATTEMPT_WAIT).is_some());
     sim.advance(7 * TTL);
@@ -62,7 +62,7 @@ fn idle_time_counts_for_a_longer_ttl_than_any_before() {
 }
 
 #[test]
-fn short_tries_overcome_a_dead_voter_and_a_restarted_one() {
+fn short_lock_attempts_recover_from_dead_plus_wiped_voter() {
     for dead in [Link::Cut, Link::Refused] {
         assert_only_without_bug(Bug::LockWaitsForUnreadable, |planted| {
             let mut sim = idle(2, planted);
@@ -80,7 +80,7 @@ fn short_tries_overcome_a_dead_voter_and_a_restarted_one() {
 
 /// A name of the same group is taken and released within every round trip.
 #[test]
-fn a_busy_name_keeps_no_other_of_its_group_from_being_granted() {
+fn busy_lock_does_not_starve_others_in_same_bucket() {
     assert_only_without_bug(Bug::NoPin, |planted| {
         let mut sim = idle(2, planted);
         let [busy, _] = other_names();
@@ -95,7 +95,7 @@ fn a_busy_name_keeps_no_other_of_its_group_from_being_granted() {
 
 /// Two of three voters are up, and the first attempt pins the name at only one of them.
 #[test]
-fn failed_attempts_keep_their_pins_until_a_quorum_has_one() {
+fn placeholder_records_survive_failed_attempts() {
     assert_only_without_bug(Bug::PinRemovedByRelease, |planted| {
         let mut sim = idle(2, planted);
         let [busy, _] = other_names();
@@ -111,7 +111,7 @@ fn failed_attempts_keep_their_pins_until_a_quorum_has_one() {
 }
 
 #[test]
-fn a_refused_adopt_does_not_make_a_name_free_in_a_young_memory() {
+fn refused_readmission_does_not_end_voter_quarantine() {
     assert_only_with_bug(Bug::PinInYoungMemory, |planted| {
         let mut sim = idle(1, planted);
         sim.restart_empty(0);
@@ -126,7 +126,7 @@ fn a_refused_adopt_does_not_make_a_name_free_in_a_young_memory() {
 
 /// A grant may follow a notification, for which no candidate has checked the age of the memory.
 #[test]
-fn a_voter_grants_no_free_name_while_a_leader_with_a_longer_ttl_may_rely_on_it() {
+fn restarted_voter_refuses_grants_until_longest_lost_ttl_expires() {
     assert_only_without_bug(Bug::LostTtlNotChecked, |planted| {
         let mut sim = idle(1, planted);
         sim.restart_empty(0);
@@ -152,7 +152,7 @@ fn a_voter_grants_no_free_name_while_a_leader_with_a_longer_ttl_may_rely_on_it()
 }
 
 #[test]
-fn a_try_with_a_longer_ttl_makes_no_other_name_wait() {
+fn attempt_with_long_ttl_does_not_delay_other_locks() {
     let mut sim = idle(2, Mutation::none());
     sim.participants[1].election = "long";
     assert_eq!(sim.try_lock(1, 5 * TTL, TTL / 5), None);
@@ -160,7 +160,7 @@ fn a_try_with_a_longer_ttl_makes_no_other_name_wait() {
 }
 
 #[test]
-fn a_leader_with_a_longer_ttl_that_came_after_the_floor_makes_no_other_name_wait() {
+fn long_ttl_granted_after_rejoin_delays_no_other_lock() {
     assert_only_without_bug(Bug::LaterTtlsWaitedFor, |planted| {
         let mut sim = idle(1, planted);
         for voter in 0..3 {
@@ -177,7 +177,7 @@ fn a_leader_with_a_longer_ttl_that_came_after_the_floor_makes_no_other_name_wait
 }
 
 #[test]
-fn an_assumed_ttl_stays_as_long_as_a_leader_may_have_it_and_no_longer() {
+fn assumed_max_ttl_expires_only_after_max_ttl() {
     assert_only_without_bug(Bug::AssumedTtlForgottenEarly, |planted| {
         let mut sim = after_an_unreadable_reset(planted);
         count(&mut sim, 1, MAX_TTL / 2);
@@ -189,7 +189,7 @@ fn an_assumed_ttl_stays_as_long_as_a_leader_may_have_it_and_no_longer() {
 }
 
 #[test]
-fn the_ttl_of_a_holder_stays_when_the_assumed_one_goes() {
+fn holder_ttl_is_kept_when_assumed_ttl_expires() {
     assert_only_without_bug(Bug::HeldTtlForgotten, |planted| {
         let mut sim = after_an_unreadable_reset(planted);
         sim.start(1);
@@ -200,7 +200,7 @@ fn the_ttl_of_a_holder_stays_when_the_assumed_one_goes() {
 }
 
 #[test]
-fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_its_own() {
+fn incompatible_ttl_of_crashed_holder_is_reported_once() {
     let mut sim = Simulator::with_leader(3, 1, Mutation::none());
     sim.crash(0);
     sim.advance(4 * TTL);
@@ -212,7 +212,7 @@ fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_its_own() {
 
 /// No process lives long enough to count time.
 #[test]
-fn an_assumed_ttl_goes_although_all_locks_are_short() {
+fn assumed_max_ttl_expires_with_only_short_lived_locks() {
     for without_floor in [3 * TTL, 2 * MAX_TTL] {
         let mut sim = idle(2, Mutation::none());
         sim.set_links_for_all([0], Link::Cut);

@@ -7,7 +7,7 @@ use quorate_proto::{
     Randomness, Timing, observer_wait,
 };
 
-use super::lab::{ONE_WAY_DELAY, Participant, Simulator, TTL};
+use super::simulator::{ONE_WAY_DELAY, Participant, Simulator, TTL};
 
 pub struct TestRng(pub u64);
 

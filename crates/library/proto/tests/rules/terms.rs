@@ -5,8 +5,8 @@ use std::time::Duration;
 use quorate_proto::{Bug, Cooldown, GrantTerm, Mutation, Term, observer_wait};
 
 use super::assert_only_without_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
 use super::names::grant;
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 const SHORT: Duration = Duration::from_secs(1);
 
@@ -30,7 +30,7 @@ fn term_after_a_restart(sim: &mut Simulator) -> Term {
 }
 
 #[test]
-fn thousands_of_locks_a_second_do_not_take_terms_ahead_of_the_clock() {
+fn rapid_locking_keeps_terms_increasing_across_data_loss() {
     assert_only_without_bug(Bug::NoPauseAhead, |planted| {
         let mut sim = Simulator::new(1, 2, planted);
         lock_quickly(&mut sim, 10_000) < term_after_a_restart(&mut sim)
@@ -38,7 +38,7 @@ fn thousands_of_locks_a_second_do_not_take_terms_ahead_of_the_clock() {
 }
 
 #[test]
-fn after_a_reset_the_clock_passes_terms_that_were_a_little_ahead() {
+fn term_after_reset_exceeds_term_slightly_ahead_of_clock() {
     assert_only_without_bug(Bug::TermWithoutClock, |planted| {
         let mut sim = Simulator::new(1, 2, planted);
         sim.try_lock(0, TTL, 2 * TTL).unwrap();
@@ -50,7 +50,7 @@ fn after_a_reset_the_clock_passes_terms_that_were_a_little_ahead() {
 }
 
 #[test]
-fn a_term_that_is_far_ahead_blocks_no_lock() {
+fn term_far_ahead_of_clock_does_not_block_lock() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     sim.participants[0].wall_ahead = Duration::from_hours(1);
     let ahead = sim.try_lock(0, TTL, 2 * TTL).unwrap();
@@ -59,7 +59,7 @@ fn a_term_that_is_far_ahead_blocks_no_lock() {
 
 /// The fast clock's lock reaches voters 0 and 1. Then voter 0 loses its data while voter 1 does not answer.
 #[test]
-fn a_lock_of_a_host_whose_clock_is_ahead_does_not_take_terms_ahead() {
+fn fast_host_clock_does_not_inflate_terms() {
     assert_only_without_bug(Bug::SuggestionNotCut, |planted| {
         let mut sim = Simulator::new(3, 2, planted);
         sim.try_lock(0, TTL, 2 * TTL).unwrap();
@@ -73,7 +73,7 @@ fn a_lock_of_a_host_whose_clock_is_ahead_does_not_take_terms_ahead() {
 }
 
 #[test]
-fn nor_do_thousands_of_its_locks_a_second() {
+fn rapid_locking_with_fast_clock_does_not_inflate_terms() {
     assert_only_without_bug(Bug::NoPauseAhead, |planted| {
         let mut sim = Simulator::new(1, 2, planted);
         sim.try_lock(1, SHORT, 2 * SHORT).unwrap();

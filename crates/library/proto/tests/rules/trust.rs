@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Mutation, TrustServers, observer_wait};
 
-use super::lab::{Link, Simulator, TTL};
+use super::simulator::{Link, Simulator, TTL};
 
 const SHORT: Duration = Duration::from_millis(100);
 
@@ -17,7 +17,7 @@ fn with_leader(trust: TrustServers) -> Simulator {
 }
 
 #[test]
-fn with_data_a_standby_watches_anew_after_an_error_so_that_lost_renewals_make_no_second_leader() {
+fn trust_data_standby_restarts_expiry_wait_after_poll_error() {
     let mut sim = with_leader(TrustServers::Data);
     sim.start(1);
     sim.advance(TTL / 2);
@@ -38,7 +38,7 @@ fn with_data_a_standby_watches_anew_after_an_error_so_that_lost_renewals_make_no
 }
 
 #[test]
-fn with_data_no_mark_in_an_old_file_lets_a_lock_in_next_to_the_holder() {
+fn trust_data_ignores_wait_time_from_restored_snapshot() {
     let mut sim = with_leader(TrustServers::Data);
     sim.participants[1].clock = sim.participants[0].clock;
     sim.set_links(0, [0], Link::Cut);
@@ -53,7 +53,7 @@ fn with_data_no_mark_in_an_old_file_lets_a_lock_in_next_to_the_holder() {
 }
 
 #[test]
-fn with_data_short_tries_get_new_voters_and_the_name_of_a_crashed_holder() {
+fn trust_data_accumulates_wait_across_short_lock_attempts() {
     let mut sim = Simulator::new(3, 2, Mutation::none()).trusting(TrustServers::Data);
     assert_eq!(sim.try_lock(1, TTL, SHORT), None);
     sim.advance(observer_wait(TTL));
@@ -68,7 +68,7 @@ fn with_data_short_tries_get_new_voters_and_the_name_of_a_crashed_holder() {
 }
 
 #[test]
-fn with_all_a_candidate_that_has_just_started_leads_when_the_lease_key_expires() {
+fn trust_all_new_candidate_leads_when_lease_key_expires() {
     let mut sim = with_leader(TrustServers::All);
     sim.crash(0);
     sim.advance(TTL / 2 + Duration::from_millis(77));

@@ -7,7 +7,7 @@ use quorate_proto::{
     Operation, Term, VoterChange, VoterList, VoterRequest, VoterResponse, VoterSet, nanos, observer_wait,
 };
 
-use super::lab::{ELECTION, Simulator, TTL};
+use super::simulator::{ELECTION, Simulator, TTL};
 use super::starting::TestRng;
 
 /// A term that no clock of the laboratory reaches: only the voters' data can make the next one larger.

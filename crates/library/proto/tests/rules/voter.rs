@@ -80,7 +80,7 @@ impl VoterFixture {
 }
 
 #[test]
-fn a_release_deletes_the_lease_key_only_if_it_is_its_own() {
+fn release_does_not_delete_foreign_lease_key() {
     assert_only_without_bug(Bug::BlindDelete, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.take(1);
@@ -101,7 +101,7 @@ fn a_foreign_lease_key_is_never_overwritten() {
 }
 
 #[test]
-fn an_acknowledgement_always_renews() {
+fn repeated_grant_renews_lease() {
     assert_only_without_bug(Bug::RepeatedGrantNotRenewed, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         let seen = fixture.observe().seen;
@@ -115,7 +115,7 @@ fn an_acknowledgement_always_renews() {
 }
 
 #[test]
-fn a_version_that_was_seen_never_comes_back() {
+fn record_version_never_repeats() {
     assert_only_without_bug(Bug::VersionReset, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.take(1);
@@ -137,7 +137,7 @@ fn a_version_that_was_seen_never_comes_back() {
 
 /// Otherwise a leader whose clock stopped could hold a quorum again, with a term that the resource refuses.
 #[test]
-fn a_grant_that_arrives_after_somebody_else_came_and_went_is_refused() {
+fn stale_grant_is_refused_after_intervening_holder() {
     assert_only_without_bug(Bug::VersionNotCompared, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         let seen = fixture.observe().seen;
@@ -148,7 +148,7 @@ fn a_grant_that_arrives_after_somebody_else_came_and_went_is_refused() {
 }
 
 #[test]
-fn an_instance_is_new_at_each_amnesia() {
+fn instance_id_changes_after_data_loss() {
     assert_only_without_bug(Bug::InstanceRepeated, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         let before = fixture.observe().seen.instance;
@@ -159,7 +159,7 @@ fn an_instance_is_new_at_each_amnesia() {
 }
 
 #[test]
-fn a_late_join_for_an_old_instance_is_refused() {
+fn join_sent_before_data_loss_is_refused() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     let instance = fixture.observe().seen.instance;
     fixture.voter.flush();
@@ -170,7 +170,7 @@ fn a_late_join_for_an_old_instance_is_refused() {
 }
 
 #[test]
-fn a_record_binds_its_electorate_even_through_amnesia() {
+fn stored_voter_list_survives_replication_id_change() {
     assert_only_without_bug(Bug::ElectorateDropped, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.server.run.history = [2; 20];
@@ -182,7 +182,7 @@ fn a_record_binds_its_electorate_even_through_amnesia() {
 }
 
 #[test]
-fn one_memory_has_one_list_of_voters_for_all_elections() {
+fn stored_voter_list_applies_to_all_elections() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     let others = Caller { lists: "a,x,y", election: "new", ..OURS };
     let response = fixture.send_as(&others, Operation::observe(Some(2))).response;
@@ -190,7 +190,7 @@ fn one_memory_has_one_list_of_voters_for_all_elections() {
 }
 
 #[test]
-fn a_late_floor_hides_no_term_that_was_stored_before() {
+fn late_term_floor_does_not_lower_highest_term() {
     let highest = |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.voter.flush();
@@ -206,7 +206,7 @@ fn a_late_floor_hides_no_term_that_was_stored_before() {
 }
 
 #[test]
-fn another_name_for_the_same_voter_is_a_mismatch() {
+fn wrong_voter_name_returns_mismatch() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     let other = Caller { voter: "b", ..OURS };
     let response = fixture.send_as(&other, Operation::observe(None)).response;
@@ -214,7 +214,7 @@ fn another_name_for_the_same_voter_is_a_mismatch() {
 }
 
 #[test]
-fn a_replica_writes_nothing_and_says_so() {
+fn replica_answers_poll_with_replica_error() {
     assert_only_without_bug(Bug::RoleIgnored, |planted| {
         let mut fixture = VoterFixture::joined(planted);
         fixture.server.primary = false;
@@ -223,7 +223,7 @@ fn a_replica_writes_nothing_and_says_so() {
 }
 
 #[test]
-fn an_abandoned_ballot_cannot_come_back_by_a_late_duplicate_of_its_grant() {
+fn duplicate_grant_cannot_revive_released_ballot() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     let seen = fixture.observe().seen;
     fixture.grant(1, seen);
@@ -236,7 +236,7 @@ fn an_abandoned_ballot_cannot_come_back_by_a_late_duplicate_of_its_grant() {
 }
 
 #[test]
-fn a_lease_key_that_outlived_a_clock_step_is_cut_to_the_ttl() {
+fn lease_key_expiry_is_capped_after_backward_clock_step() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     fixture.take(1);
     fixture.server.time_us -= 60_000_000;
@@ -244,7 +244,7 @@ fn a_lease_key_that_outlived_a_clock_step_is_cut_to_the_ttl() {
 }
 
 #[test]
-fn only_a_release_that_changes_something_publishes_the_notification() {
+fn repeated_release_publishes_no_notification() {
     let mut fixture = VoterFixture::joined(Mutation::none());
     fixture.take(1);
     let release = Operation::Release { ballot: Ballot(1) };

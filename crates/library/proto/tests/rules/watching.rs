@@ -9,10 +9,10 @@ use quorate_proto::{
 };
 
 use super::assert_only_with_bug;
-use super::lab::{Link, ONE_WAY_DELAY, Simulator, TTL};
+use super::simulator::{Link, ONE_WAY_DELAY, Simulator, TTL};
 
 #[test]
-fn a_crashed_leader_is_succeeded_after_o_and_not_before() {
+fn standby_replaces_crashed_leader_only_after_lease_expiry() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     sim.start(1);
     sim.advance(TTL);
@@ -25,7 +25,7 @@ fn a_crashed_leader_is_succeeded_after_o_and_not_before() {
 }
 
 #[test]
-fn a_holder_with_a_longer_ttl_is_watched_for_as_long_as_it_may_believe() {
+fn standby_waits_for_holders_longer_ttl() {
     assert_only_with_bug(Bug::OwnTtlObserved, |planted| {
         let mut sim = Simulator::new(3, 2, planted);
         sim.start_with_ttl(0, 2 * TTL);
@@ -48,7 +48,7 @@ fn a_holder_with_a_longer_ttl_is_watched_for_as_long_as_it_may_believe() {
 }
 
 #[test]
-fn clocks_that_run_at_different_rates_within_the_bound_make_no_two_leaders() {
+fn bounded_clock_drift_never_yields_two_leaders() {
     assert_only_with_bug(Bug::NoRateMargin, |planted| {
         let mut sim = Simulator::with_leader(3, 2, planted);
         sim.start(1);
@@ -79,7 +79,7 @@ fn clocks_that_run_at_different_rates_within_the_bound_make_no_two_leaders() {
 }
 
 #[test]
-fn a_frozen_server_clock_cannot_keep_a_dead_leader_s_key_for_ever() {
+fn frozen_server_clock_does_not_block_failover_forever() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.start(1);
     sim.advance(TTL);
@@ -99,7 +99,7 @@ fn a_frozen_server_clock_cannot_keep_a_dead_leader_s_key_for_ever() {
 }
 
 #[test]
-fn a_foreign_lease_key_keeps_everybody_from_leading_until_it_ends() {
+fn foreign_lease_key_blocks_election_until_expiry() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     sim.set_links(1, 0..3, Link::Cut);
     sim.resign(0, Cooldown::Indefinite);
@@ -113,7 +113,7 @@ fn a_foreign_lease_key_keeps_everybody_from_leading_until_it_ends() {
 }
 
 #[test]
-fn a_holder_s_ttl_of_more_than_twice_its_own_makes_inert_and_says_both() {
+fn holder_ttl_above_double_blocks_campaigning_and_is_reported() {
     let mut sim = Simulator::new(3, 2, Mutation::none());
     sim.start_with_ttl(0, 3 * TTL);
     sim.advance(4 * TTL);
@@ -148,7 +148,7 @@ fn a_holder_s_ttl_of_more_than_twice_its_own_makes_inert_and_says_both() {
 }
 
 #[test]
-fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
+fn candidate_with_different_voter_list_does_not_campaign() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     // The second candidate is configured with a fourth and a fifth voter that do not exist here.
     sim.voters.extend([VoterModel::new(Mutation::none()), VoterModel::new(Mutation::none())]);
@@ -171,7 +171,7 @@ fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
 }
 
 #[test]
-fn a_late_reply_to_an_older_poll_tells_nothing() {
+fn late_response_to_older_poll_is_ignored() {
     assert_only_with_bug(Bug::OldPollAccepted, |planted| {
         let mut sim = Simulator::with_standby(3, planted);
         sim.set_links(1, [0], Link::ResponsesHeld);
@@ -189,7 +189,7 @@ fn a_late_reply_to_an_older_poll_tells_nothing() {
 }
 
 #[test]
-fn two_names_for_one_server_count_as_none() {
+fn duplicate_voters_do_not_count_towards_quorum() {
     let mut sim = Simulator::new(3, 1, Mutation::none());
     sim.servers[1].run = sim.servers[0].run;
     sim.start(0);
@@ -200,7 +200,7 @@ fn two_names_for_one_server_count_as_none() {
 }
 
 #[test]
-fn a_flood_of_notifications_does_not_become_a_flood_of_requests() {
+fn notification_flood_does_not_cause_request_flood() {
     let mut sim = Simulator::with_standby(3, Mutation::none());
     let since = sim.now();
     for _ in 0..10_000 {
@@ -212,7 +212,7 @@ fn a_flood_of_notifications_does_not_become_a_flood_of_requests() {
 }
 
 #[test]
-fn a_holder_s_ttl_of_less_than_half_its_own_makes_inert_as_well() {
+fn holder_ttl_below_half_is_reported_as_mismatch() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.start_with_ttl(1, 3 * TTL);
     sim.advance(TTL / 10);
@@ -222,7 +222,7 @@ fn a_holder_s_ttl_of_less_than_half_its_own_makes_inert_as_well() {
 
 /// A leader has raised the terms of a quorum, and the third voter has granted it a smaller one.
 #[test]
-fn the_term_of_another_leader_is_that_of_a_quorum_and_never_goes_back() {
+fn observed_leader_term_is_highest_term_at_quorum() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     sim.advance(TTL / 50);
@@ -245,7 +245,7 @@ fn the_term_of_another_leader_is_that_of_a_quorum_and_never_goes_back() {
 
 /// The first response includes connecting, and says little about a round trip.
 #[test]
-fn a_candidate_that_has_just_started_looks_twice_within_a_regular_interval() {
+fn new_standby_polls_twice_to_measure_round_trip() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     let since = sim.now();
     sim.start(1);
@@ -260,7 +260,7 @@ fn a_candidate_that_has_just_started_looks_twice_within_a_regular_interval() {
 
 /// Its grants and confirms have shown the round trips.
 #[test]
-fn a_candidate_that_is_elected_when_it_starts_looks_once() {
+fn immediately_elected_candidate_polls_only_once() {
     let mut sim = Simulator::with_leader(5, 2, Mutation::none());
     sim.resign(0, Cooldown::Indefinite);
     sim.advance(TTL / 50);
@@ -277,7 +277,7 @@ fn a_candidate_that_is_elected_when_it_starts_looks_once() {
 }
 
 #[test]
-fn a_record_that_was_left_at_one_voter_is_not_a_crash_while_another_voter_is_renewed() {
+fn holder_is_not_overdue_while_any_voter_shows_renewals() {
     let mut sim = Simulator::with_leader(3, 2, Mutation::none());
     sim.set_links(0, [2], Link::Cut);
     sim.start_lock(1, TTL);
@@ -310,7 +310,7 @@ fn polls_within_a_ttl(sim: &mut Simulator) -> usize {
 }
 
 #[test]
-fn a_standby_of_many_elections_polls_once_for_each_renewal_and_succeeds_a_crashed_leader_in_time() {
+fn reduced_polling_with_many_elections_keeps_failover_time() {
     for offset in (0..40).map(|step| TTL / 190 * step) {
         let [(of_few, usual), (of_many, took)] = [1000, 2000].map(|elections| {
             let mut sim = standby_of(elections, offset);
@@ -324,7 +324,7 @@ fn a_standby_of_many_elections_polls_once_for_each_renewal_and_succeeds_a_crashe
 }
 
 #[test]
-fn a_standby_of_many_elections_skips_no_polls_while_a_voter_is_not_renewed_or_silent() {
+fn standby_skips_no_polls_while_any_voter_is_degraded() {
     for cut_off in [0, 1] {
         let mut sim = standby_of(2000, Duration::ZERO);
         sim.set_links(cut_off, [2], Link::Cut);

@@ -19,7 +19,7 @@ fn named_after(seconds: u64, witnesses: &mut Witnesses, reports: &[(char, char, 
 }
 
 #[test]
-fn only_a_majority_of_different_witnesses_names_the_primary() {
+fn primary_needs_majority_of_distinct_witnesses() {
     for reports in [&[('1', 'a', 0)][..], &[('1', 'a', 0), ('1', 'a', 0)], &[('1', 'a', 0), ('2', 'b', 0)]] {
         assert_only_with_bug(Bug::OneWitnessIsEnough, |bug| {
             named(&mut Witnesses::new(3, planted(bug)), reports).is_some()
@@ -30,7 +30,7 @@ fn only_a_majority_of_different_witnesses_names_the_primary() {
 }
 
 #[test]
-fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
+fn lower_failover_epoch_needs_unanimous_witnesses() {
     assert_only_with_bug(Bug::ForgetsWitnessEpoch, |bug| {
         let mut witnesses = Witnesses::new(3, planted(bug));
         assert_ne!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0), ('3', 'b', 1)]), Some('a'));
@@ -42,7 +42,7 @@ fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
 }
 
 #[test]
-fn an_epoch_that_nobody_has_named_for_a_minute_is_forgotten() {
+fn unreported_failover_epoch_expires_after_one_minute() {
     let mut witnesses = Witnesses::new(3, quorate_proto::Mutation::none());
     let two = [('1', 'a', 0), ('2', 'a', 0)];
     for seconds in [0, 50] {

@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_short_name_of_special_characters_is_read_back_from_its_keys() {
+    fn names_with_special_characters_round_trip_through_keys() {
         let parts = ["", "%", "{", "}", ":", "25", "7B", "%7D", "é *"];
         let mut names = vec![String::new()];
         for _ in 0..4 {

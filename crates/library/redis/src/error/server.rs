@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_a_server_echoes_is_not_reported() {
+    fn error_omits_arguments_echoed_by_server() {
         let echo = "unknown command `HELLO`, with args beginning with: `3`, `AUTH`, `default`, `s3cret`, ";
         let error = VoterError::from_server_error("ERR", echo);
         assert!(!error.to_string().contains("s3cret"), "{error}");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_inside_a_script_are_recognised_as_6_2_wraps_them() {
+    fn wrapped_script_errors_are_classified() {
         let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: -OOM command not allowed";
         assert_eq!(VoterError::from_server_error("ERR", wrapped).kind, VoterErrorKind::OutOfMemory);
         let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: The user executing \
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_right_is_reported_as_the_command_that_grants_it() {
+    fn missing_permission_suggests_acl_setuser() {
         for message in [
             "this user has no permissions to run the 'select' command or its subcommand",
             "User orders has no permissions to run the 'select' command",

@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_found_by_its_host_name_if_it_has_one() {
+    fn node_hostname_is_preferred_over_ip() {
         for (address, host) in [
             ("10.0.0.1:7000@17000", "10.0.0.1"),
             ("::1:7000@17000,,tls-port=0,shard-id=ab", "::1"),
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn the_check_value_of_the_specification_is_met() {
+    fn hash_slot_matches_crc16_test_vector() {
         assert_eq!(slot_of("123456789"), 0x31C3);
     }
 
@@ -92,7 +92,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn a_node_owns_the_slots_of_its_ranges_whatever_follows(first in 0..SLOTS, last in 0..SLOTS, slot in 0..SLOTS, rest in "[^0-9]*") {
+        fn slot_ranges_parse_despite_trailing_text(first in 0..SLOTS, last in 0..SLOTS, slot in 0..SLOTS, rest in "[^0-9]*") {
             let line = format!("ab h:1@2 master - 0 0 3 connected {first}-{last} {rest}");
             prop_assert_eq!(Node::parse(&line).unwrap().owns(slot), first <= slot && slot <= last);
         }

@@ -271,7 +271,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_spelling_of_another_client_gets_a_url_that_is_read() {
+    fn other_client_syntax_error_suggests_valid_url() {
         for (text, url) in SPELLINGS {
             let message = Endpoint::parse(&text.replace("{}", "hunter2")).unwrap_err().to_string();
             assert!(message.contains(&format!("which is {url}: write that")), "{text}: {message}");
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn capitals_blanks_quotes_and_an_at_sign_in_the_password_do_no_harm() {
+    fn url_tolerates_uppercase_whitespace_quotes_and_at_sign() {
         let plain = Endpoint::parse("rediss://:a%40b@cache:6380/1").unwrap();
         for text in [
             "REDISS://:a@b@cache:6380/1",
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_that_ends_the_host_early_is_named_as_the_cause() {
+    fn unencoded_password_error_suggests_percent_encoding() {
         for password in ["ab/cd", "12/cd", "ab#cd", "12?cd", "a@b/cd", "/ab=="] {
             let message = Endpoint::parse(&format!("redis://app:{password}@cache")).unwrap_err().to_string();
             assert!(message.contains("%2F, %3F and %23"), "{password}: {message}");
@@ -303,7 +303,7 @@ mod tests {
         #![proptest_config(Config { rng_seed: RngSeed::Fixed(39), failure_persistence: None, ..Config::default() })]
 
         #[test]
-        fn no_part_of_a_password_is_repeated(password in "(zq|[@/#?:=&,; 1]){1,8}") {
+        fn suggested_url_never_leaks_password(password in "(zq|[@/#?:=&,; 1]){1,8}") {
             for (text, _) in SPELLINGS {
                 let message = Endpoint::parse(&text.replace("{}", &password)).err().map(|error| error.to_string());
                 prop_assert!(!message.as_deref().unwrap_or_default().contains("zq"), "{text}: {message:?}");
@@ -311,7 +311,7 @@ mod tests {
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in "(redis|sentinel|unix|tcp|://|\\PC|[@/#?:=&,;+'\\[\\]]){0,12}") {
+        fn url_parser_never_panics(text in "(redis|sentinel|unix|tcp|://|\\PC|[@/#?:=&,;+'\\[\\]]){0,12}") {
             let _ = Endpoint::parse(&text);
         }
     }

@@ -154,7 +154,7 @@ mod tests {
     use crate::{Endpoint, PasswordSource, Secret};
 
     #[test]
-    fn sentinels_and_nodes_are_read_with_their_default_ports() {
+    fn sentinel_and_cluster_urls_get_default_ports() {
         for (text, shown) in [
             ("redis+sentinel://a,b:1,[::1]/main", "redis+sentinel://a:26379,b:1,[::1]:26379/main"),
             ("VALKEYS+Sentinel://u:p@a/my%20main/3/", "rediss+sentinel://a:26379/my%20main/3"),
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sentinels_have_credentials_of_their_own() {
+    fn sentinel_credentials_are_parsed_separately() {
         let text = "redis+sentinel://u:p@a/main?sentinel_username=s&sentinel_password=q%2C";
         let credentials = Endpoint::parse(text).unwrap().1;
         let literal = |text| Some(PasswordSource::Literal(Secret::new(text)));
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_refused_with_what_to_write_instead() {
+    fn invalid_sentinel_or_cluster_url_is_rejected_with_remedy() {
         let many: Vec<_> = (0..16).map(|number| format!("n{number}")).collect();
         for (text, expected) in [
             ("redis+sentinel://a,b,c", "which primary"),
@@ -210,7 +210,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn what_is_read_is_printed_so_that_it_is_read_back(rest in "[ab](:[0-9]{1,5})?(,[cd]|,\\[::1\\]|[/?#@:%,]|m|%41|1){0,7}") {
+        fn sentinel_and_cluster_urls_round_trip(rest in "[ab](:[0-9]{1,5})?(,[cd]|,\\[::1\\]|[/?#@:%,]|m|%41|1){0,7}") {
             for scheme in ["redis+sentinel", "rediss+cluster"] {
                 if let Ok((endpoint, _)) = Endpoint::parse(&format!("{scheme}://{rest}")) {
                     prop_assert_eq!(&Endpoint::parse(&endpoint.to_string()).unwrap().0, &endpoint);
@@ -219,7 +219,7 @@ mod tests {
         }
 
         #[test]
-        fn no_error_shows_a_piece_of_a_raw_password(password in "(1|zq|zq=|[?&/:@%+,]){1,8}") {
+        fn url_errors_never_leak_unencoded_password(password in "(1|zq|zq=|[?&/:@%+,]){1,8}") {
             for url in [
                 format!("redis+sentinel://a/m?sentinel_password={password}"),
                 format!("redis+sentinel://u:{password}@a,b/m"),

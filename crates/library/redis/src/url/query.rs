@@ -232,7 +232,7 @@ mod tests {
     use crate::{Endpoint, PasswordSource, Secret};
 
     #[test]
-    fn options_mean_what_they_mean_to_redis_py() {
+    fn url_options_match_redis_py_semantics() {
         for (with_options, plain) in [
             ("redis://host?db=3&username=u&password=a+b%2B%26", "redis://u:a%20b+&@host/3"),
             ("redis://u:p@host/3?db=03&password=p&&username=", "redis://u:p@host/3"),
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn an_option_that_cannot_be_honoured_is_refused() {
+    fn unsupported_or_conflicting_url_options_are_rejected() {
         for (text, expected) in [
             ("redis://host/1?db=2", "two different values for db"),
             ("redis://:a@host?password=b", "two different values for password"),
@@ -283,7 +283,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn an_encoded_password_arrives_as_it_was(password in "\\PC{4,20}") {
+        fn percent_encoded_password_round_trips(password in "\\PC{4,20}") {
             let encoded = utf8_percent_encode(&password, NON_ALPHANUMERIC);
             for url in [format!("redis://host?password={encoded}&db=1"), format!("unix://:{encoded}@/r.sock")] {
                 let read = Endpoint::parse(&url).unwrap().1.password;
@@ -292,7 +292,7 @@ mod tests {
         }
 
         #[test]
-        fn no_error_shows_a_piece_of_a_raw_password(password in "(1|zq|zq=|[?&/:@%+]){1,8}") {
+        fn url_errors_never_leak_unencoded_password(password in "(1|zq|zq=|[?&/:@%+]){1,8}") {
             for url in [format!("redis://host?password={password}"), format!("redis://u:{password}@host")] {
                 let message = Endpoint::parse(&url).err().map(|error| error.to_string());
                 prop_assert!(!message.unwrap_or_default().contains("zq"), "{url}");

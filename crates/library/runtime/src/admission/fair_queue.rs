@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_take_turns_and_the_items_of_one_keep_their_order() {
+    fn queue_is_round_robin_across_names_and_fifo_within() {
         let mut queue = FairQueue::default();
         for (name, item) in [(1, "a1"), (1, "a2"), (1, "a3"), (2, "b1"), (3, "c1"), (2, "b2")] {
             queue.push(name, item);

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_name_leaves_places_to_others_and_each_place_comes_back() {
+    fn limiter_enforces_both_limits_and_frees_on_drop() {
         let request_limiter = RequestLimiter::new(4, 3);
         let taken = [request_limiter.take("a", 2), request_limiter.take("a", 1)];
         assert_eq!(request_limiter.take("a", 1).err(), Some(LimitExceeded::Name(3)));

@@ -131,27 +131,27 @@ mod tests {
     }
 
     #[test]
-    fn distant_voters_get_the_permits_that_keep_them_busy() {
+    fn window_grows_for_high_latency_voters() {
         // 600 requests fit into the round trip.
         let sizes = sizes(Duration::from_millis(60), Duration::from_micros(100));
         assert!(sizes[sizes.len() / 4] >= 500, "{sizes:?}");
     }
 
     #[test]
-    fn near_voters_get_few_permits() {
+    fn window_stays_small_for_low_latency_voters() {
         let sizes = sizes(Duration::from_micros(200), Duration::from_micros(100));
         assert!(sizes[0] >= 64 && sizes[sizes.len() - 1] <= 300, "{sizes:?}");
     }
 
     #[test]
-    fn a_slow_process_gets_so_few_that_most_requests_end_in_time() {
+    fn window_shrinks_in_slow_process_to_avoid_timeouts() {
         // 25 requests fit into the timeout.
         let sizes = sizes(Duration::from_micros(200), Duration::from_millis(20));
         assert!(sizes[sizes.len() * 3 / 4] < 25, "{sizes:?}");
     }
 
     #[test]
-    fn silent_voters_leave_the_usual_window() {
+    fn unresponsive_voters_shrink_window_only_to_default() {
         let mut window = Window { size: 1000.0, ..Window::default() };
         let sample = LatencySample { voter: 0, took: None, timeout: TIMEOUT };
         (0..5000).for_each(|_| window.adapt(Moment::default(), 0, sample, true));
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn silent_voters_do_not_keep_it_at_a_single_permit() {
+    fn window_recovers_to_minimum_despite_unresponsive_voters() {
         let mut window = Window { size: 1.0, ..Window::default() };
         for _ in 0..100 {
             window.adapt(

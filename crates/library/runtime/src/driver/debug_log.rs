@@ -257,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_set_of_voters_is_named_and_no_other_number_is_touched() {
+    fn debug_log_replaces_only_voter_indexes_with_names() {
         // Names may be numbers themselves.
         let names = ["2", "b", "redis-0"];
         for bits in 0..8 {

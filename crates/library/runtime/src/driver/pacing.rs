@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_leader_that_passes_a_deadline_keeps_its_place() {
+    async fn overdue_renewal_keeps_queue_position() {
         let admission = Admission::default();
         let now = clock::now().at;
         let from = now.minus(Duration::from_secs(1));

@@ -77,7 +77,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn a_quorum_that_comes_and_goes_does_not_flood_the_log_and_the_last_word_is_true() {
+    fn flapping_quorum_log_is_throttled_but_shows_final_state() {
         let mut log = QuorumLog::default();
         let at = |tenths: u32| Moment::default().plus(Duration::from_millis(100) * tenths);
         assert!(!log.is_due(at(0), false, false), "not all were asked");

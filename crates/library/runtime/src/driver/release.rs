@@ -183,7 +183,7 @@ mod tests {
     use quorate_proto::{Instance, Memory, RecordLocation, ServerRunId};
 
     #[test]
-    fn only_a_voter_that_can_elect_the_next_leader_lets_others_wait() {
+    fn release_frees_only_member_voters_without_other_holder() {
         let run = ServerRunId { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
         let observed = |standing, key, holder, released| {

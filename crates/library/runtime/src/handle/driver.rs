@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_that_does_not_renew_does_not_show_that_the_command_works() {
+    fn command_stays_untried_until_observed_leader_renews() {
         let ttl = Duration::from_secs(10);
         let now = clock::now();
         let handle = DriverHandle::new(CandidateInfo::example("orders", ttl), now);
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leadership_that_has_lasted_counts_although_nobody_asked_unless_its_command_crashed_at_once() {
+    fn long_leadership_marks_command_tried_unless_crashed_at_start() {
         let ttl = Duration::from_mins(10);
         for (crashes_after, is_untried) in
             [(None, false), (Some(ttl / 100), false), (Some(Duration::ZERO), true)]

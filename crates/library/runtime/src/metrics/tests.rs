@@ -67,12 +67,12 @@ fn docs_page() -> String {
 }
 
 #[test]
-fn the_documented_families_are_those_that_a_standby_exports_from_the_start() {
+fn documented_metrics_match_new_standby_exports() {
     sync_page("reference/metrics.md", &docs_page());
 }
 
 #[test]
-fn every_series_but_the_facts_of_configuration_begins_at_zero() {
+fn series_start_at_zero_except_configuration_gauges() {
     let (metrics, elections) = single_election();
     let text = metrics.render(&elections).unwrap();
     let nonzero_series =
@@ -84,7 +84,7 @@ fn every_series_but_the_facts_of_configuration_begins_at_zero() {
 }
 
 #[test]
-fn facts_are_counted_under_their_own_label() {
+fn metric_events_are_counted_under_matching_labels() {
     let (metrics, elections) = single_election();
     let series = metrics.metrics_sink();
     series.record(MetricEvent::Attempt(AttemptResult::Won));
@@ -107,7 +107,7 @@ fn facts_are_counted_under_their_own_label() {
 }
 
 #[test]
-fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_said_so() {
+fn scrape_does_not_report_expired_leader() {
     let handle = handle("orders");
     let metrics = Metrics::new(handle.candidate_info(), 1).unwrap();
     let now = clock::now();
@@ -125,7 +125,7 @@ fn a_leader_whose_validity_ended_is_not_a_leader_at_the_scrape_even_if_nobody_sa
 }
 
 #[test]
-fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
+fn per_election_series_respect_limit_and_are_removed() {
     let handles_for =
         |names: &[&str]| names.iter().map(|name| handle(name).for_reading()).collect::<Vec<_>>();
     let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
@@ -156,7 +156,7 @@ fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_
 }
 
 #[test]
-fn free_slots_lack_a_leader_only_for_a_process_that_holds_no_slot() {
+fn free_slots_are_not_leaderless_for_slot_holder() {
     let metrics = Metrics::new(handle("all").candidate_info(), 0).unwrap();
     let slots = [0, 1, 2].map(|slot| handle(&quorate_redis::slot_name("export", slot)));
     let has = |line: &str| {
@@ -200,7 +200,7 @@ fn unplanned_changes(histories: &[&[Tenure]]) -> Vec<u8> {
 }
 
 #[test]
-fn faults_are_unplanned_changes_and_handovers_are_not() {
+fn unplanned_changes_include_faults_but_not_handovers() {
     for why in ["expired", "failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood"] {
         assert_eq!(unplanned_changes(&[&[ended(1, why), ended(2, why)]]), [2, 1], "{why}");
     }
@@ -210,7 +210,7 @@ fn faults_are_unplanned_changes_and_handovers_are_not() {
 }
 
 #[test]
-fn a_leadership_without_a_recorded_end_is_unplanned_unless_the_successor_followed_at_once() {
+fn unrecorded_end_is_unplanned_unless_successor_follows_immediately() {
     let after = |ms| Tenure { nobody_led_ms: Some(ms), ..Tenure::default() };
     assert!(unplanned_changes(&[&[ended(1, "expired"), after(3.0)]]).is_empty());
     assert_eq!(unplanned_changes(&[&[ended(1, "expired"), after(10_100.0)]]), [1]);
@@ -220,13 +220,13 @@ fn a_leadership_without_a_recorded_end_is_unplanned_unless_the_successor_followe
 }
 
 #[test]
-fn a_set_shows_as_many_unplanned_changes_as_its_worst_election() {
+fn set_exports_unplanned_changes_of_worst_election() {
     let twice = [ended(1, "failed"), ended(2, "failed")];
     assert_eq!(unplanned_changes(&[&[ended(5, "expired")], &twice, &[ended(5, "expired")]]), [5, 1]);
 }
 
 #[test]
-fn the_first_scrape_shows_when_each_rare_event_last_happened() {
+fn first_scrape_has_timestamps_of_rare_events() {
     for (event, name, label) in [
         (MetricEvent::Overrun, "overrun", ""),
         (MetricEvent::Recovered, "recovery", ""),
@@ -268,7 +268,7 @@ fn churn_series(max_named: usize, hours_ago: &[&[u64]]) -> Vec<String> {
 }
 
 #[test]
-fn a_set_shows_a_day_of_churn_for_its_worst_election_and_for_each_named_one() {
+fn set_exports_last_day_of_churn_overall_and_per_election() {
     let changes: [&[u64]; 3] = [&[1], &[25, 2, 1], &[]];
     assert_eq!(churn_series(2, &changes), ["rank=1,shard=", "rank=2,shard="]);
     let named = ["rank=1,shard=", "rank=1,shard=0", "rank=1,shard=1", "rank=2,shard=", "rank=2,shard=1"];

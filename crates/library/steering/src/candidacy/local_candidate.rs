@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_whose_voters_are_slow_several_times_in_a_row_is_too_far_from_them() {
+    fn consecutive_slow_polls_make_candidate_unable_to_lead() {
         const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
         let started_at = clock::now();
         let handle = single_voter_handle(started_at);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handover_is_read_from_a_field_and_from_the_text_only_for_a_released_peer() {
+    fn handover_text_is_parsed_only_for_legacy_peers() {
         let started_at = clock::now();
         let handle = single_voter_handle(started_at);
         handle.elected(started_at, 7, started_at.at.plus(TTL), ElectionReason::Vacant);
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_standby_wants_the_lease_back_some_time_after_it_last_led() {
+    fn failback_delay_counts_only_time_as_standby() {
         const AFTER: Duration = Duration::from_mins(10);
         let started_at = clock::now();
         let after = |passed| Now { at: started_at.at.plus(passed), ..started_at };

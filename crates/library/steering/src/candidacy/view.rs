@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_candidacy_waits_for_its_first_read_but_not_for_ever() {
+    fn wait_for_first_read_times_out() {
         let limit = Duration::from_secs(2);
         let began = Moment::default();
         let mut view = RosterView::default();
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_read_leaves_the_roster_stale_but_holds_up_no_propagation() {
+    fn failed_read_leaves_roster_stale_without_blocking() {
         let mut view = RosterView::default();
         view.invalidate_roster();
         view.begin_read(Moment::default(), Duration::ZERO);

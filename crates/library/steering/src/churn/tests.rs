@@ -62,7 +62,7 @@ fn shutdowns(leaders: Pods<'_>) -> Vec<Tenure> {
 }
 
 #[test]
-fn faults_and_switchovers_count_and_planned_changes_do_not() {
+fn churn_includes_faults_and_switchovers_but_not_planned_changes() {
     for why in ["failed", "unready", "lapsed", "lost", "clock_diverged", "clock_stood", "switchover"] {
         assert_eq!(churn_terms(vec![ended_tenure("a", 1, 2, why)]), [1], "{why}");
     }
@@ -75,7 +75,7 @@ fn faults_and_switchovers_count_and_planned_changes_do_not() {
 }
 
 #[test]
-fn the_successor_shows_whether_a_leader_without_a_recorded_end_crashed() {
+fn successor_entry_decides_whether_unrecorded_end_is_crash() {
     let before = |next| churn_terms(vec![open_tenure("a", 1), next]);
     let after = |gap_ms| tenure! { nobody_led_ms: Some(gap_ms), ..open_tenure("b", 30) };
     assert_eq!(before(open_tenure("b", 30)), [1]);
@@ -87,7 +87,7 @@ fn the_successor_shows_whether_a_leader_without_a_recorded_end_crashed() {
 }
 
 #[test]
-fn on_hosts_the_fourth_stop_of_an_identity_in_15_minutes_is_a_loop() {
+fn four_host_restarts_in_15_minutes_are_churn() {
     let stops = |count: u64, hosts: u64, apart: u64| {
         let stop = |n: u64| ended_tenure(&(n % hosts).to_string(), n * apart, (n + 1) * apart, "shutdown");
         churn_terms((0..count).map(stop).collect()).len()
@@ -97,7 +97,7 @@ fn on_hosts_the_fourth_stop_of_an_identity_in_15_minutes_is_a_loop() {
 }
 
 #[test]
-fn the_pods_that_start_tell_rollouts_from_evictions() {
+fn pod_starts_distinguish_rollouts_from_evictions() {
     let once: Pods<'_> = &[("a1", 1), ("a2", 1000)];
     let twice: Pods<'_> = &[("a1", 1), ("a2", 1000), ("b1", 1010)];
     let cases: [(&str, Pods<'_>, Pods<'_>, usize); 14] = [
@@ -124,14 +124,14 @@ fn the_pods_that_start_tell_rollouts_from_evictions() {
 }
 
 #[test]
-fn a_rollback_during_a_trial_is_a_rollout() {
+fn rollback_during_trial_counts_as_rollout() {
     let mut history = shutdowns(&[("a1", 1), ("b1", 100), ("a1", 110)]);
     history[0].ended = Some("trial".to_owned());
     assert_eq!(starts(&[("a1", 0), ("b1", 99)], 999).is_rollout(&history, 1), Some(true));
 }
 
 #[test]
-fn pods_that_resign_in_a_loop_count_before_their_entries_leave_the_history() {
+fn resign_loop_counts_as_churn_before_history_eviction() {
     let leaders: Vec<_> = ["a1", "a2"].into_iter().cycle().zip(1..=30).collect();
     let mut tracker = ChurnTracker::default();
     for stored in leaders.windows(10) {
@@ -141,7 +141,7 @@ fn pods_that_resign_in_a_loop_count_before_their_entries_leave_the_history() {
 }
 
 #[test]
-fn a_namesake_of_another_revision_or_cluster_is_another_pod() {
+fn same_name_in_other_revision_or_cluster_is_different_pod() {
     let pods = starts(&[("b1", 105)], 110);
     let [stopped, next]: [Tenure; 2] = shutdowns(&[("a1", 1), ("a1", 100)]).try_into().unwrap();
     let updated = tenure! { revision: Some("b".to_owned()), ..next.clone() };
@@ -151,7 +151,7 @@ fn a_namesake_of_another_revision_or_cluster_is_another_pod() {
 }
 
 #[test]
-fn a_stop_that_nobody_watched_is_not_classified_again_for_ever() {
+fn churn_tracker_stops_awaiting_pods_after_deadline() {
     let awaits_pods = |first_read| {
         let mut pods = PodStarts::default();
         pods.learn([].iter(), Duration::from_secs(first_read));
@@ -163,14 +163,14 @@ fn a_stop_that_nobody_watched_is_not_classified_again_for_ever() {
 }
 
 #[test]
-fn a_pod_that_is_older_than_all_remembered_ones_is_no_news() {
+fn pod_older_than_tracked_starts_is_ignored() {
     let restarts: Vec<_> = (1..300).map(|at| ("a2", at)).collect();
     let old = CandidateStatus { pod: Some(PodNote::new("a", 0)), ..CandidateStatus::default() };
     assert!(!starts(&restarts, 300).learn([old].iter(), Duration::from_secs(301)));
 }
 
 #[test]
-fn each_finding_is_stored_once_and_the_last_one_wins_at_any_voter() {
+fn rollout_amendment_is_written_once_and_latest_wins() {
     let history = shutdowns(&[("a1", 1), ("a2", 100)]);
     let mut tracker = ChurnTracker::default();
     let mut amend = |pods: Pods<'_>| {
@@ -191,7 +191,7 @@ fn each_finding_is_stored_once_and_the_last_one_wins_at_any_voter() {
 }
 
 #[test]
-fn a_hundred_changes_outlast_their_entries_and_any_number_of_ignored_ones() {
+fn churn_tracker_keeps_100_changes_beyond_history() {
     let entry = |at| ended_tenure("a", at, at + 1, if at < 120 { "shutdown" } else { "balance" });
     let mut tracker = ChurnTracker::default();
     for stored in (0..250).map(entry).collect::<Vec<_>>().windows(10).chain([&[][..]]) {
@@ -202,7 +202,7 @@ fn a_hundred_changes_outlast_their_entries_and_any_number_of_ignored_ones() {
 }
 
 #[test]
-fn a_standby_counts_a_run_of_leaders_that_crash_before_they_write() {
+fn standby_counts_crashes_missing_from_history() {
     let after = |term| tenure! { expired_term: Some(term), ..open_tenure("b", term + 10) };
     let mut tracker = ChurnTracker::default();
     for term in [10, 20, 30] {
@@ -216,7 +216,7 @@ fn a_standby_counts_a_run_of_leaders_that_crash_before_they_write() {
 }
 
 #[test]
-fn only_generated_pod_names_have_a_revision() {
+fn revision_is_parsed_only_from_generated_pod_names() {
     for name in [
         "",
         "--",
@@ -239,14 +239,14 @@ fn only_generated_pod_names_have_a_revision() {
 }
 
 #[test]
-fn an_identity_may_extend_the_name_of_its_pod() {
+fn revision_is_parsed_from_identity_containing_pod_name() {
     for identity in ["a-7c9d5b6f48-x2x7k-17", "shop/a-7c9d5b6f48-x2x7k:17", "a-7c9d5b6f48-x2x7k_0f3e"] {
         assert_eq!(revision_in_pod_name(identity).as_deref(), Some("7c9d5b6f48"), "{identity}");
     }
 }
 
 #[test]
-fn a_failed_attempt_after_a_crash_is_no_second_crash() {
+fn failed_attempt_after_crash_adds_no_churn() {
     let attempt = |from| tenure! { expired_term: Some(10), ..open_tenure("b", from) };
     let mut tracker = ChurnTracker::default();
     tracker.record_observed(attempt(20));
@@ -256,7 +256,7 @@ fn a_failed_attempt_after_a_crash_is_no_second_crash() {
 }
 
 #[test]
-fn expiry_counts_once_if_a_brief_leadership_follows() {
+fn expiry_before_brief_leadership_counts_once() {
     let after = |ms, tenure: Tenure| tenure! { expired_term: Some(1), nobody_led_ms: Some(ms), ..tenure };
     assert_eq!(
         churn_terms(vec![

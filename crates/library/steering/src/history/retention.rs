@@ -67,7 +67,7 @@ mod tests {
     const ROOM: usize = 100;
 
     #[test]
-    fn a_voter_that_has_lost_the_history_is_given_it_unless_it_has_as_much_as_it_keeps() {
+    fn missing_history_is_restored_unless_voter_is_full() {
         let notes = |terms: std::ops::Range<u64>| -> Vec<Note> {
             terms.map(|term| tenure! { term }.note()).collect()
         };
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_that_churns_does_not_push_out_the_others() {
+    fn churning_election_does_not_evict_other_history() {
         let tenure = |election: &str, term| tenure! { election: election.to_owned(), term };
         let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
         let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
+    fn repair_adds_missing_tenure_end() {
         let open = tenure! { term: 7 };
         let ended = [tenure! { to: Some(String::new()), ..open.clone() }.note()];
         assert_eq!(missing_notes(&ended, &[open.note()], ROOM), ended);

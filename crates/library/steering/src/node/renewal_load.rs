@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limits_are_those_of_the_manual_and_the_advised_ttl_is_enough() {
+    fn advised_ttl_matches_manual_and_is_sufficient() {
         let three = ["a", "b", "c"];
         let five = ["a", "b", "c", "d", "e"];
         assert_eq!(needed(4000, &three, 10), None);
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_renew_interval_does_not_raise_the_advised_ttl() {
+    fn short_renew_interval_does_not_raise_advised_ttl() {
         let voters = VoterLists::for_names(["a", "b", "c"]);
         let info = CandidateInfo { voters, ..CandidateInfo::example("orders", Duration::from_secs(25)) };
         let mut settings = ElectionSettings::example(info);

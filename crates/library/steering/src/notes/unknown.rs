@@ -35,7 +35,7 @@ mod tests {
     use crate::roster::CandidateStatus;
 
     #[test]
-    fn a_candidate_with_an_unknown_state_or_standing_is_still_seen() {
+    fn candidate_status_tolerates_unknown_values() {
         for (state, is_known) in [("ready", true), ("hibernating", false)] {
             let work = json!({"leads": [[Digest::of("orders"), 7, state]], "later": 1});
             let note = json!({"identity": "a", "later": 1, "work": work, "revision": {"standing": "canary"}});
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_switchover_with_an_unknown_cause_counts_as_that_of_an_operator() {
+    fn unknown_switchover_cause_is_treated_as_operator_request() {
         let note = json!({"to": "1", "identity": "a", "term": 7, "by": "b", "cause": "drain"});
         assert_eq!(from_value::<Switchover>(note).unwrap().cause, None);
     }

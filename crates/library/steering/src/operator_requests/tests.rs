@@ -21,7 +21,7 @@ fn pause(by: &str) -> Pause {
 }
 
 #[test]
-fn the_newest_wish_counts_whichever_voter_has_it() {
+fn newest_operator_request_wins_in_any_order() {
     let mut requests = OperatorRequests::default();
     let now = at(0);
     let paused = requests.pause_note(
@@ -49,7 +49,7 @@ fn the_newest_wish_counts_whichever_voter_has_it() {
 }
 
 #[test]
-fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
+fn pause_is_restored_with_remaining_ttl_after_data_loss() {
     let mut requests = OperatorRequests::default();
     let paused =
         requests.pause_note(clocks(0), None, &PauseRequest::new(pause("ann"), clocks(0).at.plus(HOUR)));
@@ -61,7 +61,7 @@ fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
 }
 
 #[test]
-fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
+fn pause_expires_despite_stale_voter() {
     let mut requests = OperatorRequests::default();
     let paused = requests.pause_note(
         clocks(0),
@@ -77,7 +77,7 @@ fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
 
 /// The voters have dropped the first pause, so the second one is written without knowing its number.
 #[test]
-fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
+fn new_pause_supersedes_cached_expired_pause() {
     let mut requests = OperatorRequests::default();
     // Of notes with the same number the one whose text comes later in the alphabet would count.
     for (begins, by) in [(0, "bob"), (3601, "ann")] {
@@ -92,7 +92,7 @@ fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
 }
 
 #[test]
-fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
+fn stale_voter_does_not_revive_replaced_longer_pause() {
     let long = OperatorRequests::default().pause_note(
         clocks(0),
         None,
@@ -116,7 +116,7 @@ fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_br
 }
 
 #[test]
-fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
+fn finished_switchover_frees_capacity_and_stays_finished() {
     let to = "1".to_owned();
     let identity = "a".to_owned();
     let by = "ann".to_owned();
@@ -144,7 +144,7 @@ fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
 }
 
 #[test]
-fn of_two_pauses_the_longer_one_counts() {
+fn longer_of_two_pauses_applies() {
     let mut requests = OperatorRequests::default();
     let notes = [
         requests.pause_note(
@@ -162,7 +162,7 @@ fn of_two_pauses_the_longer_one_counts() {
 }
 
 #[test]
-fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_has_dropped() {
+fn repair_of_full_voter_skips_evicted_tombstones() {
     let mut requests = OperatorRequests::default();
     let mut paused = Vec::new();
     let mut resumed = Vec::new();
@@ -190,7 +190,7 @@ fn a_full_voter_is_given_pauses_and_corrections_but_no_ended_requests_that_it_ha
 
 /// Else a candidate that starts later would find only the overtaken request, and wait for it for an hour.
 #[test]
-fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
+fn switchover_tombstone_reaches_shared_and_per_election_keys() {
     let request = Switchover { to: "1".into(), identity: "a".into(), term: 7, by: "ann".into(), cause: None };
     let now = Now::default();
     for order in [[Storage::Shared, Storage::PerElection], [Storage::PerElection, Storage::Shared]] {
@@ -209,7 +209,7 @@ fn the_end_of_a_switchover_also_goes_to_where_an_overtaken_one_is_stored() {
 }
 
 #[test]
-fn a_voter_whose_clock_has_stepped_back_does_not_extend_a_pause_beyond_its_duration() {
+fn voter_clock_step_back_does_not_prolong_pause() {
     let ends = clocks(0).at.plus(HOUR);
     let request = PauseRequest::new(Pause::new("ann".to_owned(), None, 0, HOUR), ends);
     let mut requests = OperatorRequests::default();

@@ -62,7 +62,7 @@ mod tests {
     use crate::operator_requests::known::KnownRequests;
 
     #[test]
-    fn no_note_shortens_the_propagation_of_a_pause_that_began_with_a_stale_roster() {
+    fn stale_roster_forces_full_pause_propagation_wait() {
         let begun = Moment::default();
         let max_propagation = MIN_PROPAGATION * 10;
         let roster_with = |heartbeat| {

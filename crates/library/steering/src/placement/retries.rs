@@ -49,7 +49,7 @@ mod tests {
     const TTL: Duration = Duration::from_secs(10);
 
     #[test]
-    fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
+    fn failback_backs_off_exponentially_while_work_fails() {
         let mut failback_backoff = Backoff::default();
         let mut now = Moment::default().plus(TTL);
         // For how many TTLs this candidate does not hand over, if the other one leads for `led_for` TTLs.

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn the_share_counts_last_and_does_not_undo_a_switchover() {
+    fn switchover_overrides_balancing() {
         let me = candidate("a", 0);
         let other = candidate("b", 0);
         let to = |to: &str| Switchover {
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lower_priority_waits_for_each_higher_one_that_is_able() {
+    fn campaign_delay_grows_per_available_higher_priority() {
         let high = candidate("a", 100);
         let middle = candidate("b", 50);
         let low = candidate("c", 0);
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_hands_over_to_a_higher_priority_only_when_that_one_wants_it_back() {
+    fn leader_fails_back_only_on_higher_priority_request() {
         let high = candidate("a", 100);
         let low = candidate("b", 0);
         let back = CandidateStatus { wants_back: true, ..high.clone() };
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_switchover_ends_the_leadership_that_is_meant_and_lets_its_target_go_first() {
+    fn switchover_ends_only_requested_term_and_favors_target() {
         let target = candidate("a", 0);
         let leader = candidate("b", 50);
         let other = candidate("c", 100);
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_pause_nobody_leads_whatever_else_is_wanted() {
+    fn pause_blocks_campaigns_and_forces_handover() {
         let me = candidate("a", 100);
         let other = candidate("b", 0);
         let others = [&other];

@@ -33,7 +33,7 @@ fn with_revision(revision: &RevisionStatus) -> Startup<'_> {
 }
 
 #[test]
-fn the_lease_and_the_voters_decide_the_role() {
+fn readiness_follows_lease_and_voter_state() {
     let standby = standby(Startup::default());
     let leader = leader(Startup::default());
     let inert_reason = Some(InertReason::Ttl);
@@ -52,7 +52,7 @@ fn the_lease_and_the_voters_decide_the_role() {
 }
 
 #[test]
-fn a_command_that_may_be_broken_concerns_only_the_candidate() {
+fn failed_or_untried_command_affects_only_candidate_readiness() {
     let proven = RevisionStatus::example(RevisionStanding::Proven);
     let untried = standby(Startup { is_command_untried: true, ..Startup::default() });
     let failed = Facts { has_command_failed: true, ..standby(Startup::default()) };
@@ -86,7 +86,7 @@ fn unready_work_gets_no_traffic() {
 }
 
 #[test]
-fn only_pods_wait_for_their_revision() {
+fn unproven_revision_blocks_only_pod_readiness() {
     use RevisionStanding::{Failed, Pending, Proven, Trial, Untried};
     for revision in &[Pending, Trial, Failed].map(RevisionStatus::example) {
         let unproven = UnprovenRevision(revision);
@@ -102,7 +102,7 @@ fn only_pods_wait_for_their_revision() {
 }
 
 #[test]
-fn an_inert_candidate_is_ready_unless_it_needs_repair() {
+fn inert_candidate_is_ready_unless_voters_or_format_mismatch() {
     use InertReason::{Electorate, Format, Halted, Stuck, Ttl};
     for reason in [Ready, Inert(Ttl), Inert(Halted), Inert(Stuck)] {
         assert!(reason.is_ready(), "{reason:?}");

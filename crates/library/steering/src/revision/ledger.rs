@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_merge_to_the_same_in_any_order() {
+    fn ledger_merge_is_order_independent() {
         let all: Vec<Record> =
             (0..81_u32).map(|digits| [1, 3, 9, 27].map(|place| digits / place % 3).into()).collect();
         for &one in &all {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_copy_undoes_neither_a_withdrawal_nor_forgetting() {
+    fn stale_record_does_not_restore_revoked_or_reset_proof() {
         let mut proven = Record::default();
         proven.set_proven(true);
         let mut withdrawn = proven;

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_of_a_later_version_is_read() {
+    fn trial_report_from_newer_version_parses() {
         let text = r#"{"name": "v2", "new": 1, "cause": {"kind": "outOfMemory", "bytes": 7}}"#;
         let report = serde_json::from_str::<TrialReport>(text).ok();
         assert_eq!(report.and_then(|report| report.cause), Some(FailureCause::Other));

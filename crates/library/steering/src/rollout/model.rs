@@ -65,7 +65,7 @@ fn all_deployments() -> impl Iterator<Item = ClusterModel> {
 }
 
 #[test]
-fn a_good_rollout_has_one_handover_unless_kubernetes_deletes_the_leader_first() {
+fn good_rollout_hands_over_once_unless_leader_is_deleted() {
     for mut model in all_deployments() {
         model.roll_out(GOOD);
         model.run(Duration::from_mins(3));
@@ -77,7 +77,7 @@ fn a_good_rollout_has_one_handover_unless_kubernetes_deletes_the_leader_first() 
 
 #[test]
 #[ignore = "slow"]
-fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
+fn broken_revision_exhausts_trials_and_rolls_back_without_handover() {
     let behaviors = [Behavior::CrashesAfter(Duration::ZERO), Behavior::NeverReady];
     for (broken, trials) in [1, MAX_TRIALS].into_iter().flat_map(|trials| behaviors.map(|one| (one, trials)))
     {
@@ -102,7 +102,7 @@ fn a_broken_revision_gets_its_trials_and_a_rollback_moves_nothing() {
 
 #[test]
 #[ignore = "slow"]
-fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
+fn failed_revision_leads_only_until_proven_pod_returns() {
     for mut model in all_deployments() {
         model.roll_out(Behavior::NeverReady);
         model.run(Duration::from_mins(20));
@@ -113,7 +113,7 @@ fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
 }
 
 #[test]
-fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
+fn failover_allows_start_as_slow_as_last_trial() {
     let mut model = ClusterModel::new(3, Strategy::Default, 1);
     model.options.trial_timeout = TrialTimeout::Guessed(Duration::from_mins(2));
     model.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));
@@ -125,7 +125,7 @@ fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
 
 #[test]
 #[ignore = "slow"]
-fn a_rollback_to_a_revision_that_has_stopped_working_since_stalls_too() {
+fn rollback_to_now_broken_revision_stalls() {
     for mut model in all_deployments() {
         model.roll_out(GOOD);
         model.run(Duration::from_mins(5));
@@ -137,7 +137,7 @@ fn a_rollback_to_a_revision_that_has_stopped_working_since_stalls_too() {
 }
 
 #[test]
-fn a_rollback_soon_after_a_good_rollout_ends() {
+fn quick_rollback_after_good_rollout_completes() {
     for mut model in all_deployments() {
         model.roll_out(GOOD);
         model.run(Duration::from_secs(30));
@@ -148,7 +148,7 @@ fn a_rollback_soon_after_a_good_rollout_ends() {
 }
 
 #[test]
-fn a_start_that_is_too_slow_for_the_first_of_three_trials_gets_more_time() {
+fn slow_start_gets_longer_timeout_in_later_trials() {
     for mut model in all_deployments() {
         model.options.trials = MAX_TRIALS;
         model.roll_out(Behavior::ReadyAfter(Duration::from_secs(200)));
@@ -158,7 +158,7 @@ fn a_start_that_is_too_slow_for_the_first_of_three_trials_gets_more_time() {
 }
 
 #[test]
-fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
+fn fixed_revision_promptly_replaces_unready_first_revision() {
     let mut model = ClusterModel::new(3, Strategy::Default, 1);
     model.roll_out(Behavior::NeverReady);
     model.run(Duration::from_secs(10));
@@ -169,7 +169,7 @@ fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
 
 #[test]
 #[ignore = "slow"]
-fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
+fn random_rollouts_converge_with_bounded_handovers() {
     let seeds = std::env::var("QUORATE_ROLLOUT_SEEDS").ok().and_then(|text| text.parse().ok());
     for (seed, trials) in (0..seeds.unwrap_or(SEEDS)).zip([1, MAX_TRIALS].into_iter().cycle()) {
         let mut rng = Rng(seed);

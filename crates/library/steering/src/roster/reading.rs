@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_list_does_not_count_as_a_read_of_the_requests() {
+    fn refused_roster_does_not_count_as_operator_request_read() {
         let mut read = NotesRead::default();
         read.add(
             0,

@@ -121,14 +121,14 @@ mod tests {
     }
 
     #[test]
-    fn a_note_from_before_a_leadership_does_not_call_its_work_ready() {
+    fn work_of_unlisted_newer_term_counts_as_starting() {
         let note = WorkNote::new(&[work("orders", 7, WorkState::Ready)]);
         assert_eq!(note.state("orders", 7), Some(WorkState::Ready));
         assert_eq!(note.state("orders", 9), Some(WorkState::Starting));
     }
 
     #[test]
-    fn of_many_elections_the_chosen_one_and_work_that_is_not_ready_are_listed() {
+    fn work_note_prioritizes_switchover_target_and_unready_work() {
         let names: Vec<_> = (0..1000).map(|number| format!("shard-{number}")).collect();
         let mut leads: Vec<_> =
             names.iter().zip(1..).map(|(name, term)| work(name, term, WorkState::Ready)).collect();

@@ -132,7 +132,7 @@ mod tests {
     use crate::switchover::REQUEST_TTL;
 
     #[test]
-    fn a_request_behind_too_many_others_is_told_so() {
+    fn full_switchover_queue_returns_busy() {
         let (switchovers, waiting) = switchover_channel();
         let request = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
         let info = quorate_runtime::CandidateInfo::example("orders", REQUEST_TTL);

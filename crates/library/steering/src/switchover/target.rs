@@ -124,7 +124,7 @@ mod tests {
     use crate::switchover::tests::{candidate, leader};
 
     #[test]
-    fn leader_and_target_must_be_listed() {
+    fn switchover_requires_listed_leader_and_target() {
         let all = ["a", "b", "b"].map(|identity| candidate(identity, None));
         let check = |from, to| check_names(&all.each_ref(), &leader(from), to).map_err(|why| why.to_string());
         assert_eq!((check("a", "b"), check("b", "b")), (Ok(()), Ok(())));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn target_is_the_only_namesake_that_responds() {
+    fn switchover_requires_exactly_one_responding_target() {
         let status = |leads| CandidateStatus { leads, ..candidate("b", None) };
         let choose = |from, responding| {
             let matching = MatchingCandidates { responding, silent: vec![status(None)] };

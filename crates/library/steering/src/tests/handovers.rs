@@ -68,7 +68,7 @@ impl LeaderFixture {
 }
 
 #[test]
-fn a_further_handover_begins_for_each_successor_that_is_seen() {
+fn each_observed_successor_allows_one_more_handover() {
     let mut leader = LeaderFixture::new();
     assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
     let now = leader.elected;
@@ -87,7 +87,7 @@ fn a_further_handover_begins_for_each_successor_that_is_seen() {
 }
 
 #[test]
-fn work_that_does_not_stop_holds_up_the_other_elections_for_a_ttl() {
+fn stuck_handovers_block_balancing_for_one_ttl() {
     let mut leader = LeaderFixture::new();
     assert_eq!(leader.decide(Duration::ZERO), MAX_CONCURRENT_HANDOVERS);
     assert_eq!(leader.decide(TTL / 2), MAX_CONCURRENT_HANDOVERS);
@@ -95,7 +95,7 @@ fn work_that_does_not_stop_holds_up_the_other_elections_for_a_ttl() {
 }
 
 #[test]
-fn a_pause_stops_all_elections_at_once() {
+fn pause_bypasses_concurrent_handover_limit() {
     let mut leader = LeaderFixture::new();
     let pause = Pause::new("ann".to_owned(), None, leader.elected.wall_us, TTL);
     let request = OperatorRequests::default().pause_note(

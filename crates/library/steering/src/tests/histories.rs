@@ -37,7 +37,7 @@ fn shows_tenure(handle: &SteeringHandle) -> bool {
 }
 
 #[tokio::test]
-async fn the_history_is_read_while_campaigns_keep_ending_and_a_voter_is_silent() {
+async fn history_loads_despite_constant_flushes_and_silent_voter() {
     let servers = Servers::new(3);
     // Longer than this test waits.
     let note_store = note_store(&node(&servers.urls()), TTL);
@@ -53,7 +53,7 @@ async fn the_history_is_read_while_campaigns_keep_ending_and_a_voter_is_silent()
 }
 
 #[tokio::test]
-async fn a_standby_shows_a_leadership_that_is_recorded_in_the_other_bucket() {
+async fn standby_reads_history_from_other_buckets() {
     let shows = async |written, own| {
         let servers = Servers::new(1);
         let note_store = note_store(&node(&servers.urls()), TEST_TIMEOUT);

@@ -48,7 +48,7 @@ fn script_call_count(servers: &Servers) -> u64 {
 }
 
 #[test]
-fn a_new_candidate_whose_list_is_refused_does_not_lead_in_a_pause() {
+fn new_candidate_obeys_pause_despite_unreadable_roster() {
     let servers = Servers::warmed_up(3, TTL);
     corrupt_roster(&servers);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
@@ -64,7 +64,7 @@ fn a_new_candidate_whose_list_is_refused_does_not_lead_in_a_pause() {
 }
 
 #[tokio::test]
-async fn a_leader_whose_list_is_refused_does_not_shorten_the_propagation_of_a_pause() {
+async fn unreadable_roster_does_not_shorten_pause_propagation() {
     let servers = Servers::new(3);
     let node = node(&servers.urls());
     let joined = join(&node);
@@ -156,7 +156,7 @@ impl LeaderFixture {
 }
 
 #[test]
-fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause() {
+fn status_written_before_pause_is_not_acknowledgement() {
     let mut leader = LeaderFixture::new();
     let to = "other-0".to_owned();
     let switchover = Switchover { identity: to.clone(), to, term: TERM, by: "bob".to_owned(), cause: None };
@@ -169,7 +169,7 @@ fn a_note_from_between_a_switchover_and_a_pause_does_not_acknowledge_the_pause()
 }
 
 #[test]
-fn a_leader_without_a_current_roster_hands_over_after_the_full_propagation_of_a_pause() {
+fn leader_with_stale_roster_awaits_full_pause_propagation() {
     let mut leader = LeaderFixture { is_roster_current: false, ..LeaderFixture::new() };
     leader.learn(pause(leader.elected));
     assert!(!leader.hands_over(0, 1));
@@ -178,7 +178,7 @@ fn a_leader_without_a_current_roster_hands_over_after_the_full_propagation_of_a_
 }
 
 #[test]
-fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
+fn resume_fails_if_newer_pause_exists() {
     let servers = Servers::warmed_up(3, TTL);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let node = node(&servers.urls());
@@ -192,7 +192,7 @@ fn the_end_of_a_pause_fails_if_a_newer_pause_has_overtaken_it() {
 }
 
 #[test]
-fn pause_waits_for_a_silent_candidate_only_if_an_old_version_may_run() {
+fn pause_awaits_silent_candidate_only_if_possibly_legacy() {
     let recent = || LeaderFixture { notes_version: 1, ..LeaderFixture::new() };
     for (case, mut leader, waits) in [
         ("recent version", recent(), false),
@@ -208,7 +208,7 @@ fn pause_waits_for_a_silent_candidate_only_if_an_old_version_may_run() {
 }
 
 #[test]
-fn leader_keeps_working_if_the_rest_of_a_pause_is_shorter_than_its_wait() {
+fn leader_keeps_working_if_pause_is_nearly_over() {
     let mut leader = LeaderFixture::new();
     leader.learn(pause(leader.elected));
     let length = u32::try_from(TTL.as_millis() / MIN_PROPAGATION.as_millis()).unwrap();

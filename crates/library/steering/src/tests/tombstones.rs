@@ -87,7 +87,7 @@ impl RecordingVoter {
 }
 
 #[tokio::test]
-async fn the_retry_of_a_refused_batch_does_not_list_a_candidate_that_has_ended() {
+async fn batch_retry_does_not_republish_stopped_candidate() {
     let voter = RecordingVoter::new(true);
     let (commands, queue) = mpsc::unbounded_channel();
     commands.send(voter.start(1)).unwrap();
@@ -108,7 +108,7 @@ async fn the_retry_of_a_refused_batch_does_not_list_a_candidate_that_has_ended()
 }
 
 #[tokio::test]
-async fn a_request_waits_behind_only_a_part_of_a_thousand_tombstones() {
+async fn request_does_not_queue_behind_all_tombstones() {
     let voter = RecordingVoter::new(false);
     assert_eq!(voter.tombstones_before_a_request().await, 0);
     let (commands, queue) = mpsc::unbounded_channel();

@@ -258,7 +258,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_older_or_newer_than_all_that_tests_run_against_is_not_tested() {
+    fn versions_outside_tested_range_are_untested() {
         let is_tested = |server| parse_series(server).map(|(product, series)| is_tested(product, series));
         let servers =
             ["Redis 6.2.5", "Redis 8.0.0", "Redis 8.8.1", "Valkey 9.0.3", "Redis 8.10.0", "Valkey 8.0.1"];

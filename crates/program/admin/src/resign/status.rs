@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_status_of_an_election_or_a_set_is_that_of_an_agent() {
+    fn parse_accepts_only_election_or_set_status() {
         let names =
             |body| AgentStatus::parse(body).map(|status| status.names().collect::<Vec<_>>().join(" "));
         assert_eq!(names(r#"{"election":"a","term":null,"leader":null,"new":1}"#).as_deref(), Some("a"));

@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_local_agent_is_asked_over_loopback_where_it_listens_there() {
+    fn wildcard_listen_address_maps_to_loopback() {
         let own = |listen: &str| {
             let listen = listen.parse().unwrap();
             local_agent_address(&Http {

@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_bundled_voter_whose_node_does_not_respond_gets_the_remedy() {
+    fn dead_node_remedy_only_for_unreachable_bundled_voter() {
         let remedy = |host: &str, error| {
             dead_node_remedy(&Address::Tcp { host: host.to_owned(), port: 6379 }, error).unwrap_or_default()
         };

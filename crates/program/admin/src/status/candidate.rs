@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_workloads_of_one_namespace_differ_and_the_namespace_alone_is_either() {
+    fn bare_namespace_is_not_counted_as_separate_owner() {
         let of = |owner: &&str| {
             let mut status = CandidateStatus::default();
             status.owner = Some((*owner).to_owned());

@@ -10,7 +10,7 @@ use super::report::State;
 use super::voter::VoterCondition;
 
 #[test]
-fn a_ballot_that_holds_a_quorum_leads_until_the_qth_largest_ttl_left() {
+fn validity_lasts_while_quorum_holds_lease() {
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 4_000), held(3, 1, 8_000)]);
     assert_eq!((report.state, report.validity_remaining_ms, report.term), (State::Leading, 8_000, Some(101)));
     assert_eq!((report.margin.may_fail, report.margin.spare, report.voters_held), (Some(1), Some(1), 3));
@@ -18,7 +18,7 @@ fn a_ballot_that_holds_a_quorum_leads_until_the_qth_largest_ttl_left() {
 
 /// A grant that came too late for the election may have an earlier term, and an adopted voter a later one.
 #[test]
-fn the_term_is_the_leaders_if_one_voter_stores_another() {
+fn reported_term_ignores_single_differing_voter() {
     for term in [100, 102] {
         let report =
             observed(&[Observation { term, ..held(1, 1, 9_000) }, held(2, 1, 9_000), held(3, 1, 9_000)]);
@@ -27,7 +27,7 @@ fn the_term_is_the_leaders_if_one_voter_stores_another() {
 }
 
 #[test]
-fn a_dead_voter_costs_margin_and_two_of_three_cost_the_verdict() {
+fn dead_voters_reduce_margin_then_break_quorum() {
     let one_left =
         report(&[VoterResponse::Observed(held(1, 1, 9_000)), VoterResponse::Silent, VoterResponse::Silent]);
     assert_eq!((one_left.state, one_left.has_quorum(), one_left.leader), (State::NoQuorum, false, None));
@@ -42,7 +42,7 @@ fn a_dead_voter_costs_margin_and_two_of_three_cost_the_verdict() {
 }
 
 #[test]
-fn a_leader_that_the_silent_voters_may_still_hold_is_not_denied() {
+fn state_is_unclear_if_silent_voters_could_complete_quorum() {
     let unclear = report(&[
         VoterResponse::Observed(held(1, 1, 9_000)),
         VoterResponse::Observed(held(2, 1, 9_000)),
@@ -56,7 +56,7 @@ fn a_leader_that_the_silent_voters_may_still_hold_is_not_denied() {
 }
 
 #[test]
-fn the_largest_term_tells_how_leadership_ended() {
+fn highest_term_decides_between_released_and_expired() {
     assert_eq!(observed(&[released(1, 2), released(2, 2), expired(3, 1)]).state, State::Released);
     let ended = observed(&[expired(1, 2), expired(2, 2), released(3, 1)]);
     assert_eq!((ended.state, ended.last_holder.as_ref().unwrap().leader.term), (State::Expired, 102));
@@ -64,7 +64,7 @@ fn the_largest_term_tells_how_leadership_ended() {
 }
 
 #[test]
-fn one_server_under_two_names_counts_as_none() {
+fn duplicate_server_does_not_count_towards_quorum() {
     let report = observed(&[held(1, 1, 9_000), held(1, 1, 9_000), held(3, 1, 9_000)]);
     assert_eq!((report.state, report.voter[0].state), (State::NoQuorum, VoterCondition::Duplicate));
     assert!(report.notes[0].starts_with("a: is the same server as b"), "{:?}", report.notes);
@@ -74,7 +74,7 @@ fn one_server_under_two_names_counts_as_none() {
 }
 
 #[test]
-fn a_foreign_key_hides_whether_its_voter_still_holds() {
+fn voter_with_foreign_key_counts_as_unknown() {
     let foreign = |left| Observation { key: LeaseKey::Foreign { left }, ..held(3, 1, 0) };
     let report = observed(&[held(1, 1, 9_000), held(2, 1, 8_000), foreign(None)]);
     assert_eq!((report.state, report.voters_held), (State::Leading, 2));
@@ -84,7 +84,7 @@ fn a_foreign_key_hides_whether_its_voter_still_holds() {
 }
 
 #[test]
-fn only_what_does_not_move_by_itself_is_a_change() {
+fn report_comparison_ignores_volatile_fields() {
     let first = observed(&[held(1, 1, 9_000), held(2, 1, 9_000), held(3, 1, 9_000)]);
     let later = observed(&[held(1, 1, 8_000), held(2, 1, 8_000), held(3, 1, 8_000)]);
     assert!(first != later && first.without_volatile_fields() == later.without_volatile_fields());

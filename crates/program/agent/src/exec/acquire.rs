@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_gives_up_before_it_is_known_who_holds_the_lease() {
+    async fn acquire_waits_until_lease_holder_is_known() {
         let info = CandidateInfo::example("orders", TTL);
         let handle = quorate_runtime::DriverHandle::new(info, clock::now());
         for voter in 0..3 {
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_belongs_to_an_earlier_run_after_half_the_hold_or_most_of_a_minute() {
+    fn old_term_counts_as_earlier_job_run() {
         let is_earlier = |age_s: u64, hold_s| {
             age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
         };

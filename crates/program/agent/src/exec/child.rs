@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_child_finds_its_arguments_and_no_other_command_line_is_taken_for_one() {
+    fn child_arguments_parse_only_child_command_lines() {
         let log = Log { format: LogFormat::Json, level: LogLevel::Warn };
         let arguments = ChildArguments { election: "--shard 3".to_owned(), log };
         let mut line = vec![OsString::from("quorate")];

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_is_found_at_any_termination_message_path() {
+    fn termination_log_is_found_at_custom_path() {
         let mounts = "\
             71 60 8:1 /var/lib/kubelet/pods/0f3a/etc-hosts /etc/hosts rw - ext4 /dev/sda1 rw\n\
             72 60 8:1 /var/lib/docker/containers/77c1/hostname /etc/hostname rw - ext4 /dev/sda1 rw\n\

@@ -45,7 +45,7 @@ fn gates_from(gates: Vec<Box<dyn Gate>>) -> Gates {
 }
 
 #[tokio::test]
-async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
+async fn stop_closes_gates_concurrently_and_awaits_all() {
     let calls = Arc::new(Mutex::new(Vec::new()));
     let (ends, gates): (Vec<_>, Vec<Box<dyn Gate>>) = ["a", "b"]
         .into_iter()
@@ -66,7 +66,7 @@ async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
 }
 
 #[tokio::test]
-async fn without_gates_there_is_nothing_to_wait_for() {
+async fn stop_without_gates_completes_immediately() {
     let mut work = gates_from(Vec::new());
     work.start(7);
     assert!(is_ready(&mut work.stop(EndReason::Resigned)));

@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_names_that_no_web_page_can_have_are_loopback() {
+    fn host_check_accepts_only_loopback_names() {
         let accepts =
             |host| has_loopback_host(&HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]));
         assert_eq!(["localhost", "LocalHost:9797", "127.0.0.1:1", "[::1]:9797"].map(accepts), [true; 4]);

@@ -286,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_loopback_addresses_that_everybody_uses_are_this_host() {
+    fn only_standard_loopback_peers_are_local() {
         for here in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5", "[::1]:5"] {
             assert!(is_local_peer(Peer::Tcp(here.parse().unwrap())), "{here}");
         }

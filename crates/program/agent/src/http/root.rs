@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_browser_is_distinguished_from_programs_that_say_nothing_or_ask_for_everything() {
+    fn browser_detection_excludes_curl_and_java() {
         let headers = |accept: &str, agent: &str| {
             let value = |text: &str| text.parse::<HeaderValue>().unwrap();
             HeaderMap::from_iter([(ACCEPT, value(accept)), (USER_AGENT, value(agent))])

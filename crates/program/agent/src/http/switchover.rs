@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_may_have_any_characters_and_other_parameters_are_refused() {
+    fn switchover_query_decodes_name_and_rejects_invalid_parameters() {
         let to = |name: &str, dry_run| Some((name.to_owned(), dry_run));
         assert_eq!(parse_query("to=orders-2"), to("orders-2", false));
         assert_eq!(parse_query("dryRun=true&to=Z%C3%BCrich+%26+1"), to("Zürich & 1", true));

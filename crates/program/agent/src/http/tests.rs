@@ -120,7 +120,7 @@ impl Watcher {
 }
 
 #[tokio::test]
-async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_over() {
+async fn leaderz_succeeds_only_before_soft_deadline() {
     let agent = Agent::start();
     assert_eq!(agent.code("/leaderz").await, 503);
     agent.lead_for(TTL);
@@ -157,7 +157,7 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
 }
 
 #[tokio::test]
-async fn livez_does_not_fail_because_of_voters_but_because_work_must_have_stopped() {
+async fn livez_ignores_voters_and_fails_past_hard_deadline() {
     let agent = Agent::start();
     assert_eq!(agent.code("/livez").await, 200, "no voter has ever answered");
     agent.lead_for(MARGINS.fence_margin);
@@ -167,7 +167,7 @@ async fn livez_does_not_fail_because_of_voters_but_because_work_must_have_stoppe
 }
 
 #[tokio::test]
-async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
+async fn readyz_succeeds_from_first_quorum_until_drain() {
     let agent = Agent::start();
     agent.set_reachable(&[0], true);
     assert_eq!(agent.code("/readyz").await, 503, "one of three");
@@ -206,7 +206,7 @@ async fn readyz_names_role_term_and_quorum() {
 }
 
 #[tokio::test]
-async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
+async fn readyz_waits_for_stable_command_run() {
     let agent = Agent::start();
     agent.handle.for_work().report(WorkEvent::CommandExpected);
     agent.set_reachable(&[0, 1, 2], true);
@@ -222,7 +222,7 @@ async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
 }
 
 #[tokio::test]
-async fn readyz_follows_leadership_where_that_was_chosen() {
+async fn readyz_follows_leadership_in_leader_mode() {
     let agent = Agent::start_with(Readiness::Leader);
     agent.set_reachable(&[0, 1, 2], true);
     assert_eq!(agent.code("/readyz").await, 503);
@@ -232,7 +232,7 @@ async fn readyz_follows_leadership_where_that_was_chosen() {
 }
 
 #[tokio::test]
-async fn watchers_are_notified_in_order_and_jeopardy_by_time_alone() {
+async fn watch_streams_ordered_events_including_jeopardy() {
     let agent = Agent::start();
     let mut watcher = agent.watch().await;
     let (event, data) = watcher.next().await;
@@ -256,7 +256,7 @@ async fn watchers_are_notified_in_order_and_jeopardy_by_time_alone() {
 }
 
 #[tokio::test]
-async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
+async fn watchers_and_idle_connections_do_not_block_shutdown() {
     let agent = Agent::start();
     let mut watcher = agent.watch().await;
     watcher.next().await;
@@ -267,7 +267,7 @@ async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
 }
 
 #[tokio::test]
-async fn what_is_not_there_is_answered_with_a_message() {
+async fn invalid_requests_get_explanatory_errors() {
     let agent = Agent::start();
     let (code, response) = agent.send_request("GET /leader").await;
     assert!(code == 404 && response.contains("/leaderz"), "{response}");
@@ -284,14 +284,14 @@ async fn what_is_not_there_is_answered_with_a_message() {
 }
 
 #[tokio::test]
-async fn a_port_that_is_taken_is_refused_with_a_message() {
+async fn bind_error_names_address_and_config_key() {
     let (_listener, taken) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let message = bind(taken).unwrap_err().to_string();
     assert!(message.contains(&taken.to_string()) && message.contains("http.listen"), "{message}");
 }
 
 #[tokio::test]
-async fn ten_thousand_changes_do_not_wait_for_a_watcher_that_does_not_read() {
+async fn stalled_watcher_does_not_block_election() {
     let agent = Agent::start();
     let _stuck = agent.watch().await;
     let mut reader = agent.watch().await;
@@ -305,7 +305,7 @@ async fn ten_thousand_changes_do_not_wait_for_a_watcher_that_does_not_read() {
 }
 
 #[tokio::test]
-async fn load_balancers_get_the_answer_of_get_however_they_ask() {
+async fn head_and_options_return_same_status_as_get() {
     let agent = Agent::start_with(Readiness::Leader);
     let send_request = async |request: &str| {
         let mut stream = TcpStream::connect(agent.address).await.unwrap();
@@ -350,7 +350,7 @@ async fn load_balancers_get_the_answer_of_get_however_they_ask() {
 }
 
 #[tokio::test]
-async fn the_root_has_the_code_of_readyz_and_tells_a_browser_and_a_program_who_leads() {
+async fn root_serves_html_or_json_with_readyz_status() {
     let agent = Agent::start();
     let program = async || {
         let (code, response) = agent.send_request("GET /").await;

@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_second_rank_waits_to_show_and_never_to_take_away() {
+    async fn informational_publishers_delay_publication_but_not_withdrawal() {
         let (sender, results) = watch::channel(None);
         let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(None));
         let (informational, mut forwarded) = watch::channel(DesiredObject::NotLeader(None));
@@ -280,7 +280,7 @@ mod tests {
 
     /// Withdrawn, shown again, and withdrawn: the result of the first withdrawal does not count for the last.
     #[tokio::test]
-    async fn what_was_settled_is_not_any_more_once_something_else_is_sent() {
+    async fn new_desired_state_clears_last_reconcile_result() {
         let (desired_sender, desired) = watch::channel(DesiredObject::NotLeader(Some(5)));
         let (sender, mut results) = watch::channel(None);
         let test = async {

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_double_up_to_their_limit_and_no_two_are_alike() {
+    fn backoff_grows_to_maximum_with_jitter() {
         let mut backoff = JitteredBackoff::default();
         let pauses: Vec<_> = (0..8).map(|_| backoff.next(None)).collect();
         assert!(pauses[0] >= MIN_BACKOFF / 2 && pauses[0] <= MIN_BACKOFF, "{pauses:?}");
@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn the_server_is_left_alone_for_as_long_as_it_asks() {
+    fn backoff_respects_retry_after() {
         let desired = Duration::from_secs(30);
         assert!(JitteredBackoff::default().next(Some(desired)) >= desired);
     }

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seconds_and_dates_are_read_and_anything_else_asks_for_no_pause() {
+    fn retry_after_parses_only_seconds_and_future_dates() {
         let seconds = |text| parse(text, "2026-01-02T03:04:05Z".parse().unwrap()).map(|wait| wait.as_secs());
         assert_eq!((seconds("7"), seconds("Fri, 02 Jan 2026 03:04:35 GMT")), (Some(7), Some(30)));
         for other in ["", "-1", "1.5", "soon", "Fri, 02 Jan 2026 03:04:00 GMT"] {
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_pause_counts_up_to_a_limit() {
+    fn retry_after_keeps_longest_delay_up_to_cap() {
         let retry_after = RetryAfter::default();
         assert_eq!(retry_after.remaining(), None);
         for seconds in [u64::MAX, 1] {

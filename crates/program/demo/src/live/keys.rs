@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_is_chosen_by_the_first_letter_or_the_number_of_the_name() {
+    fn initial_or_digit_selects_process() {
         for (n, name) in CANDIDATE_NAMES.iter().enumerate() {
             assert_eq!(name.chars().next().and_then(typed), Some(KeyCommand::Select(Actor::Candidate(n))));
         }
@@ -77,14 +77,14 @@ mod tests {
     }
 
     #[test]
-    fn capitals_mean_the_same_and_other_keys_mean_nothing() {
+    fn key_bindings_ignore_case_and_unknown_keys() {
         assert_eq!(typed('K'), Some(KeyCommand::Apply(ProcessAction::Kill)));
         assert_eq!(typed('x'), None);
         assert_eq!(key_binding(KeyEvent::new(KeyCode::Enter, KeyModifiers::NONE)), None);
     }
 
     #[test]
-    fn ctrl_c_quits_and_is_not_the_c_of_cat() {
+    fn ctrl_c_quits_instead_of_selecting_candidate() {
         assert_eq!(
             key_binding(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL)),
             Some(KeyCommand::Quit)

@@ -148,7 +148,7 @@ mod tests {
     const NOW: Duration = Duration::from_secs(100);
 
     #[test]
-    fn a_voter_that_holds_a_lease_says_of_whom_and_for_how_long() {
+    fn snapshot_has_lease_holder_and_expiry() {
         let memory = "x 1 y\n5\n0\n3000\n4 0 1767323045678 3000 quorate:00ff {\"identity\":\"ann\"}";
         let seen = snapshot(memory, "2500", NOW);
         assert_eq!((seen.standing, seen.term), (VoterStanding::Member, Some(1_767_323_045_678)));
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_without_data_is_blank_and_joining_until_its_memory_is_old_enough() {
+    fn emptied_voter_is_joining_until_data_is_old_enough() {
         let standing = |memory| snapshot(memory, "-2", NOW).standing;
         assert_eq!(standing("\n\n\n\n"), VoterStanding::Empty);
         assert_eq!(standing("z\n\n9000\n3000\n"), VoterStanding::Joining, "no floor");
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn news_are_read_out_of_a_chunked_stream() {
+    fn watch_events_are_parsed_from_chunked_stream() {
         let stream = "HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\n\r\n5a\r\nevent: elected\ndata: \
                       {\"term\":7,\"validityRemainingMs\":9,\"reason\":\"released\",\"leader\":null}\nid: 1\n\n\r\n";
         let (sender, receiver) = mpsc::channel();

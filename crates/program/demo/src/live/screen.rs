@@ -102,12 +102,12 @@ mod tests {
 
     use super::*;
 
-    const TEST: &str = "live::screen::tests::a_panic_gives_the_terminal_back";
+    const TEST: &str = "live::screen::tests::panic_restores_terminal";
     /// Set when this test runs itself again in a terminal of its own, to panic there.
     const IN_TERMINAL: &str = "QUORATE_TEST_PANIC_IN_TERMINAL";
 
     #[test]
-    fn a_panic_gives_the_terminal_back() {
+    fn panic_restores_terminal() {
         if std::env::var_os(IN_TERMINAL).is_some() {
             let mut screen = Screen::enter().unwrap();
             screen.draw(|frame| frame.render_widget("drawn", frame.area())).unwrap();

@@ -1,8 +1,8 @@
 //! The model and its picture without any process: events and keys go in, pictures and commands come out.
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
-mod looking;
-mod pressing;
+mod key_presses;
+mod rendering;
 
 use std::time::Duration;
 

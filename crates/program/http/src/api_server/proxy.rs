@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_is_asked_directly_where_kubectl_would() {
+    fn loopback_and_no_proxy_hosts_bypass_proxy() {
         for (host, no_proxy) in [
             ("api.example.com", "example.com"),
             ("api.example.com", "other, .Example.com"),
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn and_through_a_proxy_where_kubectl_would() {
+    fn unmatched_hosts_do_not_bypass_proxy() {
         for (host, no_proxy) in [
             ("api.example.com", ""),
             ("example.com", ".example.com"),

@@ -43,7 +43,7 @@ fn containers(object: &Value) -> Vec<String> {
 }
 
 #[test]
-fn every_container_gets_the_socket_of_a_native_sidecar() {
+fn every_container_gets_agent_socket() {
     let (object, report) = injected(&operator(), &agent(&[]));
     assert_eq!(
         containers(&object),
@@ -59,7 +59,7 @@ fn every_container_gets_the_socket_of_a_native_sidecar() {
 }
 
 #[test]
-fn the_agent_starts_before_an_init_container_that_is_named() {
+fn agent_starts_before_client_init_container() {
     let (object, _) = injected(&operator(), &agent(&["migrate", "work"]));
     assert_eq!(
         containers(&object),
@@ -71,7 +71,7 @@ fn the_agent_starts_before_an_init_container_that_is_named() {
 }
 
 #[test]
-fn a_second_run_replaces_the_first_and_removal_restores_the_manifest() {
+fn agent_injection_is_replaceable_and_removable() {
     let beside = Settings { containers: vec!["work".into()], ..sidecar() };
     let ways = [agent(&[]), agent(&["migrate"]), beside];
     for first in &ways {
@@ -87,7 +87,7 @@ fn a_second_run_replaces_the_first_and_removal_restores_the_manifest() {
 }
 
 #[test]
-fn what_is_in_the_way_of_the_socket_is_named() {
+fn socket_conflicts_are_reported() {
     for (fields, expected) in [
         (json!({"env": [{"name": "QUORATE_SOCKET", "value": "/a"}]}), "sets QUORATE_SOCKET: remove that"),
         (json!({"volumeMounts": [{"name": "a", "mountPath": "/run/quorate/"}]}), "mount it elsewhere"),

@@ -29,7 +29,7 @@ fn health(fields: &Value) -> (String, String) {
 }
 
 #[test]
-fn the_command_is_wrapped_and_its_arguments_stay() {
+fn command_is_wrapped_and_args_are_kept() {
     let fields = json!({"command": ["sh", "-c", "--"], "args": ["$(QUEUE)", "$$(kept)"], "env": [{"name": "POD_IP", "value": "own"}]});
     let mut before = deployment(&fields);
     before["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 300.into();
@@ -44,7 +44,7 @@ fn the_command_is_wrapped_and_its_arguments_stay() {
 }
 
 #[test]
-fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
+fn candidate_probes_replace_all_work_probes() {
     let handlers = [
         (json!({"httpGet": {"port": 80}}), ""),
         (json!({"exec": {"command": ["check"]}}), ""),
@@ -83,7 +83,7 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
 }
 
 #[test]
-fn a_probe_becomes_a_health_check_with_its_timing() {
+fn probe_becomes_health_check_with_same_timing() {
     let (options, _) = health(&json!({
         "ports": [{"name": "web", "containerPort": 8080}],
         "livenessProbe": {"httpGet": {"path": "up?q=a b&$(X)", "port": "web"}, "initialDelaySeconds": 7, "timeoutSeconds": 4},
@@ -104,7 +104,7 @@ fn a_probe_becomes_a_health_check_with_its_timing() {
 }
 
 #[test]
-fn options_replace_what_would_be_derived() {
+fn explicit_options_override_derived_options() {
     let before = workload("Job", &json!({"livenessProbe": {"httpGet": {"port": 80}}}));
     let line = |settings: &Settings| words(&work(&injected(&before, settings).0)["command"]);
     let options = ["--on-lost", "restandby", "--health-cmd=true"].map(String::from).to_vec();
@@ -122,7 +122,7 @@ fn options_replace_what_would_be_derived() {
 }
 
 #[test]
-fn a_sidecar_is_native_checks_its_worker_and_keeps_the_password_from_it() {
+fn native_sidecar_checks_worker_without_sharing_secrets() {
     let fields = json!({"command": null, "livenessProbe": {"httpGet": {"port": 80}}});
     let mut before = workload("Job", &fields);
     before["spec"]["template"]["spec"]["initContainers"] = json!([{"name": "migrate"}]);
@@ -138,7 +138,7 @@ fn a_sidecar_is_native_checks_its_worker_and_keeps_the_password_from_it() {
 }
 
 #[test]
-fn a_port_of_the_pod_is_not_taken() {
+fn candidate_port_avoids_used_ports() {
     let before = deployment(
         &json!({"ports": [{"containerPort": 9797}], "livenessProbe": {"tcpSocket": {"port": 9798}}}),
     );
@@ -150,7 +150,7 @@ fn a_port_of_the_pod_is_not_taken() {
 }
 
 #[test]
-fn the_init_container_keeps_the_class_of_service_and_starts_in_a_pod_of_root() {
+fn init_container_keeps_qos_class_and_runs_as_non_root() {
     let amounts = json!({"cpu": "1", "memory": "1Gi"});
     let mut before = deployment(
         &json!({"resources": {"requests": amounts, "limits": {"cpu": "1", "memory": "1Gi", "a.io/gpu": 1}}}),
@@ -163,7 +163,7 @@ fn the_init_container_keeps_the_class_of_service_and_starts_in_a_pod_of_root() {
 }
 
 #[test]
-fn it_warns_of_pods_that_cannot_look_up_bundled_voters() {
+fn unsuitable_dns_policy_gets_warning() {
     let mut before = workload("DaemonSet", &json!({}));
     assert!(!injected(&before, &settings()).1.contains("dnsPolicy"));
     before["spec"]["template"]["spec"]["hostNetwork"] = true.into();
@@ -171,7 +171,7 @@ fn it_warns_of_pods_that_cannot_look_up_bundled_voters() {
 }
 
 #[test]
-fn own_voters_need_no_release() {
+fn own_voters_need_no_helm_release() {
     let voters = Voters::Own(vec!["a=redis://a".into(), "b=redis://b".into()]);
     let own = Settings { voters, secrets: [("auth".into(), "mine".into())].into(), ..settings() };
     let (object, _) = injected(&deployment(&json!({})), &own);
@@ -188,7 +188,7 @@ fn own_voters_need_no_release() {
 }
 
 #[test]
-fn it_says_which_flag_to_give() {
+fn refusals_name_flag_or_conflict() {
     let mut before = deployment(&json!({"command": null, "args": ["serve"]}));
     assert!(refusal(&before, &settings()).contains("without the container's args, as --command"));
     let given = Settings { command: vec!["/entry".into()], ..settings() };
@@ -220,7 +220,7 @@ fn it_says_which_flag_to_give() {
 }
 
 #[test]
-fn candidates_without_trials_know_their_revision_unless_the_image_is_older() {
+fn revision_variable_without_trials_needs_current_image() {
     for mode in [Mode::Exec, Mode::Sidecar, Mode::Agent] {
         for (wrapping, knows) in [(Wrapping::Current, true), (Wrapping::Version04, false)] {
             let settings = Settings { mode, wrapping, allows_trials: false, ..settings() };

@@ -9,7 +9,7 @@ fn hardened(added: &[&str]) -> Value {
 }
 
 #[test]
-fn kill_is_added_once_and_removed_only_if_it_was_added() {
+fn kill_capability_is_added_once_and_reversibly() {
     for before in [hardened(&["SETUID"]), hardened(&["SETUID", "KILL"])] {
         let (object, _) = injected(&before, &settings());
         assert_eq!(work(&object)["securityContext"]["capabilities"]["add"], json!(["SETUID", "KILL"]));
@@ -23,7 +23,7 @@ fn kill_is_added_once_and_removed_only_if_it_was_added() {
 }
 
 #[test]
-fn a_sidecar_needs_no_kill_and_the_former_wrapping_asks_for_it() {
+fn sidecar_and_wrapping_0_1_add_no_kill_capability() {
     let before = hardened(&["SETUID"]);
     for (settings, asks) in [(sidecar(), false), (settings_for_0_1(), true)] {
         let (object, report) = injected(&before, &settings);
@@ -33,7 +33,7 @@ fn a_sidecar_needs_no_kill_and_the_former_wrapping_asks_for_it() {
 }
 
 #[test]
-fn a_candidate_that_is_neither_root_nor_process_1_gets_a_warning() {
+fn non_root_candidate_in_shared_pid_namespace_gets_warning() {
     for key in ["shareProcessNamespace", "hostPID"] {
         for escalates in [true, false] {
             let mut before = deployment(&json!({"securityContext": {"allowPrivilegeEscalation": escalates}}));

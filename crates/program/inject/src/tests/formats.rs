@@ -12,7 +12,7 @@ fn inject_text(text: &str) -> String {
 }
 
 #[test]
-fn lines_that_need_no_change_keep_their_bytes() {
+fn unchanged_lines_are_preserved_exactly() {
     let odd = "---\n\n--- # none\nkind:   Secret\ndata: {a: &a 0644, a: *a}\n...\n";
     for text in [
         BILLING_MANIFEST.to_owned(),
@@ -39,7 +39,7 @@ fn lines_that_need_no_change_keep_their_bytes() {
 }
 
 #[test]
-fn an_anchor_does_not_carry_a_change_into_the_selector_and_scalars_keep_their_meaning() {
+fn anchored_label_change_leaves_selector_and_scalars_intact() {
     let shared = BILLING_MANIFEST.replace("matchLabels: {app: billing}", "matchLabels: *labels");
     let selector = "  selector:\n    matchLabels: *labels\n";
     let rest = "labels: &labels {app: billing}";
@@ -55,7 +55,7 @@ fn an_anchor_does_not_carry_a_change_into_the_selector_and_scalars_keep_their_me
 }
 
 #[test]
-fn scalars_are_read_as_kubernetes_reads_them() {
+fn scalars_parse_like_kubernetes() {
     let read = documents(
         "[on, N, 'on', 0644, 0o17, 0x1F, 1_000, -5, 0, 089, 1e3, 1.4.2, 2001-01-01, 1:30, ~, !!str 5, +, 0x, -inf]",
     );
@@ -84,7 +84,7 @@ fn scalars_are_read_as_kubernetes_reads_them() {
 }
 
 #[test]
-fn a_dash_in_brackets_is_a_text_and_other_dashes_stay() {
+fn lone_dash_in_flow_sequence_is_string() {
     let text = "é: [-, x, '[-]', a -, --, {k: -}, &d -, *d, [-]] # -]\nblock: |\n  [a, -]\nplain: -,x\n";
     let list = json!(["-", "x", "[-]", "a -", "--", {"k": "-"}, "-", "-", ["-"]]);
     assert_eq!(documents(text), [json!({"é": list, "block": "[a, -]\n", "plain": "-,x"})]);
@@ -96,7 +96,7 @@ fn a_dash_in_brackets_is_a_text_and_other_dashes_stay() {
 }
 
 #[test]
-fn what_a_merge_key_brings_can_be_changed() {
+fn fields_from_merge_key_can_be_edited() {
     let text = "x: &base {name: work, command: [work], livenessProbe: {exec: {command: ['true']}}}\napiVersion: apps/v1\n\
                 kind: Deployment\nmetadata: {name: a}\nspec:\n  template:\n    spec:\n      containers:\n      - <<: *base\n        env:\n";
     let changed = &documents(&inject(text, &[], &settings()).unwrap().manifests)[0];
@@ -105,7 +105,7 @@ fn what_a_merge_key_brings_can_be_changed() {
 }
 
 #[test]
-fn json_stays_json_with_its_order_and_indentation() {
+fn json_keeps_key_order_and_indentation() {
     let pretty = serde_json::to_string_pretty(&deployment(&json!({"args": ["😀"]}))).unwrap();
     let pretty = pretty.replace("  \"kind\": \"Deployment\",\n", "").replacen(
         "{\n",
@@ -119,7 +119,7 @@ fn json_stays_json_with_its_order_and_indentation() {
 }
 
 #[test]
-fn what_is_not_a_manifest_is_refused_with_its_place_and_without_its_text() {
+fn invalid_manifest_error_has_line_but_no_content() {
     let refusal = |text: &str| inject(text, &[], &settings()).unwrap_err();
     assert_eq!(refusal("# nothing\n---\n"), Error::Empty);
     assert_eq!(refusal("NAME      READY\nbilling   3/3\n"), Error::NoManifest);
@@ -156,7 +156,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(36), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_value_is_changed_into_any_other(values in prop::collection::vec(any_value(), 3)) {
+    fn arbitrary_yaml_edit_round_trips(values in prop::collection::vec(any_value(), 3)) {
         let mut text = "root: 0\n".to_owned();
         for value in values {
             let expected = json!({"root": value});
@@ -167,7 +167,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_manifest_is_refused_or_can_be_injected_again(at in 0..BILLING_MANIFEST.len(), cut in 0..30_usize, put in "[-:\\[\\]{}&*|é\n a]{0,3}") {
+    fn damaged_manifest_is_refused_or_injected_idempotently(at in 0..BILLING_MANIFEST.len(), cut in 0..30_usize, put in "[-:\\[\\]{}&*|é\n a]{0,3}") {
         let text = [&BILLING_MANIFEST[..at], &put, BILLING_MANIFEST.get(at + cut..).unwrap_or_default()].concat();
         if let Ok(output) = inject(&text, &[], &leader_readiness()) {
             prop_assert_eq!(inject_text(&output.manifests), output.manifests);

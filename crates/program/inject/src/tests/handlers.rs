@@ -22,7 +22,7 @@ fn shell(line: &str) -> Value {
 }
 
 #[test]
-fn probes_hooks_and_the_stop_signal_move_to_the_candidate_and_back() {
+fn probes_hooks_and_stop_signal_move_to_candidate_reversibly() {
     let request = |port: Value| json!({"httpGet": {"port": port, "scheme": "HTTPS"}, "periodSeconds": 2});
     let fields = json!({
         "ports": [{"name": "web", "containerPort": 8443}],
@@ -48,7 +48,7 @@ fn probes_hooks_and_the_stop_signal_move_to_the_candidate_and_back() {
 }
 
 #[test]
-fn a_field_that_changes_its_meaning_is_named() {
+fn field_with_changed_meaning_gets_warning() {
     let secret = json!([{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]);
     let slow_probe = json!({"tcpSocket": {"port": 80}, "terminationGracePeriodSeconds": 60});
     for (fields, named) in [
@@ -65,7 +65,7 @@ fn a_field_that_changes_its_meaning_is_named() {
 }
 
 #[test]
-fn a_command_that_would_find_the_candidate_is_named() {
+fn hook_that_may_match_candidate_process_gets_warning() {
     let of_hook = |line| warnings(&json!({"lifecycle": {"preStop": shell(line)}}));
     for line in
         ["pkill -f worker", "kill $(/usr/bin/pgrep -of worker)", "ps ax|grep worker", "kill -INT 1; wait"]
@@ -78,7 +78,7 @@ fn a_command_that_would_find_the_candidate_is_named() {
 }
 
 #[test]
-fn the_annotation_for_eviction_and_pull_secrets_are_added_to_those_of_the_pod_and_removed_again() {
+fn eviction_annotation_and_pull_secrets_merge_reversibly() {
     const KEY: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
     let mut before = deployment(&json!({}));
     before["spec"]["template"]["metadata"] = json!({"annotations": {KEY: "cache"}});
@@ -98,7 +98,7 @@ fn the_annotation_for_eviction_and_pull_secrets_are_added_to_those_of_the_pod_an
 }
 
 #[test]
-fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
+fn trial_probes_other_containers_or_warns() {
     let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
     let mut before = deployment(&json!({}));
     let spec = &mut before["spec"]["template"]["spec"];
@@ -128,7 +128,7 @@ fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
 }
 
 #[test]
-fn defaults_of_newer_fields_and_unknown_fields_are_not_passed_on() {
+fn unknown_fields_and_newer_defaults_are_dropped() {
     let http = |protocol: &str| json!({"httpGet": {"port": 80, "protocol": protocol}});
     let grpc = |mode: &str| json!({"grpc": {"port": 80, "mode": mode}});
     let plain = json!({"httpGet": {"port": 80}});
@@ -154,7 +154,7 @@ fn defaults_of_newer_fields_and_unknown_fields_are_not_passed_on() {
 }
 
 #[test]
-fn what_the_candidate_cannot_run_is_named_and_a_pre_stop_stays_with_the_kubelet() {
+fn unsupported_handlers_are_reported_and_hooks_left_to_kubelet() {
     let fields = json!({
         "livenessProbe": {"grpc": {"port": 80, "mode": "Later"}},
         "readinessProbe": {"udpSocket": {"port": 80}},
@@ -171,7 +171,7 @@ fn what_the_candidate_cannot_run_is_named_and_a_pre_stop_stays_with_the_kubelet(
 }
 
 #[test]
-fn a_health_check_never_asks_in_the_wrong_protocol() {
+fn health_check_never_uses_wrong_protocol() {
     for (protocol, check) in [("HTTP1", "--health-http"), ("HTTP2", "--health-probe"), ("HTTP9", "")] {
         let fields = json!({"livenessProbe": {"httpGet": {"port": 80, "protocol": protocol}}});
         let (object, _) = injected(&deployment(&fields), &sidecar());
@@ -181,7 +181,7 @@ fn a_health_check_never_asks_in_the_wrong_protocol() {
 }
 
 #[test]
-fn a_restart_in_place_does_not_hide_a_crash() {
+fn on_exit_restart_still_exits_on_failure() {
     for (value, ends) in [("restart", true), ("hold", false)] {
         let settings = Settings { options: vec!["--on-exit".into(), value.into()], ..settings() };
         let (object, _) = injected(&deployment(&json!({})), &settings);

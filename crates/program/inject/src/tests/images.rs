@@ -25,7 +25,7 @@ fn images_to_read(object: &Value, settings: &Settings) -> Vec<String> {
 }
 
 #[test]
-fn the_image_and_the_args_are_combined_as_by_kubernetes() {
+fn image_command_and_args_combine_like_kubernetes() {
     for (config, args, command) in [
         (image(&["/entry"], &["serve"], None), Value::Null, json!(["/entry", "serve"])),
         (image(&["/entry"], &["serve"], None), json!([]), json!(["/entry", "serve"])),
@@ -46,7 +46,7 @@ fn the_image_and_the_args_are_combined_as_by_kubernetes() {
 }
 
 #[test]
-fn an_image_is_needed_only_if_nothing_else_names_the_command() {
+fn image_is_read_only_if_command_is_unknown() {
     let without = deployment(&json!({"command": null}));
     assert_eq!(images_to_read(&without, &settings()), ["work:1"]);
     assert!(images_to_read(&deployment(&json!({})), &settings()).is_empty());
@@ -61,7 +61,7 @@ fn an_image_is_needed_only_if_nothing_else_names_the_command() {
 }
 
 #[test]
-fn a_second_run_keeps_the_command_for_the_same_image_and_never_for_another() {
+fn recorded_command_is_reused_only_for_same_image() {
     let first = settings_with_image("work:1", Ok(image(&["/one"], &[], Some("SIGQUIT"))));
     let (mut object, report) = injected(&deployment(&json!({"command": null})), &first);
     assert!(report.contains("kubectl set image"), "{report}");
@@ -83,7 +83,7 @@ fn a_second_run_keeps_the_command_for_the_same_image_and_never_for_another() {
 }
 
 #[test]
-fn workloads_with_different_images_each_get_their_own_command() {
+fn each_workload_gets_command_of_own_image() {
     let both = json!([
         deployment(&json!({"command": null})),
         deployment(&json!({"command": null, "image": "work:2"}))
@@ -96,7 +96,7 @@ fn workloads_with_different_images_each_get_their_own_command() {
 }
 
 #[test]
-fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
+fn container_stop_signal_overrides_image_stop_signal() {
     for (of_image, of_container, flag) in [
         ("SIGQUIT", None, Some("--stop-signal=SIGQUIT")),
         ("winch", None, Some("--stop-signal=SIGWINCH")),
@@ -115,7 +115,7 @@ fn the_stop_signal_of_the_image_stops_the_work_unless_the_container_has_one() {
 }
 
 #[test]
-fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_image() {
+fn reinjection_keeps_command_edited_by_user() {
     let settings = settings_with_image("work:1", Ok(image(&["/entry"], &["serve"], None)));
     let (object, _) = injected(&deployment(&json!({"command": null})), &settings);
     let edited = [items(&work(&object)["command"]), &[json!("--own")]].concat();
@@ -131,7 +131,7 @@ fn a_command_that_the_container_was_given_since_is_not_replaced_by_that_of_the_i
 }
 
 #[test]
-fn an_image_that_starts_quorate_exec_is_wrapped_once() {
+fn image_with_quorate_exec_is_wrapped_once() {
     const EXEC: &[&str] = &["quorate", "exec", "--"];
     for (entrypoint, args, command) in [
         (EXEC, Value::Null, json!(["serve"])),
@@ -159,7 +159,7 @@ fn an_image_that_starts_quorate_exec_is_wrapped_once() {
 }
 
 #[test]
-fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
+fn doubly_wrapped_workload_is_repaired_or_restored() {
     let original = deployment(&json!({"command": null, "args": null}));
     let settings = settings_with_image("work:1", Ok(image(&["quorate", "exec", "--"], &["serve"], None)));
     let (once, _) = injected(&original, &settings);
@@ -170,7 +170,7 @@ fn a_workload_that_was_wrapped_twice_is_repaired_or_restored() {
 }
 
 #[test]
-fn another_quorate_exec_is_refused_or_warned_of_unless_it_is_a_second_lock() {
+fn nested_exec_is_flagged_unless_separate_lock() {
     let original = deployment(&json!({"command": null, "args": null}));
     let starting = |words: &[&str]| settings_with_image("work:1", Ok(image(words, &[], None)));
     assert!(

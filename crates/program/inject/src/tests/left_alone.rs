@@ -11,7 +11,7 @@ fn labelled(mut object: Value, setting: &str) -> Value {
 }
 
 #[test]
-fn a_rollout_is_injected_by_its_label_or_its_name_and_is_named_otherwise() {
+fn argo_rollout_is_injected_only_by_label_or_name() {
     let rollout = workload("Rollout", &json!({}));
     let (object, report) = injected(&rollout, &settings());
     assert!(object == rollout && report.starts_with("rollout/a\n  left alone"), "{report}");
@@ -29,7 +29,7 @@ fn a_rollout_is_injected_by_its_label_or_its_name_and_is_named_otherwise() {
 }
 
 #[test]
-fn a_rollout_with_a_workload_ref_points_to_its_deployment() {
+fn rollout_with_workload_ref_defers_to_deployment() {
     let mut rollout = workload("Rollout", &json!({}));
     rollout["spec"] = json!({"workloadRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "a"}});
     let both = json!([rollout, deployment(&json!({}))]).to_string();
@@ -41,14 +41,14 @@ fn a_rollout_with_a_workload_ref_points_to_its_deployment() {
 }
 
 #[test]
-fn the_label_declines_a_candidate_as_the_annotation_does() {
+fn disabled_label_skips_injection() {
     let declining = labelled(deployment(&json!({})), "disabled");
     let (object, report) = injected(&declining, &settings());
     assert!(object == declining && report.contains("the label quorate.dev/inject: disabled"), "{report}");
 }
 
 #[test]
-fn every_other_object_with_pods_is_named() {
+fn unsupported_kinds_with_pods_are_reported() {
     let pod = json!({"containers": [{"name": "work", "image": "work:1"}]});
     let template = json!({"template": {"spec": pod}});
     let schema = json!({"properties": {"containers": {"type": "array"}}});

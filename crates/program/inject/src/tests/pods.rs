@@ -155,7 +155,7 @@ proptest! {
 
     #[test]
     #[ignore = "slow"]
-    fn filter_and_injector_give_the_same_pod_or_the_same_refusal(object in any_workload(), settings in any_settings()) {
+    fn inject_and_injector_give_same_pod_or_refusal(object in any_workload(), settings in any_settings()) {
         let (pod, owners) = pod_of(&object);
         prop_assert!(!has_candidate(&pod));
         match (inject(&object.to_string(), &["a".into()], &settings), admit(&pod, &owners, &settings)) {
@@ -173,7 +173,7 @@ proptest! {
 }
 
 #[test]
-fn a_container_of_another_webhook_is_not_taken_for_the_work() {
+fn container_added_by_other_webhook_is_untouched() {
     let (mut pod, owners) = pod_of(&deployment(&json!({})));
     let proxy = json!({"name": "proxy", "command": ["proxy"]});
     pod["spec"]["containers"].as_array_mut().unwrap().insert(0, proxy.clone());
@@ -187,7 +187,7 @@ fn a_container_of_another_webhook_is_not_taken_for_the_work() {
 }
 
 #[test]
-fn an_election_is_never_guessed() {
+fn unknown_owner_requires_explicit_election() {
     let (pod, owners) = pod_of(&deployment(&json!({})));
     let foreign =
         owner(&json!({"apiVersion": "apps.kruise.io/v1", "kind": "Deployment", "metadata": {"name": "a"}}));
@@ -218,7 +218,7 @@ fn an_election_is_never_guessed() {
 }
 
 #[test]
-fn a_rollout_that_borrows_the_template_of_a_deployment_shares_its_election() {
+fn rollout_with_workload_ref_shares_deployment_election() {
     let mut rollout = workload("Rollout", &json!({}));
     rollout["apiVersion"] = "argoproj.io/v1alpha1".into();
     rollout["spec"]["workloadRef"] = json!({"kind": "Deployment", "name": "lender"});
@@ -230,7 +230,7 @@ fn a_rollout_that_borrows_the_template_of_a_deployment_shares_its_election() {
 }
 
 #[test]
-fn a_job_that_has_lost_its_cron_job_gets_no_election_of_its_own() {
+fn job_orphaned_from_cron_job_is_refused() {
     let mut restored = workload("Job", &json!({}));
     restored["metadata"]["annotations"] =
         json!({"batch.kubernetes.io/cronjob-scheduled-timestamp": "2026-01-01T00:00:00Z"});
@@ -239,7 +239,7 @@ fn a_job_that_has_lost_its_cron_job_gets_no_election_of_its_own() {
 }
 
 #[test]
-fn the_filter_refuses_to_move_a_labelled_workload_to_another_election() {
+fn inject_refuses_conflicting_election_annotation() {
     let mut labelled = deployment(&json!({}));
     labelled["spec"]["template"]["metadata"] = json!({"labels": {"quorate.dev/inject": "enabled"}, "annotations": {"quorate.dev/election": "own\n"}});
     assert!(super::refusal(&labelled, &settings()).ends_with("give --election 'own'"));
@@ -249,7 +249,7 @@ fn the_filter_refuses_to_move_a_labelled_workload_to_another_election() {
 }
 
 #[test]
-fn jobs_with_generated_names_share_an_election_and_a_bare_pod_that_ends_is_a_job() {
+fn generated_jobs_share_election_and_bare_pod_is_job() {
     let mut job = workload("Job", &json!({}));
     job["metadata"] = json!({"name": "import-x7k2p", "generateName": "import-"});
     let (mut pod, owners) = pod_of(&job);
@@ -262,7 +262,7 @@ fn jobs_with_generated_names_share_an_election_and_a_bare_pod_that_ends_is_a_job
 }
 
 #[test]
-fn the_filters_record_without_its_command_is_not_taken_for_a_candidate() {
+fn leftover_injection_record_does_not_count_as_candidate() {
     let original = deployment(&json!({"command": null}));
     let mut half_undone = injected(&original, &Settings { command: vec!["old".into()], ..settings() }).0;
     half_undone["spec"]["template"]["spec"]["containers"][0]["command"] = json!(["work"]);
@@ -275,7 +275,7 @@ fn the_filters_record_without_its_command_is_not_taken_for_a_candidate() {
 }
 
 #[test]
-fn readiness_of_the_leader_alone_names_the_strategy_that_it_needs() {
+fn leader_readiness_warns_of_required_strategy() {
     let (pod, owners) = pod_of(&deployment(&json!({})));
     let warnings =
         admit(&pod, &owners, &Settings { readiness: Readiness::Leader, ..settings() }).unwrap().warnings;
@@ -283,7 +283,7 @@ fn readiness_of_the_leader_alone_names_the_strategy_that_it_needs() {
 }
 
 #[test]
-fn a_pod_that_runs_once_gets_its_hold_from_its_job_alone() {
+fn once_pod_derives_hold_time_from_job() {
     let settings = Settings { options: vec!["--once".into()], ..settings() };
     let mut cron_job = workload("CronJob", &json!({}));
     cron_job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] = 40.into();

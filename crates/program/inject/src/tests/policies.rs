@@ -19,7 +19,7 @@ fn with_own_voters(urls: &[&str]) -> Settings {
 }
 
 #[test]
-fn the_printed_rules_end_the_warning_also_in_another_policy() {
+fn suggested_rules_resolve_network_policy_warning() {
     let agent = Settings { mode: Mode::Agent, ..settings() };
     let ports = "[{ports: [{port: 6379}]}, {ports: [{port: 7000}]}, {ports: [{port: 26379}]}";
     for (object, settings, text) in [
@@ -57,7 +57,7 @@ fn the_printed_rules_end_the_warning_also_in_another_policy() {
 }
 
 #[test]
-fn a_policy_is_read_as_kubernetes_reads_it() {
+fn network_policy_is_evaluated_like_kubernetes() {
     let voters = "from bundled voters";
     let scrapes = "from Prometheus";
     for (spec, text, is_named) in [
@@ -86,7 +86,7 @@ fn a_policy_is_read_as_kubernetes_reads_it() {
 }
 
 #[test]
-fn a_policy_and_its_pod_selectors_are_for_one_namespace() {
+fn network_policy_applies_to_one_namespace() {
     let mut object = server("Deployment");
     object["metadata"]["namespace"] = "shop".into();
     object["spec"]["template"]["metadata"]["namespace"] = "shop".into();

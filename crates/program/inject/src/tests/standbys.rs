@@ -83,7 +83,7 @@ pub(super) fn assert_both_warn(
 }
 
 #[test]
-fn a_plain_deployment_of_two_pods_gets_no_warning() {
+fn plain_two_replica_deployment_gets_no_warning() {
     assert_eq!(warnings(&server("Deployment"), &[], &settings()), ["", ""]);
     let mut without_command = server("Deployment");
     without_command["spec"]["template"]["spec"]["containers"][0]["command"].take();
@@ -93,7 +93,7 @@ fn a_plain_deployment_of_two_pods_gets_no_warning() {
 }
 
 #[test]
-fn one_replica_is_named_with_its_remedy() {
+fn single_replica_gets_warning_with_remedy() {
     for kind in ["Deployment", "StatefulSet"] {
         let mut object = server(kind);
         object["spec"]["replicas"].take();
@@ -117,7 +117,7 @@ fn one_replica_is_named_with_its_remedy() {
 }
 
 #[test]
-fn replicas_survive_later_runs_and_a_removal_neither_doubles_nor_stops_nor_starts_the_work() {
+fn replica_count_survives_reinjection_and_is_restored_safely() {
     let with = |count: Value, mut object: Value| {
         object["spec"]["replicas"] = count;
         crate::fields::without_nulls(&object)
@@ -142,7 +142,7 @@ fn replicas_survive_later_runs_and_a_removal_neither_doubles_nor_stops_nor_start
 }
 
 #[test]
-fn volumes_that_do_not_follow_the_work_are_named() {
+fn unshared_volumes_get_warning() {
     let mut object = server("StatefulSet");
     object["spec"]["template"]["spec"]["containers"][0]["volumeMounts"] = json!([{"name": "data"}]);
     let mut with_claim = object.clone();
@@ -160,7 +160,7 @@ fn volumes_that_do_not_follow_the_work_are_named() {
 }
 
 #[test]
-fn a_config_map_is_named_if_it_can_change_under_the_old_revision() {
+fn mutable_config_map_gets_warning_with_trials() {
     let mounting = |mut volume: Value, mount: &Value| {
         let mut object = server("Deployment");
         volume["name"] = "files".into();
@@ -192,7 +192,7 @@ fn a_config_map_is_named_if_it_can_change_under_the_old_revision() {
 }
 
 #[test]
-fn the_default_container_is_the_work_unless_another_is_named() {
+fn default_container_is_wrapped_unless_overridden() {
     let mut object = with_exporter(server("Deployment"));
     let wrapped = |object: &Value, settings: &Settings| {
         let (object, _) = injected(object, settings);
@@ -212,7 +212,7 @@ fn the_default_container_is_the_work_unless_another_is_named() {
 }
 
 #[test]
-fn a_service_is_named_also_if_the_container_declares_no_port() {
+fn service_warning_needs_no_declared_port() {
     let mut object = server("Deployment");
     object["spec"]["template"]["spec"]["containers"][0] = json!({"name": "work", "command": ["work"]});
     let text = "service/n sends them traffic";
@@ -241,7 +241,7 @@ fn a_service_is_named_also_if_the_container_declares_no_port() {
 }
 
 #[test]
-fn filter_and_injector_say_the_same_of_a_service_that_must_not_be_narrowed() {
+fn inject_and_injector_warn_alike_against_narrowing_service() {
     let mut headless = service();
     headless["spec"]["clusterIP"] = "None".into();
     let mut named = server("StatefulSet");
@@ -265,13 +265,13 @@ fn filter_and_injector_say_the_same_of_a_service_that_must_not_be_narrowed() {
 }
 
 #[test]
-fn a_service_of_two_workloads_that_are_both_injected_needs_only_the_flag() {
+fn service_of_two_injected_workloads_gets_plain_traffic_advice() {
     let (_, report) = injected(&json!([server("Deployment"), server("DaemonSet"), service()]), &settings());
     assert_eq!(report.matches("service/n sends them traffic").count(), 2, "{report}");
 }
 
 #[test]
-fn the_injector_names_the_strategy_that_the_filter_sets() {
+fn injector_suggests_strategy_that_inject_sets() {
     for replicas in [100, 101] {
         let mut object = server("Deployment");
         object["spec"]["replicas"] = replicas.into();
@@ -282,7 +282,7 @@ fn the_injector_names_the_strategy_that_the_filter_sets() {
 }
 
 #[test]
-fn scrapes_of_the_work_are_named_and_those_of_other_ports_are_not() {
+fn only_scrapes_of_work_ports_get_warning() {
     let mut object = with_exporter(server("Deployment"));
     let text = "fail on standbys";
     assert_both_warn(
@@ -316,7 +316,7 @@ fn scrapes_of_the_work_are_named_and_those_of_other_ports_are_not() {
 }
 
 #[test]
-fn with_traffic_to_the_leader_monitors_leave_the_standbys_out_until_that_is_undone() {
+fn leader_traffic_makes_monitors_skip_standbys_reversibly() {
     let input = json!([
         pod_monitor(&["web", "exported"]),
         service_monitor(),
@@ -346,7 +346,7 @@ fn with_traffic_to_the_leader_monitors_leave_the_standbys_out_until_that_is_undo
 }
 
 #[test]
-fn an_election_without_the_namespace_is_named_unless_it_is_declared_shared() {
+fn election_without_namespace_gets_warning_unless_shared() {
     let mut object = server("Deployment");
     object["metadata"]["namespace"] = "shop".into();
     object["spec"]["template"]["metadata"]["namespace"] = "shop".into();
@@ -364,7 +364,7 @@ fn an_election_without_the_namespace_is_named_unless_it_is_declared_shared() {
 }
 
 #[test]
-fn a_sidecar_asks_for_nothing_that_the_pod_has_as_a_whole() {
+fn sidecar_omits_resources_set_at_pod_level() {
     let mut object = server("Deployment");
     object["spec"]["template"]["spec"]["resources"] = json!({"limits": {"memory": "32Mi"}});
     let resources = pod(&injected(&object, &sidecar()).0)["initContainers"][0]["resources"].clone();
@@ -372,7 +372,7 @@ fn a_sidecar_asks_for_nothing_that_the_pod_has_as_a_whole() {
 }
 
 #[test]
-fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
+fn replicas_flag_refuses_to_scale_up_uninjected_pods() {
     let mut object = server("Deployment");
     object["spec"]["strategy"] = json!({"type": "Recreate"});
     let three = Settings { replicas: Some(3), ..settings() };
@@ -390,13 +390,13 @@ fn replicas_do_not_multiply_running_pods_that_have_no_candidate() {
 }
 
 #[test]
-fn a_monitor_keeps_the_rule_that_a_workload_outside_of_the_input_needs() {
+fn monitor_keeps_rule_for_workload_outside_input() {
     let (once, _) = injected(&json!([pod_monitor(&["web"]), server("StatefulSet")]), &leader_traffic());
     assert_eq!(injected(&json!([once[0], server("Deployment")]), &settings()).0[0], once[0]);
 }
 
 #[test]
-fn earlier_settings_are_read_after_a_new_image_and_changed_probes() {
+fn earlier_settings_are_recovered_after_image_and_probe_changes() {
     let mut object = with_exporter(server("Deployment"));
     object["spec"]["template"]["spec"]["containers"][1]["command"].take();
     let image = crate::ImageConfig {

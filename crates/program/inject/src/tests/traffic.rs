@@ -34,7 +34,7 @@ fn has_token(container: &Value) -> bool {
 }
 
 #[test]
-fn the_service_selects_the_leader_which_has_the_least_rights_and_all_pods_stay_ready() {
+fn leader_traffic_narrows_service_and_adds_minimal_rbac() {
     let mut deployment = server("Deployment", "a");
     deployment["metadata"]["namespace"] = "shop".into();
     deployment["spec"]["template"]["spec"]["serviceAccountName"] = "own".into();
@@ -54,7 +54,7 @@ fn the_service_selects_the_leader_which_has_the_least_rights_and_all_pods_stay_r
 }
 
 #[test]
-fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
+fn leader_traffic_is_idempotent_and_reversible_in_each_format() {
     let service = service(&json!({"app": "a"}));
     let deployment = server("Deployment", "a");
     let yaml = format!(
@@ -75,7 +75,7 @@ fn twice_is_once_and_removal_restores_every_byte_in_each_format() {
 }
 
 #[test]
-fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
+fn unsuitable_service_stays_unchanged_with_reason() {
     let web = service(&json!({"app": "a"}));
     let mut headless = web.clone();
     headless["spec"]["clusterIP"] = "None".into();
@@ -108,7 +108,7 @@ fn a_service_that_others_need_as_it_is_stays_and_the_report_says_why() {
 }
 
 #[test]
-fn a_run_for_another_workload_leaves_service_and_rights_alone() {
+fn injecting_other_workload_keeps_service_and_rbac() {
     let input = json!([service(&json!({"part": "a"})), server("Deployment", "a"), server("Deployment", "b")]);
     let first = inject(&input.to_string(), &["a".into()], &leader_traffic()).unwrap().manifests;
     let second = inject(&first, &["b".into()], &settings()).unwrap().manifests;
@@ -117,7 +117,7 @@ fn a_run_for_another_workload_leaves_service_and_rights_alone() {
 }
 
 #[test]
-fn objects_from_the_cluster_can_be_restored_one_by_one() {
+fn live_objects_can_be_restored_separately() {
     let mut live = service(&json!({"app": "a"}));
     live["metadata"]["resourceVersion"] = "7".into();
     let (all, _) = injected(&json!([live, server("Deployment", "a")]), &leader_traffic());
@@ -133,7 +133,7 @@ fn objects_from_the_cluster_can_be_restored_one_by_one() {
 }
 
 #[test]
-fn only_the_container_of_the_candidate_gets_a_token() {
+fn only_candidate_container_gets_token() {
     let mut object = server("Deployment", "a");
     let with = |object: &Value, settings: &Settings| {
         let (all, report) = injected(&json!([object]), settings);
@@ -159,7 +159,7 @@ fn only_the_container_of_the_candidate_gets_a_token() {
 }
 
 #[test]
-fn the_label_is_one_that_no_standby_has() {
+fn leader_label_must_not_be_in_pod_template() {
     let mut object = server("Deployment", "a");
     object["spec"]["template"]["metadata"]["labels"][ROLE] = "leader".into();
     assert!(refusal(&object, &leader_traffic()).contains("for the leader alone"));

@@ -22,7 +22,7 @@ fn live(mut object: Value) -> Value {
 }
 
 #[test]
-fn a_second_run_replaces_the_first_and_removal_undoes_both() {
+fn injection_is_replaceable_and_removable() {
     let all = [settings(), sidecar(), leader_readiness(), settings_for_0_1()];
     for before in KINDS.map(workload_with_probe) {
         for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (first, second))) {
@@ -35,7 +35,7 @@ fn a_second_run_replaces_the_first_and_removal_undoes_both() {
 }
 
 #[test]
-fn what_was_changed_after_the_injection_survives_its_removal() {
+fn later_edits_survive_removal() {
     let change = |mut object: Value| {
         let container = &mut object["spec"]["template"]["spec"]["containers"][0];
         container["image"] = "work:2".into();
@@ -48,7 +48,7 @@ fn what_was_changed_after_the_injection_survives_its_removal() {
 }
 
 #[test]
-fn with_one_ready_pod_no_rollout_waits_for_a_second() {
+fn leader_readiness_strategy_does_not_wait_for_standbys() {
     let spec = |kind| injected(&workload_with_probe(kind), &leader_readiness()).0["spec"].clone();
     assert_eq!(
         spec("Deployment")["strategy"]["rollingUpdate"],
@@ -75,7 +75,7 @@ fn with_one_ready_pod_no_rollout_waits_for_a_second() {
 }
 
 #[test]
-fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
+fn old_pods_overlapping_new_leader_get_warning() {
     let warns = |object: &Value, settings: &Settings| {
         injected(object, settings).1.contains("the old pods keep working")
     };
@@ -95,7 +95,7 @@ fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
 }
 
 #[test]
-fn a_live_object_loses_what_the_server_wrote_and_names_what_apply_must_remove() {
+fn live_object_drops_server_fields_and_nulls_removed_fields() {
     let (object, _) = injected(&live(workload_with_probe("Deployment")), &settings());
     assert_eq!((&object["metadata"], object.get("status")), (&json!({"name": "a"}), None));
     for key in ["exec", "initialDelaySeconds"] {
@@ -109,7 +109,7 @@ fn a_live_object_loses_what_the_server_wrote_and_names_what_apply_must_remove() 
 }
 
 #[test]
-fn it_warns_of_a_live_object_that_helm_manages() {
+fn helm_managed_live_object_gets_warning() {
     let mut object = live(workload_with_probe("Deployment"));
     assert!(!injected(&object, &settings()).1.contains("Helm"));
     object["metadata"]["annotations"] = json!({"meta.helm.sh/release-name": "shop"});
@@ -117,7 +117,7 @@ fn it_warns_of_a_live_object_that_helm_manages() {
 }
 
 #[test]
-fn a_given_command_is_for_one_image() {
+fn command_flag_applies_to_one_image_only() {
     let bare = |kind, image| workload(kind, &json!({"command": null, "image": image}));
     let settings = Settings { command: vec!["/shop".into()], ..settings() };
     let same = json!([bare("Deployment", "shop"), bare("CronJob", "shop"), workload_with_probe("Job")]);
@@ -130,7 +130,7 @@ fn a_given_command_is_for_one_image() {
 }
 
 #[test]
-fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
+fn workloads_get_separate_elections_unless_exempt() {
     let named = |name: &str, metadata: Value| {
         let mut object = workload_with_probe("Job");
         object["metadata"] = metadata;
@@ -162,7 +162,7 @@ fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
 }
 
 #[test]
-fn only_the_rollout_that_turns_trials_on_is_said_to_have_none() {
+fn no_trial_warning_appears_only_when_enabling_trials() {
     let plain = deployment(&json!({}));
     let warns = |object, settings| injected(object, &settings).1.contains("this one rollout has no trial");
     let released = injected(&plain, &settings_for_0_1()).0;

@@ -97,7 +97,7 @@ mod tests {
     const LIFETIME: Duration = Duration::from_hours(24 * 100);
 
     #[test]
-    fn each_successor_is_trusted_long_before_it_is_shown_and_until_its_own_successor_is() {
+    fn certificate_is_trusted_before_and_after_being_served() {
         let mut certificates = Certificates::default();
         let mut days: Vec<(String, String)> = Vec::new();
         for day in 0..400 {
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_has_ended_is_unreadable_or_is_for_another_host_is_replaced() {
+    fn expired_unreadable_or_wrong_host_certificate_is_replaced() {
         let mut certificates = Certificates::parse(b"not JSON");
         for (host, day) in [("a", 20_000), ("b", 20_000), ("b", 21_000)] {
             assert!(certificates.renew(host, LIFETIME, DAY * day).unwrap());

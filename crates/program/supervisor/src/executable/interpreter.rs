@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_script_whose_interpreter_the_kernel_would_not_find_is_refused_with_the_cause() {
+    fn script_with_invalid_shebang_is_rejected() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("job");
         let error_for = |text: &[u8]| {
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn the_loader_of_a_program_is_found() {
+    fn elf_loader_path_is_found() {
         let own = std::env::current_exe().unwrap();
         let file = File::open(&own).unwrap();
         let mut header = [0; 64];

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_doubles_up_to_its_limit_and_begins_anew_after_work_that_lasted() {
+    fn backoff_doubles_and_resets_after_long_run() {
         let seconds = Duration::from_secs;
         let mut pause = Backoff::new(seconds(1), seconds(5));
         let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|run_time| pause.after(seconds(run_time))).to_vec();

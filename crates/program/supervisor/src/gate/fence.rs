@@ -147,7 +147,7 @@ mod tests {
     use quorate_work_contract::Margins;
 
     #[test]
-    fn the_fence_is_in_the_middle_of_the_margin() {
+    fn kill_timer_fires_halfway_through_fence_margin() {
         let at = |ms| Moment::default().plus(Duration::from_millis(ms));
         let margins =
             Margins { stop_grace: Duration::from_millis(300), fence_margin: Duration::from_millis(50) };

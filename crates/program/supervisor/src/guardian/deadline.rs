@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instant_comes_unless_it_was_moved_or_taken_back() {
+    fn deadline_expires_unless_extended_or_cleared() {
         let (mut deadline, mut sender) = pair();
         let past = now_ns() - 1;
         let future = now_ns() + 3_600_000_000_000;
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn an_instant_that_has_come_unseen_does_not_count_where_it_was_moved() {
+    fn new_deadline_overrides_unobserved_expiry() {
         let (mut deadline, mut sender) = pair();
         let soon = now_ns() + SOON_NS;
         sender.send(soon).unwrap();
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_stopped_telling_is_still_believed() {
+    fn deadline_expires_after_sender_is_dropped() {
         let (mut deadline, mut sender) = pair();
         sender.send(now_ns() + SOON_NS).unwrap();
         drop(sender);
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_guardian_that_does_not_listen_makes_the_fence_stay_where_it_was() {
+    fn full_pipe_fails_send_and_keeps_old_deadline() {
         let (mut deadline, mut sender) = pair();
         let sent = (1..1_000_000).find(|&instant| sender.send(instant).is_err()).unwrap();
         assert!(sender.send(now_ns() + 3_600_000_000_000).is_err());
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_no_guardian_tells_nobody() {
+    fn sending_deadline_without_guardian_succeeds() {
         let (deadline, mut sender) = pair();
         drop(deadline);
         sender.send(1).unwrap();

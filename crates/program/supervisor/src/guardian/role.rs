@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_started_again_knows_as_what() {
+    fn process_role_round_trips_through_arguments() {
         let task = CommandSpec {
             stop_signal: Signal::SIGQUIT,
             drain_timeout: Duration::from_millis(900),
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_a_command_line() {
+    fn other_arguments_parse_as_user_command_line() {
         for line in [
             vec!["quorate"],
             vec!["quorate", "run", "--x"],

@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_of_a_stop_on_other_routes_do_not_count_in_any_order() {
+    fn stop_signal_is_deduplicated_across_routes() {
         use Signal::{SIGINT, SIGTERM};
         use SignalRoute::{Group, Guardian, Other, Parent, Terminal};
         for routes in [

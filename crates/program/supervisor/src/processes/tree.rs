@@ -270,14 +270,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_is_read_across_namespaces() {
+    fn proc_status_parses_namespace_pids() {
         let row = ProcStatus::parse("Name:\tx\nPid:\t70\nPPid:\t7\nNSpid:\t70\t12\t1\n").unwrap();
         assert_eq!((row.pid, row.parent, row.namespace_pids), (70, 7, vec![70, 12, 1]));
         assert!(ProcStatus::parse("Name:\tx\n").is_none());
     }
 
     #[test]
-    fn a_zombie_has_exited_only_if_none_of_its_threads_runs() {
+    fn zombie_with_running_threads_has_not_exited() {
         let has_exited = |state, threads| {
             let status = format!("State:\t{state}\nPid:\t70\nPPid:\t7\nNSpid:\t70\nThreads:\t{threads}\n");
             ProcStatus::parse(&status).unwrap().has_exited
@@ -288,14 +288,14 @@ mod tests {
 
     /// `kill(0, …)` signals the caller's whole process group.
     #[test]
-    fn a_process_that_is_being_reaped_is_nobody_to_signal() {
+    fn proc_status_with_pid_zero_is_skipped() {
         assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t70\nPPid:\t0\nNSpid:\t0\n").is_none());
         assert!(ProcStatus::parse("State:\tX (dead)\nPid:\t0\nPPid:\t0\nNSpid:\t70\n").is_none());
         assert!(ProcStatus::parse("Pid:\t70\nPPid:\t7\nNSpid:\t70\t0\n").is_none());
     }
 
     #[test]
-    fn children_are_found_down_to_the_grandchildren_and_strangers_are_not() {
+    fn descendants_include_grandchildren_and_exclude_unrelated_processes() {
         let mut shell = std::process::Command::new("sh").args(["-c", "sleep 60 & wait"]).spawn().unwrap();
         let child = Pid::from_raw(i32::try_from(shell.id()).unwrap());
         let children = |pid: Pid| {
@@ -342,7 +342,7 @@ mod tests {
     /// About one search in 700 meets a process while it is being reaped.
     #[test]
     #[ignore = "slow"]
-    fn however_many_are_being_reaped_only_processes_are_found() {
+    fn concurrent_reaping_never_yields_pid_zero() {
         let _busy = [ForkLoop::start(), ForkLoop::start()];
         for _ in 0..4_000 {
             assert!(descendants().unwrap().iter().all(|pid| pid.as_raw() > 0));

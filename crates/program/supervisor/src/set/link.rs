@@ -186,7 +186,7 @@ mod tests {
     use quorate_work_contract::END_REASONS;
 
     #[tokio::test]
-    async fn a_message_that_is_larger_than_the_kernels_buffer_arrives_whole_and_then_the_end() {
+    async fn link_delivers_large_message_then_eof() {
         let (one, other) = UnixStream::pair().unwrap();
         let mut sender = Link::<String, String>::new(one).unwrap();
         let mut receiver = Link::<String, String>::new(other).unwrap();
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn instants_and_reasons_arrive_unchanged() {
+    fn deadlines_and_end_reasons_survive_serialization() {
         let until = Moment::from_nanos(u64::MAX, 7);
         for sent in END_REASONS.map(ToChild::Stop).into_iter().chain([ToChild::Lead(3, until)]) {
             let received: ToChild = serde_json::from_str(&serde_json::to_string(&sent).unwrap()).unwrap();

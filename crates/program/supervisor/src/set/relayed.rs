@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renewal_moves_the_deadlines_and_wakes_the_runner() {
+    fn renewal_extends_deadlines_and_wakes_runner() {
         let leadership = leading();
         let changes = leadership.deadline_changes();
         assert_eq!(leadership.seal_past_soft(at(5)), StopDecision::Leads);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn no_renewal_restores_a_claim_that_the_runner_has_seen_past_soft() {
+    fn renewal_does_not_undo_observed_soft_deadline() {
         let leadership = leading();
         assert_eq!(leadership.seal_past_soft(at(7)), StopDecision::RanOut);
         assert!(leadership.extend(at(7).at, at(17).at).unwrap().sealed);

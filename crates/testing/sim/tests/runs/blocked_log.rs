@@ -35,7 +35,7 @@ impl Layer<Registry> for BlockingLog {
 }
 
 #[test]
-fn a_leadership_that_ends_while_a_renewal_is_logged_does_not_come_back() {
+fn leadership_expired_during_blocked_log_stays_ended() {
     // While there is only one subscriber, tracing lets the threads of other tests disable a line for all.
     let _second = Dispatch::new(NoSubscriber::new());
     let log = BlockingLog::default();

@@ -34,7 +34,7 @@ async fn wakes_bystander(world: &Arc<World>, event: impl Future) -> bool {
 }
 
 #[test]
-fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
+fn candidate_ignores_notifications_for_other_elections() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         start_bystander(world).await;
@@ -61,7 +61,7 @@ fn only_hints_for_all_and_for_its_own_election_wake_a_candidate() {
 }
 
 #[test]
-fn a_rollout_sends_hints_and_requests_to_all_only_next_to_a_candidate_of_an_earlier_version() {
+fn rollout_broadcasts_only_with_legacy_candidate() {
     for has_earlier in [false, true] {
         run(async |world| {
             let mut deployment = install_deployment(world, 1, Strategy::Default).await;
@@ -81,7 +81,7 @@ fn a_rollout_sends_hints_and_requests_to_all_only_next_to_a_candidate_of_an_earl
 }
 
 #[test]
-fn a_rollout_needs_no_room_among_the_requests_of_others() {
+fn rollout_succeeds_with_full_shared_request_list() {
     run(async |world| {
         let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
         let notes: Vec<_> =
@@ -97,7 +97,7 @@ fn a_rollout_needs_no_room_among_the_requests_of_others() {
 }
 
 #[test]
-fn a_voter_gets_the_switchover_of_a_rollout_back_until_that_expires() {
+fn rollout_switchover_is_restored_until_expiry() {
     run(async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(GOOD);
@@ -128,7 +128,7 @@ fn store_legacy_history(world: &World) {
 }
 
 #[test]
-fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
+fn legacy_history_is_not_read_after_migration() {
     run(async |world| {
         store_legacy_history(world);
         leader_and_standbys(world, 1).await;
@@ -145,7 +145,7 @@ fn once_a_leader_has_copied_its_past_nobody_reads_the_history_of_all() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
+fn full_history_does_not_cause_repeated_writes() {
     run(async |world| {
         world.plant_bug("GROUPS, MAX_PER_GROUP = 64, 256", "GROUPS, MAX_PER_GROUP = 64, 10");
         store_legacy_history(world);
@@ -158,7 +158,7 @@ fn a_leadership_for_which_voters_have_no_room_is_not_written_again_and_again() {
 
 /// In a wave of rollouts, voters drop the end of a switchover before all bystanders have read it.
 #[test]
-fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
+fn bystander_does_not_restore_ended_switchover() {
     run(async |world| {
         let request = r#"{"number":1,"wish":{"to":"1","identity":"a","term":7,"by":"ann"}}"#;
         let list = format!(
@@ -180,7 +180,7 @@ fn a_bystander_does_not_bring_back_a_switchover_whose_end_it_has_missed() {
 
 /// A lock stands for the leader of version 0.2.0: neither reads that key.
 #[test]
-fn a_standby_ends_a_switchover_that_a_leader_of_an_earlier_version_cannot_see() {
+fn standby_cancels_switchover_invisible_to_legacy_leader() {
     run_program_on_joined_voters(async |process| {
         let world = &process.world;
         let _lock = connect(&process).lock("orders").take().await.unwrap();

@@ -98,7 +98,7 @@ async fn drop_at_every_point(process: &Process, call: Call, point: fn(u32) -> Dr
 }
 
 #[test]
-fn a_call_that_is_dropped_at_any_await_leaves_no_name_locked() {
+fn cancellation_at_any_await_leaks_no_lock() {
     use Call::{Campaign, Lead, Set, Take, TakeAll, TakeFromHolder, TakeSlot, TryTake};
     run_program_on_joined_voters(async |process| {
         process.world.network.set_one_way_ms(10);
@@ -110,7 +110,7 @@ fn a_call_that_is_dropped_at_any_await_leaves_no_name_locked() {
 }
 
 #[test]
-fn a_guard_whose_lock_has_ended_does_not_release_the_next_holder_of_its_program() {
+fn stale_guard_does_not_release_next_holder() {
     run_program(async |process| {
         let voters = connect(&process);
         let stale = voters.lock(NAME).hold_at_most(MS).take().await.unwrap();

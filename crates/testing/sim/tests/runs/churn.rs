@@ -25,7 +25,7 @@ fn assert_churn(expected: usize, script: impl AsyncFnOnce(&Arc<World>)) {
 }
 
 #[test]
-fn four_evictions_count_after_a_rollout_without_trials() {
+fn evictions_count_after_rollout_without_trials() {
     assert_churn(4, async |world| {
         let mut deployment = Deployment::new(world, 3, Strategy::Default);
         deployment.turn_trials_off();
@@ -40,7 +40,7 @@ fn four_evictions_count_after_a_rollout_without_trials() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_stalled_rollout_counts_its_crash_and_hides_no_eviction() {
+fn stalled_rollout_counts_crash_and_evictions() {
     assert_churn(1 + 3, async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(CRASHES);
@@ -50,7 +50,7 @@ fn a_stalled_rollout_counts_its_crash_and_hides_no_eviction() {
 }
 
 #[test]
-fn a_lone_leader_that_crashes_before_it_writes_is_counted_by_its_successor() {
+fn successor_counts_crash_of_unrecorded_leader() {
     assert_churn(1, async |world| {
         candidate(world, 0);
         while holders(world).is_empty() {
@@ -64,7 +64,7 @@ fn a_lone_leader_that_crashes_before_it_writes_is_counted_by_its_successor() {
 }
 
 #[test]
-fn a_program_that_resigns_because_its_lease_runs_out_is_counted() {
+fn resigning_on_lease_expiry_counts_as_churn() {
     assert_churn(1, async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(0, None), LinkFault::RequestsHeld, 8 * SECOND);
@@ -73,7 +73,7 @@ fn a_program_that_resigns_because_its_lease_runs_out_is_counted() {
 }
 
 #[test]
-fn a_leader_that_crashes_while_it_renews_at_a_minority_is_counted() {
+fn crash_while_renewing_at_minority_counts_as_churn() {
     assert_churn(1, async |world| {
         leader_and_standbys(world, 1).await;
         for voter in [1, 2] {

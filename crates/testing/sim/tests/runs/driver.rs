@@ -86,7 +86,7 @@ fn cut_off_majority(process: &Process, duration: Duration) {
 }
 
 #[test]
-fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
+fn leader_renews_verifies_and_hands_over_on_shutdown() {
     run_program(async |process| {
         let first = Candidate::start(&process, "first", NoWork);
         let term = first.elected().await;
@@ -108,7 +108,7 @@ fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
 }
 
 #[test]
-fn work_that_ran_out_of_time_is_a_loss_also_if_its_owner_gives_up_at_once() {
+fn lapse_counts_as_loss_despite_immediate_shutdown() {
     let give_ups: [fn(&Candidate); 2] = [|it| it.shutdown.cancel(), |it| it.control.stop_campaigning()];
     for give_up in give_ups {
         run_program(async move |process| {
@@ -125,7 +125,7 @@ fn work_that_ran_out_of_time_is_a_loss_also_if_its_owner_gives_up_at_once() {
 
 /// The last voter acknowledges the release after a quorum has elected the candidate again.
 #[test]
-fn a_candidate_that_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
+fn release_is_reported_even_after_reelection() {
     run_program(async |process| {
         break_links(&process.world, links(None, 2), LinkFault::Slow(50 * MS), NEVER);
         let candidate = Candidate::start(&process, "x", NoWork);
@@ -139,7 +139,7 @@ fn a_candidate_that_resigns_and_campaigns_on_is_told_of_its_release_also_while_i
 }
 
 #[test]
-fn a_standby_ends_at_once() {
+fn partitioned_standby_shuts_down_immediately() {
     run_program(async |process| {
         Candidate::start(&process, "leader", NoWork).elected().await;
         let standby = Candidate::start(&process, "standby", NoWork);
@@ -151,7 +151,7 @@ fn a_standby_ends_at_once() {
 }
 
 #[test]
-fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
+fn quorum_loss_ends_leadership_until_voters_return() {
     run_program(async |process| {
         let candidate = Candidate::start(&process, "x", NoWork);
         let term = candidate.elected().await;
@@ -177,7 +177,7 @@ fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
 }
 
 #[test]
-fn a_renewal_that_lands_before_hard_makes_safe_what_was_in_jeopardy() {
+fn renewal_before_hard_deadline_clears_jeopardy() {
     run_program(async |process| {
         let candidate = Candidate::start(&process, "x", NoWork);
         candidate.elected().await;
@@ -201,7 +201,7 @@ impl Work for SlowWork {
 }
 
 #[test]
-fn nobody_else_leads_before_the_work_has_stopped() {
+fn handover_waits_for_work_to_stop() {
     run_program(async |process| {
         let first = Candidate::start(&process, "first", SlowWork);
         first.elected().await;
@@ -218,7 +218,7 @@ fn nobody_else_leads_before_the_work_has_stopped() {
 }
 
 #[test]
-fn an_attempt_sleeps_while_it_waits_for_distant_voters() {
+fn attempt_does_not_busy_wait_for_distant_voters() {
     run(async |world| {
         world.network.set_one_way_ms(20);
         let leader = leader_and_standbys(world, 0).await;
@@ -235,7 +235,7 @@ fn an_attempt_sleeps_while_it_waits_for_distant_voters() {
 }
 
 #[test]
-fn a_handover_after_a_split_vote_is_not_counted_as_an_expiry() {
+fn handover_after_split_vote_is_not_counted_as_expiry() {
     run(async |world| {
         let leader = leader_and_standbys(world, 0).await;
         for host in 1..=2 {

@@ -14,7 +14,7 @@ async fn next_of(kind: EventKind, events: &mut Events) -> Event {
 }
 
 #[test]
-fn a_slow_reader_gets_the_present_state_and_the_number_of_events_it_missed() {
+fn slow_reader_gets_current_state_and_missed_count() {
     run_program(async |process| {
         let mut election = election(&process, "first");
         let mut events = election.observer().events();
@@ -32,7 +32,7 @@ fn a_slow_reader_gets_the_present_state_and_the_number_of_events_it_missed() {
 }
 
 #[test]
-fn the_events_of_a_set_cover_names_that_are_added_and_its_last_releases() {
+fn set_events_include_added_names_and_final_releases() {
     run_program(async |process| {
         let set = Elections::builder(["a"]).name("shards").each(|each| each.identity("first"));
         let shards = set.start(&connect(&process)).unwrap();

@@ -28,7 +28,7 @@ fn violation(oracle: Oracle, sound: &History, falsify: impl FnOnce(&mut History)
 }
 
 #[test]
-fn work_that_outlasts_its_promise_is_a_second_holder() {
+fn oracle_detects_work_overlapping_next_holder() {
     let sound = failover();
     let late = sound.tenures[1].span.start + MS;
     assert!(violation(Oracle::OneHolder, &sound, |history| history.tenures[0].span.end = late).is_some());
@@ -38,7 +38,7 @@ fn work_that_outlasts_its_promise_is_a_second_holder() {
 }
 
 #[test]
-fn each_route_has_to_show_the_truth() {
+fn oracle_detects_false_http_responses() {
     type Lie = fn(&mut Sample);
     let sound = failover();
     let lost = sound.tenures[0].span.end;

@@ -22,7 +22,7 @@ async fn max_handover(world: &Arc<World>, count: usize) -> Duration {
 
 /// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
 #[test]
-fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
+fn contended_handovers_never_wait_for_ttl() {
     run_on_five_voters(async |world| {
         leader_and_standbys(world, 3).await;
         let longest = max_handover(world, 10).await;
@@ -32,7 +32,7 @@ fn of_ten_handovers_among_three_standbys_none_waits_for_the_ttl() {
 
 /// One hung voter slows every operation: 501 ms with rslock, 5 s with redlock-universal, for ever with redlock-py.
 #[test]
-fn elections_with_a_hung_voter_do_not_wait_for_it() {
+fn hung_voter_does_not_delay_elections() {
     run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(None, 4), LinkFault::RequestsHeld, NEVER);
@@ -43,7 +43,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
 
 /// An unconditional write lets two win: kube-leader-election (Rust).
 #[test]
-fn of_candidates_that_start_at_once_exactly_one_is_elected() {
+fn simultaneous_candidates_elect_exactly_one_leader() {
     run_on_five_voters(async |world| {
         let_voters_join(world).await;
         for host in 0..4 {
@@ -56,7 +56,7 @@ fn of_candidates_that_start_at_once_exactly_one_is_elected() {
 
 /// redsync with go-redis's 5 s read timeout and redlock-universal lose a lease that is being renewed.
 #[test]
-fn one_frozen_voter_costs_the_leader_nothing() {
+fn frozen_voter_does_not_delay_renewals() {
     run_on_five_voters(async |world| {
         result_of(world, 0, async |process| {
             let (election, leadership) = elect_leader(&process).await;
@@ -76,7 +76,7 @@ fn one_frozen_voter_costs_the_leader_nothing() {
 /// rslock deletes its own lease at a 600 ms blip with 8.6 s left; cert-manager#7082, client-go#879 and Kong#3124 let
 /// a renewal error kill a healthy leader.
 #[test]
-fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
+fn brief_majority_stall_keeps_leader_and_lease() {
     run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         world.network.next_request(links(0, None), "confirm").await;
@@ -91,7 +91,7 @@ fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
 
 /// Renewal busy-loops: 17,705 scripts per server in 3 s at ttl 1.2 s with redlock-universal.
 #[test]
-fn renewals_and_polls_cost_what_the_timing_says() {
+fn renewal_and_poll_rates_match_configuration() {
     run_on_five_voters(async |world| {
         leader_and_standbys(world, 1).await;
         let count = async |operation| {

@@ -46,7 +46,7 @@ fn assert_caught(
 }
 
 #[test]
-fn a_client_that_counts_its_lease_from_the_response() {
+fn oracle_detects_lease_timed_from_response() {
     let late_response = (Fault::ClientsCutOff(0), 3 * SECOND);
     assert_caught(Oracle::OneHolder, Bug::LeaseFromResponse, &[late_response], async |client, lease| {
         client.hold(lease, FAULT_DELAY + 2 * SECOND, Ending::Silence).await;
@@ -54,14 +54,14 @@ fn a_client_that_counts_its_lease_from_the_response() {
 }
 
 #[test]
-fn an_agent_that_releases_as_soon_as_it_says_stop() {
+fn oracle_detects_agent_releasing_at_stop_request() {
     assert_caught(Oracle::OneHolder, Bug::LeaseReleasedAtStop, &[], async |client, lease| {
         client.hold(lease, FAULT_DELAY, Ending::Silence).await;
     });
 }
 
 #[test]
-fn an_agent_that_forgets_its_promise_when_the_leadership_is_lost() {
+fn oracle_detects_agent_revoking_promised_time() {
     // The leader concludes that its own clock has stood still.
     let steps = [0, 1, 2].map(|voter| (Fault::VoterClockStep(voter, 2_000_000), NEVER));
     assert_caught(Oracle::OneHolder, Bug::LeasePromiseTakenBack, &steps, async |client, lease| {
@@ -82,7 +82,7 @@ fn an_agent_that_forgets_its_promise_when_the_leadership_is_lost() {
 }
 
 #[test]
-fn an_agent_that_promises_more_than_its_claim() {
+fn oracle_detects_agent_promising_beyond_lease() {
     let partition = (Fault::Link(links(0, None), LinkFault::Partition), NEVER);
     assert_caught(Oracle::OneHolder, Bug::LeaseBeyondClaim, &[partition], async |client, lease| {
         client.hold(lease, NEVER, Ending::Silence).await;
@@ -90,7 +90,7 @@ fn an_agent_that_promises_more_than_its_claim() {
 }
 
 #[test]
-fn an_agent_that_keeps_the_lease_of_a_silent_client() {
+fn oracle_detects_lease_kept_for_silent_client() {
     assert_caught(Oracle::Handover, Bug::LeaseWithoutClient, &[], async |client, lease| {
         client.hold(lease, FAULT_DELAY, Ending::Silence).await;
     });

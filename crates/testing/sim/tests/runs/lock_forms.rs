@@ -8,7 +8,7 @@ use quorate_proto::EndReason;
 use super::*;
 
 #[test]
-fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
+fn hung_holder_loses_lock_after_promised_time() {
     run_program(async |process| {
         let hung = connect(&process).lock(NAME).hold_at_most(SECOND).take().await.unwrap();
         let promised = hung.remaining();
@@ -30,7 +30,7 @@ fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
 }
 
 #[test]
-fn as_many_tries_at_once_as_there_are_slots_all_succeed() {
+fn concurrent_tries_fill_all_slots() {
     run_program_on_joined_voters(async |process| {
         let tries = [(); 3].map(|()| connect(&process).lock(NAME).limit(3).try_take());
         let mut slots: Vec<_> = join_all(tries).await.iter().flatten().map(Lock::slot).collect();
@@ -40,7 +40,7 @@ fn as_many_tries_at_once_as_there_are_slots_all_succeed() {
 }
 
 #[test]
-fn names_in_opposite_orders_do_not_deadlock() {
+fn lock_all_in_opposite_orders_does_not_deadlock() {
     run_program_on_joined_voters(async |process| {
         let transfer = async |names| {
             let voters = connect(&process);
@@ -53,7 +53,7 @@ fn names_in_opposite_orders_do_not_deadlock() {
 }
 
 #[test]
-fn a_failure_to_take_several_names_keeps_none() {
+fn failed_lock_all_keeps_no_locks() {
     run_program(async |process| {
         let voters = connect(&process);
         let locks = voters.lock_all(["e\u{301}", "b", "é", "b"]).take().await.unwrap();
@@ -69,7 +69,7 @@ fn a_failure_to_take_several_names_keeps_none() {
 }
 
 #[test]
-fn a_name_that_is_lost_while_the_next_is_awaited_is_taken_again() {
+fn lock_all_reacquires_lock_lost_while_waiting() {
     run_program_on_joined_voters(async |process| {
         let world = &process.world;
         let voters = connect(&process);

@@ -10,7 +10,7 @@ use quorate_proto::EndReason;
 use super::*;
 
 #[test]
-fn one_try_takes_a_free_name_also_from_afar() {
+fn single_try_succeeds_with_distant_voters() {
     run_program_on_joined_voters(async |process| {
         // Meanwhile the voters show the attempt's own grants.
         process.world.network.set_one_way_ms(20);
@@ -26,7 +26,7 @@ fn one_try_takes_a_free_name_also_from_afar() {
 
 /// The process may end as soon as the release returns, and what it has not sent by then is lost.
 #[test]
-fn a_release_does_not_count_on_a_voter_that_another_holds() {
+fn release_quorum_excludes_voter_with_foreign_key() {
     run_program_on_joined_voters(async |process| {
         let world = &process.world;
         set_foreign_key(world, 2, NAME);
@@ -39,7 +39,7 @@ fn a_release_does_not_count_on_a_voter_that_another_holds() {
 }
 
 #[test]
-fn a_waiter_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
+fn waiter_acquires_immediately_after_release_or_drop() {
     run_program(async |process| {
         let mut held = connect(&process).lock(NAME).take().await.unwrap();
         for is_released in [true, false] {
@@ -59,7 +59,7 @@ fn a_waiter_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
 }
 
 #[test]
-fn without_voters_the_error_names_them_and_a_held_lock_is_lost_in_time() {
+fn quorum_loss_names_missing_voters_and_ends_lock() {
     run_program(async |process| {
         let voters = connect(&process);
         let held = voters.lock(NAME).take().await.unwrap();
@@ -78,7 +78,7 @@ fn without_voters_the_error_names_them_and_a_held_lock_is_lost_in_time() {
 }
 
 #[test]
-fn a_voter_that_still_has_time_to_respond_is_not_blamed_if_the_others_have_failed() {
+fn voter_within_timeout_is_not_reported_missing() {
     run_program(async |process| {
         break_links(&process.world, links(None, 0), LinkFault::RequestsHeld, NEVER);
         for voter in 1..3 {
@@ -93,7 +93,7 @@ fn a_voter_that_still_has_time_to_respond_is_not_blamed_if_the_others_have_faile
 }
 
 #[test]
-fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
+fn joining_voters_fail_try_but_not_waiting_lock() {
     run_program(async |process| {
         let voters = connect(&process);
         let refused = timeout(100 * MS, voters.lock(NAME).try_take_explained()).await.unwrap().unwrap_err();
@@ -105,7 +105,7 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
 }
 
 #[test]
-fn a_voter_that_has_just_fallen_silent_does_not_delay_the_error() {
+fn newly_silent_voter_does_not_delay_error() {
     run_program(async |process| {
         let taking = task::spawn(connect(&process).lock(NAME).wait(3 * SECOND).take());
         sleep(2950 * MS).await;
@@ -116,7 +116,7 @@ fn a_voter_that_has_just_fallen_silent_does_not_delay_the_error() {
 }
 
 #[test]
-fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
+fn busy_lock_does_not_starve_others_in_group() {
     let group = quorate_proto::hash_bucket_of("busy");
     let mut names = (0..1_000_000).map(|number| format!("free-{number}"));
     let free = names.find(|name| quorate_proto::hash_bucket_of(name) == group).unwrap();
@@ -137,7 +137,7 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
 }
 
 #[test]
-fn the_last_tries_of_a_burst_get_their_free_locks_although_their_process_stalls() {
+fn burst_of_tries_survives_process_stall() {
     // From some point on nobody queues any more.
     for stalls_after in [20, 40, 70] {
         run_program_on_joined_voters(async move |process| {

@@ -2,20 +2,20 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
-mod asking;
 mod blocked_log;
 mod bystanders;
+mod campaign_api;
 mod cancelled;
 mod churn;
+mod clock_stalls;
 mod driver;
 mod events;
 mod falsified;
 mod five_voters;
-mod giving_up;
 mod leases;
 mod lock_forms;
+mod lock_queue;
 mod lock_timing;
-mod lookouts;
 mod once;
 mod pauses;
 mod placement;
@@ -24,6 +24,7 @@ mod priorities;
 mod random;
 mod releases;
 mod renewals;
+mod resigning;
 mod restarts;
 mod rollouts;
 mod sets;
@@ -31,7 +32,6 @@ mod shedding;
 mod short_tries;
 mod slow_voters;
 mod switchovers;
-mod turns;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -32,7 +32,7 @@ fn run_on_joined_voters(script: impl AsyncFnOnce(&Arc<World>)) -> History {
 }
 
 #[test]
-fn behind_a_cut_link_a_host_stands_back_for_the_history_or_for_renewals() {
+fn partitioned_host_skips_job_on_history_or_renewals() {
     // At the end of the hold there are too few renewals left.
     for (delay, has_history) in [(29 * SECOND, true), (3 * SECOND, false)] {
         run_on_joined_voters(async |world| {
@@ -48,7 +48,7 @@ fn behind_a_cut_link_a_host_stands_back_for_the_history_or_for_renewals() {
 }
 
 #[test]
-fn behind_a_cut_link_the_retry_of_a_crashed_pod_runs() {
+fn crashed_pod_is_retried_despite_partial_partition() {
     run_on_joined_voters(async |world| {
         let job = Job { uid: Some("east"), duration: TTL, ..JOB };
         cut_link(world);
@@ -63,7 +63,7 @@ fn behind_a_cut_link_the_retry_of_a_crashed_pod_runs() {
 }
 
 #[test]
-fn the_failed_attempt_of_a_rival_is_not_taken_for_a_run() {
+fn failed_rival_attempt_does_not_count_as_run() {
     for is_link_cut in [false, true] {
         run_on_joined_voters(async |world| {
             if is_link_cut {
@@ -82,7 +82,7 @@ fn the_failed_attempt_of_a_rival_is_not_taken_for_a_run() {
 }
 
 #[test]
-fn after_an_outage_a_host_does_not_repeat_a_run_whose_hold_has_ended() {
+fn completed_run_is_not_repeated_after_outage() {
     run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(2 * TTL).await;
@@ -92,7 +92,7 @@ fn after_an_outage_a_host_does_not_repeat_a_run_whose_hold_has_ended() {
 }
 
 #[test]
-fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
+fn crashed_run_after_outage_fails_without_repeat() {
     // Before and after its entry in the history.
     for crashes_after in [100 * MS, 800 * MS] {
         run_on_joined_voters(async |world| {
@@ -106,7 +106,7 @@ fn after_an_outage_a_run_without_an_end_is_neither_repeated_nor_a_success() {
 }
 
 #[test]
-fn crashed_job_can_be_run_again_on_another_host_once_its_lease_has_expired() {
+fn crashed_job_can_rerun_after_lease_expiry() {
     for (delay, expected) in [(TTL / 2, Some(Obstacle::Holder)), (TTL + SECOND, None)] {
         run_on_joined_voters(async |world| {
             start(world, 0, Job { duration: TTL, ..JOB });
@@ -119,7 +119,7 @@ fn crashed_job_can_be_run_again_on_another_host_once_its_lease_has_expired() {
 }
 
 #[test]
-fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
+fn crashed_run_is_not_repeated_under_partial_partition() {
     run_on_joined_voters(async |world| {
         cut_link(world);
         start(world, 0, JOB);
@@ -130,7 +130,7 @@ fn behind_a_cut_link_a_run_that_crashes_at_once_is_not_repeated() {
 }
 
 #[test]
-fn after_an_outage_the_single_grant_of_a_dead_rival_does_not_cost_the_run() {
+fn minority_grant_of_dead_rival_does_not_prevent_run() {
     run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         let first = world.network.next_request(links(0, None), "grant").await.voter;
@@ -146,7 +146,7 @@ fn after_an_outage_the_single_grant_of_a_dead_rival_does_not_cost_the_run() {
 }
 
 #[test]
-fn a_job_gives_up_after_20_seconds_without_voters() {
+fn job_gives_up_after_20_seconds_without_voters() {
     run(async |world| {
         break_links(world, Links::ALL, LinkFault::Reset, NEVER);
         assert_eq!(obstacle(world, 0, JOB).await, Some(Obstacle::NoQuorum));
@@ -155,7 +155,7 @@ fn a_job_gives_up_after_20_seconds_without_voters() {
 }
 
 #[test]
-fn a_late_start_does_not_hold_the_lease_into_the_next_minute() {
+fn late_job_releases_before_next_minute() {
     run(async |world| {
         break_links(world, Links::ALL, LinkFault::Reset, 19 * SECOND);
         assert_eq!(obstacle(world, 0, JOB).await, None);
@@ -164,7 +164,7 @@ fn a_late_start_does_not_hold_the_lease_into_the_next_minute() {
 }
 
 #[test]
-fn a_running_job_outlasts_a_stall_of_almost_six_seconds() {
+fn running_job_survives_stall_under_six_seconds() {
     assert_no_loss(&run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(SECOND).await;
@@ -175,7 +175,7 @@ fn a_running_job_outlasts_a_stall_of_almost_six_seconds() {
 }
 
 #[test]
-fn the_oracle_finds_a_second_run() {
+fn oracle_detects_duplicate_run() {
     // As pods of one Job, both hosts run it.
     let history = run_on_joined_voters(async |world| {
         let job = Job { uid: Some("east"), ..JOB };
@@ -190,7 +190,7 @@ fn the_oracle_finds_a_second_run() {
 }
 
 #[test]
-fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
+fn late_release_is_not_mistaken_for_failed_attempt() {
     run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         while holders(world).is_empty() {
@@ -210,7 +210,7 @@ fn late_release_of_a_cut_off_run_is_not_taken_for_a_failed_attempt() {
 }
 
 #[test]
-fn run_is_not_repeated_if_the_voters_lose_its_lease_while_a_host_waits() {
+fn voter_data_loss_while_waiting_does_not_repeat_run() {
     run_on_joined_voters(async |world| {
         start(world, 0, JOB);
         sleep(100 * MS).await;

@@ -17,7 +17,7 @@ async fn pause(world: &Arc<World>) -> Duration {
 }
 
 #[test]
-fn hosts_that_were_cut_off_during_the_command_start_no_work() {
+fn pause_applies_to_hosts_partitioned_during_command() {
     run(async |world| {
         leader_and_standbys(world, 5).await;
         for host in 1..=5_u8 {
@@ -35,7 +35,7 @@ fn hosts_that_were_cut_off_during_the_command_start_no_work() {
 }
 
 #[test]
-fn an_attempt_that_has_begun_is_not_won() {
+fn pause_aborts_attempt_in_progress() {
     run(async |world| {
         leader_and_standbys(world, 1).await.shutdown.cancel();
         world.network.next_request(links(1, None), "grant").await;
@@ -47,7 +47,7 @@ fn an_attempt_that_has_begun_is_not_won() {
 }
 
 #[test]
-fn errors_of_the_voters_do_not_pass_for_no_pause() {
+fn voter_errors_do_not_bypass_pause() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         pause(world).await;
@@ -61,7 +61,7 @@ fn errors_of_the_voters_do_not_pass_for_no_pause() {
 }
 
 #[test]
-fn a_service_that_only_takes_locks_keeps_a_pause_while_the_voters_restart_in_turn() {
+fn lock_client_preserves_pause_across_voter_restarts() {
     run(async |world| {
         leader_and_standbys(world, 0).await.shutdown.cancel();
         pause(world).await;
@@ -89,7 +89,7 @@ fn a_service_that_only_takes_locks_keeps_a_pause_while_the_voters_restart_in_tur
 }
 
 #[test]
-fn emptied_voters_do_not_show_that_the_work_has_stopped() {
+fn pause_waits_for_work_despite_voter_data_loss() {
     for all in [false, true] {
         run(async |world| {
             leader_and_standbys(world, 0).await;
@@ -107,7 +107,7 @@ fn emptied_voters_do_not_show_that_the_work_has_stopped() {
 }
 
 #[test]
-fn a_missing_lease_key_does_not_show_that_the_work_has_stopped() {
+fn pause_waits_for_work_despite_missing_lease_key() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         break_links(world, links(0, None), LinkFault::Partition, NEVER);
@@ -120,7 +120,7 @@ fn a_missing_lease_key_does_not_show_that_the_work_has_stopped() {
 }
 
 #[test]
-fn the_command_writes_its_pause_again_if_voters_lose_it_while_it_waits() {
+fn pause_command_rewrites_lost_pause() {
     run(async |world| {
         let losing = async {
             sleep(SECOND).await;
@@ -133,7 +133,7 @@ fn the_command_writes_its_pause_again_if_voters_lose_it_while_it_waits() {
 }
 
 #[test]
-fn a_voter_that_has_missed_the_resume_does_not_keep_the_work_from_starting() {
+fn resume_succeeds_with_one_unreachable_voter() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         pause(world).await;
@@ -145,7 +145,7 @@ fn a_voter_that_has_missed_the_resume_does_not_keep_the_work_from_starting() {
 }
 
 #[test]
-fn resume_does_not_wait_for_an_election_without_candidates() {
+fn resume_without_candidates_returns_promptly() {
     run(async |world| {
         pause(world).await;
         assert!(time_operator_command(world, operator::resume).await < SECOND);
@@ -153,7 +153,7 @@ fn resume_does_not_wait_for_an_election_without_candidates() {
 }
 
 #[test]
-fn a_silent_voter_costs_a_command_its_timeout_only_once() {
+fn silent_voter_delays_command_by_one_timeout() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(None, 2), LinkFault::RequestsHeld, NEVER);
@@ -177,7 +177,7 @@ async fn pause_all(world: &Arc<World>) -> Duration {
 }
 
 #[test]
-fn a_silent_voter_costs_a_pause_of_all_its_timeout_only_once() {
+fn silent_voter_delays_pause_all_by_one_timeout() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         break_links(world, links(None, 2), LinkFault::RequestsHeld, NEVER);
@@ -188,7 +188,7 @@ fn a_silent_voter_costs_a_pause_of_all_its_timeout_only_once() {
 
 #[test]
 #[ignore = "takes long"]
-fn an_emptied_voter_proves_nothing_within_the_longer_ttl_of_another_election() {
+fn pause_waits_for_longest_ttl_after_voter_data_loss() {
     for rejoins in [false, true] {
         run(async |world| {
             break_links(world, links(0, 2), LinkFault::Reset, NEVER);
@@ -221,7 +221,7 @@ fn an_emptied_voter_proves_nothing_within_the_longer_ttl_of_another_election() {
 }
 
 #[test]
-fn an_epoch_reset_keeps_a_pause_that_only_a_slow_voter_has() {
+fn epoch_reset_preserves_pause_from_slow_voter() {
     run(async |world| {
         leader_and_standbys(world, 0).await.shutdown.cancel();
         pause(world).await;
@@ -240,7 +240,7 @@ fn an_epoch_reset_keeps_a_pause_that_only_a_slow_voter_has() {
 }
 
 #[test]
-fn a_silent_voter_does_not_delay_the_first_attempt_of_a_candidate() {
+fn silent_voter_does_not_delay_first_attempt() {
     run(async |world| {
         let_voters_join(world).await;
         break_links(world, links(None, 0), LinkFault::RequestsHeld, NEVER);
@@ -262,7 +262,7 @@ async fn pause_for(world: &Arc<World>, duration: Duration, reason: &'static str)
 
 /// By then the voters have nothing of the first one any more, and the candidates remember it.
 #[test]
-fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
+fn candidates_obey_new_pause_after_previous_expired() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         // Of notes with the same number the one whose text comes later in the alphabet would count.
@@ -278,7 +278,7 @@ fn candidates_that_have_seen_a_pause_end_obey_the_next_one() {
 }
 
 #[test]
-fn a_voter_that_was_away_when_a_pause_ended_is_told_and_does_not_bring_it_back() {
+fn voter_that_missed_resume_does_not_restore_pause() {
     let history = run(async |world| {
         leader_and_standbys(world, 0).await;
         pause(world).await;
@@ -292,7 +292,7 @@ fn a_voter_that_was_away_when_a_pause_ended_is_told_and_does_not_bring_it_back()
 }
 
 #[test]
-fn a_pause_that_ends_before_new_voters_can_show_anything_is_not_a_success() {
+fn pause_fails_if_shorter_than_voter_join_time() {
     run(async |world| {
         let outcome = pause_for(world, 3 * SECOND, "migration").await;
         assert!(matches!(outcome, Err(PauseError::VacancyUnproven)), "{outcome:?}");
@@ -301,7 +301,7 @@ fn a_pause_that_ends_before_new_voters_can_show_anything_is_not_a_success() {
 
 /// Locks do not obey a pause.
 #[test]
-fn a_pause_of_all_ends_next_to_a_lock_that_is_taken_again_and_again() {
+fn pause_all_completes_despite_busy_lock() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         world.start(1, async |process| {
@@ -320,7 +320,7 @@ fn a_pause_of_all_ends_next_to_a_lock_that_is_taken_again_and_again() {
 }
 
 #[test]
-fn only_its_author_can_shorten_a_pause_and_only_while_nobody_shares_it() {
+fn only_sole_author_can_shorten_pause() {
     for (pauses, leases) in [
         (&[(HOUR, "migration"), (SECOND, "backup")][..], 1),
         (&[(HOUR, "migration"), (2 * HOUR, "backup"), (SECOND, "backup")], 1),
@@ -342,7 +342,7 @@ fn only_its_author_can_shorten_a_pause_and_only_while_nobody_shares_it() {
 }
 
 #[test]
-fn of_two_pauses_at_the_same_moment_the_longer_one_lasts() {
+fn longer_of_concurrent_pauses_wins() {
     for [first, second] in [[HOUR, SECOND], [SECOND, HOUR]] {
         run(async |world| {
             leader_and_standbys(world, 0).await;
@@ -355,7 +355,7 @@ fn of_two_pauses_at_the_same_moment_the_longer_one_lasts() {
 }
 
 #[test]
-fn a_correction_does_not_shorten_a_pause_that_joins_at_the_same_moment() {
+fn shortening_own_pause_preserves_concurrent_pause() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         pause_for(world, 2 * HOUR, "migration").await.unwrap();
@@ -370,7 +370,7 @@ fn a_correction_does_not_shorten_a_pause_that_joins_at_the_same_moment() {
 }
 
 #[test]
-fn a_pause_that_fails_leaves_the_earlier_one_in_force() {
+fn failed_pause_keeps_existing_pause() {
     run(async |world| {
         leader_and_standbys(world, 0).await;
         pause(world).await;
@@ -386,7 +386,7 @@ fn a_pause_that_fails_leaves_the_earlier_one_in_force() {
 }
 
 #[test]
-fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
+fn voter_clock_step_does_not_shorten_pause() {
     run(async |world| {
         leader_and_standbys(world, 0).await.shutdown.cancel();
         pause_for(world, 6 * TTL, "migration").await.unwrap();
@@ -399,7 +399,7 @@ fn the_clock_step_of_one_voter_does_not_shorten_a_pause() {
 }
 
 #[test]
-fn crashed_standby_does_not_delay_a_pause() {
+fn crashed_standby_does_not_delay_pause() {
     let history = run(async |world| {
         leader_and_standbys(world, 1).await;
         Fault::Kill(1).inject(world, MS);

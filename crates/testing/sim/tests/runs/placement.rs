@@ -6,7 +6,7 @@ use tokio::sync::watch;
 use super::*;
 
 #[test]
-fn a_switchover_whose_first_poll_times_out_does_not_conclude_that_nobody_leads() {
+fn switchover_survives_timeout_of_first_poll() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         break_links(world, links(OPERATOR_HOST, None), LinkFault::ResponsesHeld, SECOND * 3 / 2);
@@ -16,7 +16,7 @@ fn a_switchover_whose_first_poll_times_out_does_not_conclude_that_nobody_leads()
 }
 
 #[test]
-fn a_switchover_survives_a_failed_first_attempt() {
+fn switchover_survives_failed_first_attempt() {
     run(async |world| {
         leader_and_standbys(world, 4).await;
         world.start(OPERATOR_HOST, |process| operator::switch_over(process, 1));
@@ -29,7 +29,7 @@ fn a_switchover_survives_a_failed_first_attempt() {
 
 /// A candidate gives a voter the requests that it lacked at the last read. That write may arrive much later.
 #[test]
-fn a_late_copy_of_an_ended_request_does_not_replace_the_next_one() {
+fn delayed_old_request_does_not_overwrite_newer_request() {
     run(async |world| {
         let stored = || world.redis(0, &["GET", "quorate:memory:notes:wishes"]);
         leader_and_standbys(world, 0).await;
@@ -53,7 +53,7 @@ fn a_late_copy_of_an_ended_request_does_not_replace_the_next_one() {
 }
 
 #[test]
-fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
+fn added_shard_goes_to_highest_priority() {
     // Only after a long delay the other site stands in.
     for (delay, expected) in [(3 * SECOND, vec![0, 0]), (2 * TTL, vec![0, 1, 0])] {
         run(async |world| {
@@ -74,7 +74,7 @@ fn a_new_name_goes_to_the_highest_priority_whichever_site_reads_it_first() {
 
 /// The higher priority has left the list of candidates before the lower one reads the new name.
 #[test]
-fn a_new_name_goes_to_the_highest_priority_if_the_other_site_has_skipped_a_change_of_names() {
+fn added_shard_goes_to_highest_priority_despite_skipped_update() {
     run(async |world| {
         let files = [(); 2].map(|()| watch::Sender::new(vec![NAME.to_owned()]));
         for (host, priority) in [(0, 100), (1, 0)] {
@@ -90,7 +90,7 @@ fn a_new_name_goes_to_the_highest_priority_if_the_other_site_has_skipped_a_chang
 }
 
 #[test]
-fn nobody_waits_again_for_the_target_of_a_switchover_that_has_died_with_its_grants() {
+fn crashed_switchover_target_does_not_delay_failover() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         world.start(OPERATOR_HOST, |process| operator::switch_over(process, 1));
@@ -102,7 +102,7 @@ fn nobody_waits_again_for_the_target_of_a_switchover_that_has_died_with_its_gran
 }
 
 #[test]
-fn a_member_that_has_read_other_names_leaves_an_election_to_the_target_of_a_switchover() {
+fn member_with_different_shards_respects_switchover() {
     run(async |world| {
         let names = watch::Sender::new(vec![NAME.to_owned()]);
         let other_names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
@@ -121,7 +121,7 @@ fn a_member_that_has_read_other_names_leaves_an_election_to_the_target_of_a_swit
 }
 
 #[test]
-fn a_lower_priority_hands_over_a_name_that_it_has_won_while_the_names_differed() {
+fn lower_priority_returns_shard_won_while_lists_differed() {
     let both = || vec![NAME.to_owned(), "other".to_owned()];
     run(async |world| {
         let files = [(); 2].map(|()| watch::Sender::new(both()));
@@ -140,7 +140,7 @@ fn a_lower_priority_hands_over_a_name_that_it_has_won_while_the_names_differed()
 
 /// No poll has shown the name free in between, so the higher priority is the last leader that it has seen.
 #[test]
-fn a_lower_priority_hands_over_a_name_that_it_has_won_at_a_notification_while_the_names_differed() {
+fn lower_priority_returns_shard_won_by_release_notification() {
     let names = |names: &[&str]| names.iter().map(ToString::to_string).collect::<Vec<_>>();
     run(async |world| {
         let files = [(); 2].map(|()| watch::Sender::new(names(&[NAME, "other", "old"])));
@@ -160,7 +160,7 @@ fn a_lower_priority_hands_over_a_name_that_it_has_won_at_a_notification_while_th
 }
 
 #[test]
-fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_stopped() {
+fn lower_priority_keeps_shards_won_after_shutdown() {
     run(async |world| {
         let names = watch::Sender::new(vec![NAME.to_owned(), "other".to_owned()]);
         let start = |host, priority| {
@@ -181,7 +181,7 @@ fn a_lower_priority_keeps_the_names_that_it_has_won_while_the_higher_one_was_sto
 /// The note of a crashed member expires long before such a lease.
 #[test]
 #[ignore = "takes long"]
-fn a_lower_priority_keeps_a_name_with_a_long_ttl_that_it_has_won_after_a_crash() {
+fn lower_priority_keeps_long_ttl_shard_won_after_crash() {
     run(async |world| {
         let start = |host, priority| {
             world.start(host, async move |process| {
@@ -203,7 +203,7 @@ fn a_lower_priority_keeps_a_name_with_a_long_ttl_that_it_has_won_after_a_crash()
 }
 
 #[test]
-fn the_target_of_a_switchover_does_not_wait_for_itself_after_a_restart() {
+fn restarted_switchover_target_takes_over_promptly() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         let request = world.network.next_request(links(OPERATOR_HOST, 0), "switchover orders");

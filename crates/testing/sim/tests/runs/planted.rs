@@ -43,7 +43,7 @@ async fn replace_leader(world: &Arc<World>, end: Fault) {
 }
 
 #[test]
-fn an_acknowledgement_that_renews_nothing() {
+fn oracle_detects_overlap_from_unstored_renewal() {
     assert_caught(Oracle::OneHolder, RENEWS_NOTHING, async |world| {
         leader_and_standbys(world, 1).await;
         sleep(TTL + SECOND).await;
@@ -53,12 +53,12 @@ fn an_acknowledgement_that_renews_nothing() {
 }
 
 #[test]
-fn a_validity_that_no_voter_has_stored() {
+fn oracle_detects_validity_without_stored_renewal() {
     assert_caught(Oracle::Validity, RENEWS_NOTHING, async |world| drop(leader_and_standbys(world, 0).await));
 }
 
 #[test]
-fn a_release_that_notifies_nobody() {
+fn oracle_detects_missing_release_notification() {
     let bug = ("'PUBLISH', channel, ballot", "'PUBLISH', 'nowhere', ballot");
     assert_caught(Oracle::QuickHandover, bug, async |world| {
         let leader = leader_and_standbys(world, 1).await;
@@ -72,7 +72,7 @@ fn a_release_that_notifies_nobody() {
 }
 
 #[test]
-fn a_ballot_that_stays_at_the_voters() {
+fn oracle_detects_unreleased_ballot() {
     for exits in [false, true] {
         assert_caught(Oracle::Release, RELEASES_NOTHING, async |world| {
             let leader = leader_and_standbys(world, 0).await;
@@ -88,7 +88,7 @@ fn a_ballot_that_stays_at_the_voters() {
 }
 
 #[test]
-fn a_command_that_fails_without_a_cause() {
+fn oracle_detects_spurious_command_failure() {
     let bug =
         ("if given.text ~= '' then", "if given.text ~= '' and not string.find(given.text, 'host%-1') then");
     assert_caught(Oracle::Command, bug, async |world| {
@@ -99,7 +99,7 @@ fn a_command_that_fails_without_a_cause() {
 }
 
 #[test]
-fn a_crash_that_is_recorded_as_a_handover() {
+fn oracle_detects_crash_recorded_as_handover() {
     let bug = (
         "if given.text ~= '' then",
         r#"given.text = string.gsub(given.text, '"expiredTerm":%d+', '"afterRelease":true') if given.text ~= '' then"#,
@@ -111,7 +111,7 @@ fn a_crash_that_is_recorded_as_a_handover() {
 }
 
 #[test]
-fn a_handover_that_is_recorded_as_a_loss() {
+fn oracle_detects_handover_recorded_as_loss() {
     let bug = (
         "if given.text ~= '' then",
         "given.text = string.gsub(given.text, 'resigned', 'lost') if given.text ~= '' then",
@@ -120,7 +120,7 @@ fn a_handover_that_is_recorded_as_a_loss() {
 }
 
 #[test]
-fn a_pause_that_expires_early() {
+fn oracle_detects_early_pause_expiry() {
     assert_caught(
         Oracle::Pause,
         ("now + tonumber(argument())", "now + math.min(argument(), 3000)"),
@@ -133,7 +133,7 @@ fn a_pause_that_expires_early() {
 }
 
 #[test]
-fn a_renewal_that_is_refused() {
+fn oracle_detects_refused_renewal() {
     let bug = ("if record.holder ~= ballot or record.released then", "if record.version > 5 then");
     assert_caught(Oracle::LeaseKept, bug, async |world| {
         leader_and_standbys(world, 0).await;
@@ -144,21 +144,21 @@ fn a_renewal_that_is_refused() {
 }
 
 #[test]
-fn a_release_that_does_nothing() {
+fn oracle_detects_handover_without_release() {
     assert_caught(Oracle::Handover, RELEASES_NOTHING, async |world| {
         replace_leader(world, Fault::Shutdown(0)).await;
     });
 }
 
 #[test]
-fn a_standby_that_cannot_take_over() {
+fn oracle_detects_missing_failover() {
     assert_caught(Oracle::Failover, HOST_1_IS_REFUSED, async |world| {
         replace_leader(world, Fault::Link(links(0, None), LinkFault::Reset)).await;
     });
 }
 
 #[test]
-fn an_error_without_a_cause() {
+fn oracle_detects_spurious_voter_error() {
     let bug = ("local is_held = record.holder == ballot and not record.released", "error('planted', 0)");
     assert_caught(Oracle::NoBlame, bug, async |world| {
         leader_and_standbys(world, 0).await.shutdown.cancel();
@@ -167,7 +167,7 @@ fn an_error_without_a_cause() {
 }
 
 #[test]
-fn a_chosen_candidate_that_is_passed_over() {
+fn oracle_detects_ignored_switchover_target() {
     assert_caught(Oracle::Switchover, HOST_1_IS_REFUSED, async |world| {
         leader_and_standbys(world, 1).await;
         time_operator_command(world, |process| operator::switch_over(process, 1)).await;
@@ -175,7 +175,7 @@ fn a_chosen_candidate_that_is_passed_over() {
 }
 
 #[test]
-fn a_preferred_candidate_that_is_passed_over() {
+fn oracle_detects_ignored_priority() {
     assert_caught(Oracle::Priority, HOST_1_IS_REFUSED, async |world| {
         let leader = leader_and_standbys(world, 0).await;
         world.start(1, |process| elections::candidate(process, 100));
@@ -187,7 +187,7 @@ fn a_preferred_candidate_that_is_passed_over() {
 }
 
 #[test]
-fn a_member_that_gets_no_share() {
+fn oracle_detects_member_without_shards() {
     assert_caught(Oracle::Shares, HOST_1_IS_REFUSED, async |world| {
         let names = watch::Sender::new([NAME, "second", "third", "fourth"].map(str::to_owned).to_vec());
         for host in 0..2 {
@@ -198,7 +198,7 @@ fn a_member_that_gets_no_share() {
 }
 
 #[test]
-fn a_queue_that_serves_the_last_first() {
+fn oracle_detects_lifo_queue() {
     assert_caught(
         Oracle::Order,
         ("tickets = tickets .. TICKET", "tickets = TICKET .. tickets"),
@@ -212,7 +212,7 @@ fn a_queue_that_serves_the_last_first() {
 }
 
 #[test]
-fn a_lock_that_is_leaked() {
+fn oracle_detects_leaked_lock() {
     assert_fails_only_with_bug(Oracle::NoLeftovers, |has_bug| {
         run(async |world| {
             time_operator_command(world, async move |process| {
@@ -227,7 +227,7 @@ fn a_lock_that_is_leaked() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_floor_that_cannot_be_raised() {
+fn oracle_detects_stuck_voter_change() {
     assert_fails_only_with_bug(Oracle::VoterChange, |has_bug| {
         World::run(0, 5, async |world| {
             world.set_voter_lists(0..3, 2..5);
@@ -252,21 +252,21 @@ async fn release(world: &Arc<World>, behavior: Behavior, duration: Duration) {
 
 /// The new pod takes the leader for one of another workload, and is Ready without a trial.
 #[test]
-fn a_note_of_the_old_revision_that_is_not_stored() {
+fn oracle_detects_broken_revision_ready_without_trial() {
     let bug =
         ("if given.text ~= '' then", "if given.text ~= '' and not string.find(given.text, 'pod%-0') then");
     assert_caught(Oracle::BrokenRevision, bug, async |world| release(world, CRASHES, 4 * TTL).await);
 }
 
 #[test]
-fn a_new_revision_that_cannot_lead() {
+fn oracle_detects_stuck_rollout() {
     let bug = (HOST_1_IS_REFUSED.0, "elseif string.find(who, 'pod%-1') then");
     assert_caught(Oracle::Rollout, bug, async |world| release(world, GOOD, 2 * TTL).await);
 }
 
 #[test]
 #[should_panic = "a task has panicked"]
-fn a_panic_in_any_task() {
+fn panic_in_any_task_fails_run() {
     run(async |world| {
         world.start(0, async |_| unreachable!());
         sleep(SECOND).await;

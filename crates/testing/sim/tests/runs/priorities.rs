@@ -25,7 +25,7 @@ async fn leader_with_failback(world: &Arc<World>, after: Duration) {
 }
 
 #[test]
-fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
+fn lower_priority_leads_only_without_higher_priority() {
     run(async |world| {
         let mut leader = preferred(world, 0);
         sleep(VOTER_JOIN_TIME).await;
@@ -47,7 +47,7 @@ fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
 
 /// As without `failback`, the default.
 #[test]
-fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
+fn returning_higher_priority_waits_for_handover() {
     run(async |world| {
         preferred(world, 0);
         sleep(VOTER_JOIN_TIME).await;
@@ -67,7 +67,7 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
 /// Moving the work back and forth would do more harm than leaving it where it is.
 #[test]
 #[ignore = "takes long"]
-fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
+fn failback_waits_until_flapping_site_is_stable() {
     run(async |world| {
         let stay_away = async |duration| {
             break_links(world, links(0, None), LinkFault::Reset, duration);
@@ -91,7 +91,7 @@ fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
 
 /// What it last said of itself stays at the voters for a while.
 #[test]
-fn a_preferred_leader_that_crashes_does_not_get_the_lease_back() {
+fn no_failback_to_crashed_preferred_leader() {
     let history = run(async |world| {
         leader_with_failback(world, SECOND).await;
         candidate(world, 1);
@@ -105,7 +105,7 @@ fn a_preferred_leader_that_crashes_does_not_get_the_lease_back() {
 
 /// Or the maintenance of the preferred site would be undone at once.
 #[test]
-fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
+fn failback_does_not_undo_switchover() {
     run(async |world| {
         leader_with_failback(world, SECOND).await;
         let low = candidate(world, 1);
@@ -120,7 +120,7 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
 }
 
 #[test]
-fn a_note_that_reaches_a_voter_late_does_not_outdate_a_later_one() {
+fn delayed_candidate_note_does_not_override_newer_note() {
     run(async |world| {
         preferred(world, 0);
         sleep(VOTER_JOIN_TIME).await;

@@ -9,7 +9,7 @@ fn simulate(arguments: &[&str]) -> String {
 }
 
 #[test]
-fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
+fn seed_is_deterministic_after_earlier_run_in_process() {
     // The cheapest workload.
     let both = simulate(&["hashes", "1", "2", "election"]);
     let (second_seed, _) = both.lines().last().unwrap().split_once(' ').unwrap();
@@ -18,7 +18,7 @@ fn a_seed_determines_all_traffic_also_after_another_run_in_the_same_process() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_seed_determines_all_traffic_of_each_workload() {
+fn seed_is_deterministic_for_each_workload() {
     for workload in ["election", "set", "lock", "cron", "agent", "rollouts"] {
         let hash = || simulate(&["hashes", "1", "1", workload]);
         assert_eq!(hash(), hash());
@@ -26,7 +26,7 @@ fn a_seed_determines_all_traffic_of_each_workload() {
 }
 
 #[test]
-fn wrong_arguments_are_refused_with_their_cause() {
+fn invalid_arguments_are_rejected_with_reason() {
     for (arguments, cause) in [
         (&["run", "1"][..], "COUNT is missing"),
         (&["run", "1", "0"], "at least 1"),
@@ -40,18 +40,18 @@ fn wrong_arguments_are_refused_with_their_cause() {
 }
 
 #[test]
-fn a_random_run_keeps_all_rules() {
+fn random_run_passes_all_oracles() {
     simulate(&["run", "3", "1"]);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn more_random_runs_keep_all_rules() {
+fn more_random_runs_pass_all_oracles() {
     simulate(&["run", "4", "8"]);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn random_rollouts_keep_all_rules() {
+fn random_rollouts_pass_all_oracles() {
     simulate(&["run", "0", "2", "rollouts"]);
 }

@@ -5,7 +5,7 @@ use quorate_sim::workloads::agent;
 use super::*;
 
 #[test]
-fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
+fn lock_release_is_retried_after_connection_reset() {
     run(async |world| {
         let holder = world.start(0, async |process| {
             let lock = connect(&process).lock(NAME).identity(process.identity()).take().await.unwrap();
@@ -26,7 +26,7 @@ fn the_release_of_a_lock_that_meets_a_short_reset_is_repeated() {
 
 /// The other host has not watched the lease, so its age counts for nothing there.
 #[test]
-fn the_release_of_a_lock_is_repeated_after_an_outage_of_several_ttls() {
+fn lock_release_is_retried_after_long_outage() {
     run_program(async |process| {
         let voters = connect(&process);
         let lock = voters.lock(NAME).take().await.unwrap();
@@ -41,7 +41,7 @@ fn the_release_of_a_lock_is_repeated_after_an_outage_of_several_ttls() {
 }
 
 #[test]
-fn a_voter_that_is_retired_is_owed_no_release() {
+fn release_is_not_retried_at_retired_voter() {
     run_with_voters(5, async |world| {
         world.set_voter_lists(0..3, 2..5);
         world.start(0, async |process| {
@@ -62,7 +62,7 @@ fn a_voter_that_is_retired_is_owed_no_release() {
 }
 
 #[test]
-fn a_program_that_has_dropped_its_voters_repeats_a_release_only_for_a_ttl() {
+fn release_retries_stop_one_ttl_after_dropping_voters() {
     for fault in [LinkFault::Reset, LinkFault::Partition, LinkFault::RequestsHeld] {
         run_program(async move |process| {
             let lock = connect(&process).lock(NAME).take().await.unwrap();
@@ -77,7 +77,7 @@ fn a_program_that_has_dropped_its_voters_repeats_a_release_only_for_a_ttl() {
 }
 
 #[test]
-fn a_voter_that_was_stalled_during_a_handover_can_stand_in_for_another_right_after() {
+fn voter_stalled_during_handover_can_replace_failed_voter() {
     let history = run(async |world| {
         let leader = leader_and_standbys(world, 1).await;
         world.network.next_request(links(0, 2), "confirm").await;
@@ -93,7 +93,7 @@ fn a_voter_that_was_stalled_during_a_handover_can_stand_in_for_another_right_aft
 }
 
 #[test]
-fn a_process_that_ends_keeps_trying_while_no_quorum_has_its_release() {
+fn shutdown_retries_release_until_quorum() {
     run(async |world| {
         let leader = leader_and_standbys(world, 1).await;
         break_links(world, links(0, None), LinkFault::Reset, 1500 * MS);
@@ -104,7 +104,7 @@ fn a_process_that_ends_keeps_trying_while_no_quorum_has_its_release() {
 }
 
 #[test]
-fn it_waits_for_no_dead_minority_and_only_briefly_for_a_dead_majority() {
+fn shutdown_is_bounded_with_dead_voters() {
     for (dead, limit) in [(Some(0), SECOND / 2), (None, 2500 * MS)] {
         run(async |world| {
             let leader = leader_and_standbys(world, 0).await;
@@ -127,7 +127,7 @@ async fn delay_of_last_release(world: &World, leader: &Process) -> Duration {
 }
 
 #[test]
-fn a_near_quorum_is_released_first_also_if_it_responds_late_for_a_while() {
+fn nearby_quorum_is_released_first_despite_temporary_latency() {
     run(async |world| {
         world.network.set_one_way_ms(0);
         let leader = leader_and_standbys(world, 0).await;
@@ -138,7 +138,7 @@ fn a_near_quorum_is_released_first_also_if_it_responds_late_for_a_while() {
 }
 
 #[test]
-fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
+fn distant_voter_does_not_delay_nearby_release() {
     run(async |world| {
         world.network.set_one_way_ms(0);
         break_links(world, links(None, 0), LinkFault::Slow(10 * MS), NEVER);
@@ -148,7 +148,7 @@ fn the_release_at_a_near_voter_does_not_wait_behind_a_distant_one() {
 }
 
 #[test]
-fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
+fn agent_shutdown_retries_lock_releases() {
     run(async |world| {
         let agent = world.start(0, |process| agent::agent(process, true));
         sleep(VOTER_JOIN_TIME).await;
@@ -166,7 +166,7 @@ fn an_agent_that_ends_keeps_trying_to_release_its_locks() {
 
 /// The release with its notification, a poll, the grant, and the confirmation with its read of the pauses.
 #[test]
-fn a_handover_takes_four_round_trips() {
+fn handover_takes_four_round_trips() {
     let history = run(async |world| {
         world.network.set_one_way_ms(50);
         leader_and_standbys(world, 1).await.shutdown.cancel();

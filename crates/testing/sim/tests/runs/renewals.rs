@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn responses_that_come_after_the_voter_timeout_still_renew() {
+fn responses_after_voter_timeout_still_renew() {
     for one_way in [300 * MS, SECOND] {
         assert_no_loss(&run(async |world| {
             leader_and_standbys(world, 0).await;
@@ -14,7 +14,7 @@ fn responses_that_come_after_the_voter_timeout_still_renew() {
 }
 
 #[test]
-fn the_lease_is_kept_if_a_renewal_is_the_first_request_that_is_slow() {
+fn lease_survives_latency_spike_at_renewal() {
     assert_no_loss(&run(async |world| {
         leader_and_standbys(world, 0).await;
         sleep(TTL).await;
@@ -26,7 +26,7 @@ fn the_lease_is_kept_if_a_renewal_is_the_first_request_that_is_slow() {
 }
 
 #[test]
-fn a_renewal_that_waits_on_a_dead_connection_moves_to_a_new_one() {
+fn renewal_on_dead_connection_is_resent() {
     assert_no_loss(&run(async |world| {
         leader_and_standbys(world, 0).await;
         world.network.next_request(links(0, 0), "confirm").await;
@@ -42,7 +42,7 @@ fn a_renewal_that_waits_on_a_dead_connection_moves_to_a_new_one() {
 
 /// The limit of the third promise: the holder cannot tell this term from that of a newer leader.
 #[test]
-fn a_lease_whose_only_spare_has_a_later_term_ends_and_the_work_begins_again() {
+fn higher_term_at_only_spare_voter_forces_reelection() {
     let history = run(async |world| {
         let_voters_join(world).await;
         let confirm = world.network.next_request(Links::ALL, "confirm");

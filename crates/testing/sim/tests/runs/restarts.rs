@@ -6,7 +6,7 @@ use super::*;
 
 /// In every Redlock library that was tried, the quorum is silently gone at the third restart.
 #[test]
-fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() {
+fn rolling_voter_restart_keeps_leader_and_term() {
     let history = World::run(0, 5, async |world| {
         leader_and_standbys(world, 1).await;
         for voter in 0..5 {
@@ -23,7 +23,7 @@ fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() 
 
 /// Automatic failback doubles the outage and flaps: kubeblocks#3213, metallb#800.
 #[test]
-fn a_leader_that_returns_does_not_take_leadership_back() {
+fn restarted_leader_does_not_reclaim_leadership() {
     let history = run(async |world| {
         leader_and_standbys(world, 1).await.shutdown.cancel();
         sleep(SECOND).await;
@@ -36,7 +36,7 @@ fn a_leader_that_returns_does_not_take_leadership_back() {
 
 /// The driver draws the proposal when it sends a poll, and a voter takes the first one as the name of its memory.
 #[test]
-fn each_new_memory_of_a_voter_gets_an_instance_of_its_own() {
+fn each_empty_restart_gets_new_instance_id() {
     run(async |world| {
         candidate(world, 0);
         let next_instance = async || {
@@ -50,7 +50,7 @@ fn each_new_memory_of_a_voter_gets_an_instance_of_its_own() {
 }
 
 #[test]
-fn the_name_of_a_crashed_leader_is_led_again_after_its_ttl_and_leaves_no_record_in_the_end() {
+fn failover_then_shutdown_leaves_no_record() {
     let history = run(async |world| {
         leader_and_standbys(world, 0).await;
         Fault::Kill(0).inject(world, MS);
@@ -69,7 +69,7 @@ fn the_name_of_a_crashed_leader_is_led_again_after_its_ttl_and_leaves_no_record_
 }
 
 #[test]
-fn the_wait_of_an_emptied_voter_begins_when_a_stalled_candidate_runs_again() {
+fn voter_rejoin_wait_starts_when_stalled_candidate_resumes() {
     let history = run(async |world| {
         leader_and_standbys(world, 0).await;
         break_links(world, links(None, 1), LinkFault::Reset, NEVER);
@@ -85,7 +85,7 @@ fn the_wait_of_an_emptied_voter_begins_when_a_stalled_candidate_runs_again() {
 }
 
 #[test]
-fn pause_stops_a_recovered_lease() {
+fn pause_stops_recovered_lease() {
     let history = run_with_voters(1, async |world| {
         leader_and_standbys(world, 1).await;
         restart_empty(world, 0);

@@ -26,7 +26,7 @@ fn assert_led_by(revisions: &[usize], script: impl AsyncFnOnce(&Arc<World>)) {
 }
 
 #[test]
-fn with_leader_readiness_a_good_rollout_moves_the_work_once() {
+fn rollout_with_leader_readiness_hands_over_once() {
     assert_led_by(&[0, 1], async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::LeaderOnly).await;
         deployment.roll_out(GOOD);
@@ -36,7 +36,7 @@ fn with_leader_readiness_a_good_rollout_moves_the_work_once() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_revision_that_hangs_gets_one_trial_and_a_rollback_moves_nothing() {
+fn hung_revision_gets_one_trial_and_rollback_keeps_leader() {
     assert_led_by(&[0, 1, 0], async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(Behavior::NeverReady);
@@ -48,7 +48,7 @@ fn a_revision_that_hangs_gets_one_trial_and_a_rollback_moves_nothing() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_trial_counts_if_its_container_is_killed_and_an_operator_gets_another() {
+fn killed_trial_counts_as_failed_until_operator_retries() {
     assert_led_by(&[0, 1, 0, 1], async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(Behavior::ReadyAfter(TTL));
@@ -63,7 +63,7 @@ fn a_trial_counts_if_its_container_is_killed_and_an_operator_gets_another() {
 
 #[test]
 #[ignore = "takes long"]
-fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
+fn trial_result_survives_container_and_voter_restarts() {
     assert_led_by(&[0, 1, 0, 0], async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(CRASHES);
@@ -75,7 +75,7 @@ fn a_verdict_outlives_all_containers_and_the_data_of_all_voters() {
 }
 
 #[test]
-fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
+fn rollout_after_leader_crash_does_not_delay_failover() {
     assert_led_by(&[0, 0, 1], async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         Fault::Kill(holders(world)[0]).inject(world, MS);
@@ -88,7 +88,7 @@ fn a_release_right_after_a_crash_of_the_leader_does_not_delay_the_failover() {
 }
 
 #[test]
-fn standbys_do_not_wait_for_a_trial_whose_pod_has_died_with_the_leader() {
+fn dead_trial_pod_does_not_delay_failover() {
     run(async |world| {
         let mut deployment = install_deployment(world, 2, Strategy::Default).await;
         deployment.roll_out(GOOD);
@@ -107,7 +107,7 @@ fn standbys_do_not_wait_for_a_trial_whose_pod_has_died_with_the_leader() {
 
 #[test]
 #[ignore = "takes long"]
-fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
+fn concurrent_trial_requests_cause_one_trial() {
     // Both ask only if the one that should go first is the second to announce that.
     for seed in 0..4 {
         World::run(seed, 3, async |world| {
@@ -122,7 +122,7 @@ fn two_pods_that_ask_at_the_same_moment_get_one_trial() {
 }
 
 #[test]
-fn the_proven_revision_leads_again_after_a_trial_that_an_outage_has_hidden() {
+fn proven_revision_leads_again_after_trial_during_outage() {
     assert_led_by(&[0, 1, 0], async |world| {
         let mut deployment = install_deployment(world, 1, Strategy::Default).await;
         deployment.roll_out(Behavior::CrashesAfter(3 * SECOND));

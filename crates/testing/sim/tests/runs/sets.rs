@@ -35,7 +35,7 @@ async fn moves_until<const N: usize>(world: &World, hosts: [usize; N], expected:
 
 #[test]
 #[ignore = "takes long"]
-fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed() {
+fn shards_rebalance_after_join_shutdown_and_crash() {
     let history = run(async |world| {
         let start = |host| member(world, host, 12, |set| set);
         let [first, ..] = [0, 1, 2].map(start);
@@ -64,7 +64,7 @@ fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed(
 }
 
 #[test]
-fn a_program_of_weight_two_leads_twice_as_many() {
+fn double_weight_gets_twice_as_many_shards() {
     run(async |world| {
         member(world, 0, 6, |set| set.weight(2));
         member(world, 1, 6, |set| set);
@@ -73,7 +73,7 @@ fn a_program_of_weight_two_leads_twice_as_many() {
 }
 
 #[test]
-fn without_balance_the_first_program_leads_all() {
+fn first_member_leads_all_shards_without_balancing() {
     run(async |world| {
         let start = |host| member(world, host, 2, |set| set.balance(Balance::None));
         let first = start(0);
@@ -88,7 +88,7 @@ fn without_balance_the_first_program_leads_all() {
 }
 
 #[test]
-fn a_switchover_finds_the_members_although_one_voter_lists_them_under_their_former_names() {
+fn switchover_finds_members_despite_stale_list_at_one_voter() {
     let [one, two, other_two] = [&[NAME][..], &[NAME, "a"], &[NAME, "b"]];
     for (before, after) in [(two, other_two), (other_two, two), (two, one)] {
         run(async |world| {
@@ -130,12 +130,12 @@ fn restart_only_voter_under(shards: usize, restarts: u32) {
 }
 
 #[test]
-fn no_shard_moves_when_the_only_voter_restarts() {
+fn single_voter_restart_moves_no_shard() {
     restart_only_voter_under(8, 4);
 }
 
 #[test]
 #[ignore = "takes long"]
-fn shards_recover_while_they_wait_for_admission() {
+fn shards_recover_while_waiting_for_admission() {
     restart_only_voter_under(600, 1);
 }

@@ -75,7 +75,7 @@ fn last_shed(leases: &[Lease]) -> Vec<&Lease> {
 }
 
 #[test]
-fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
+fn overload_keeps_most_leases_and_defers_reelection() {
     run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let mut kept: Vec<_> = leases.iter().collect();
@@ -95,7 +95,7 @@ fn most_work_goes_on_and_the_rest_begins_again_only_when_there_is_time() {
 }
 
 #[test]
-fn a_late_watcher_learns_of_the_loss_in_time_and_the_owner_gets_its_release() {
+fn shed_lease_reports_loss_and_release() {
     run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let give_up = async |lease: &Lease| {
@@ -113,7 +113,7 @@ fn a_late_watcher_learns_of_the_loss_in_time_and_the_owner_gets_its_release() {
 }
 
 #[test]
-fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
+fn shed_leases_step_down_on_stalled_clock() {
     run_program_on_joined_voters(async |process| {
         let (_set, leases) = overloaded(&process).await;
         let watch = |lease: &Lease| lease.handle.watch(clock::now().at).1;
@@ -134,7 +134,7 @@ fn those_that_are_set_aside_also_step_down_if_their_clock_has_stood() {
 }
 
 #[test]
-fn a_member_that_has_taken_over_hands_nothing_back() {
+fn healthy_member_returns_no_shards_to_overloaded_member() {
     run_program_on_joined_voters(async |process| {
         let _slow = overloaded(&process).await;
         process.set_poll_duration(SLOW_POLL_DURATION * 2);

@@ -37,7 +37,7 @@ async fn crash_while_holding(world: &Arc<World>, accounts: Range<usize>) {
 }
 
 #[test]
-fn after_a_crash_on_another_host_the_first_try_says_when_the_next_one_succeeds() {
+fn try_after_remote_crash_reports_retry_time() {
     run(async |world| {
         crash_while_holding(world, 0..1).await;
         sleep(TTL + SECOND).await;
@@ -54,7 +54,7 @@ fn after_a_crash_on_another_host_the_first_try_says_when_the_next_one_succeeds()
 }
 
 #[test]
-fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
+fn second_lock_all_try_succeeds_after_remote_crash() {
     run(async |world| {
         let try_all =
             async |process: Arc<Process>| connect(&process).lock_all(ACCOUNTS).try_take().await.map(drop);
@@ -66,7 +66,7 @@ fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
 }
 
 #[test]
-fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only_from_their_crash() {
+fn lock_all_watches_later_locks_while_awaiting_first() {
     // The last renewal is at most a fifth of the ttl before the crash.
     for (first_is_kept, expected) in [(2 * TTL, 2 * TTL..2 * TTL + SECOND), (MS, TTL * 4 / 5..2 * TTL)] {
         run(async |world| {
@@ -88,7 +88,7 @@ fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only
 }
 
 #[test]
-fn a_lock_that_is_cancelled_leaves_its_marks() {
+fn cancelled_wait_counts_toward_next_try() {
     run(async |world| {
         crash_while_holding(world, 0..1).await;
         result_of(world, TRY_HOST, async |process| {
@@ -102,7 +102,7 @@ fn a_lock_that_is_cancelled_leaves_its_marks() {
 }
 
 #[test]
-fn what_a_crashed_holder_left_is_free_after_a_ttl_to_those_that_never_wait_so_long() {
+fn short_waits_add_up_to_acquire_abandoned_lock() {
     let wait_briefly =
         async |voters: &quorate_api::Voters| voters.lock(ACCOUNTS[0]).wait(TTL / 5).take().await.is_ok();
     for is_one_process in [true, false] {
@@ -135,7 +135,7 @@ async fn assert_retry_in_is_accurate(world: &Arc<World>, longest: Duration) {
 }
 
 #[test]
-fn after_a_flush_the_second_try_succeeds_a_ttl_after_the_first() {
+fn retry_succeeds_one_ttl_after_flush() {
     run(async |world| {
         let_voters_join(world).await;
         for voter in 0..3 {
@@ -146,7 +146,7 @@ fn after_a_flush_the_second_try_succeeds_a_ttl_after_the_first() {
 }
 
 #[test]
-fn next_to_a_dead_voter_and_a_restarted_one_the_second_try_succeeds_two_ttls_after_the_first() {
+fn retry_succeeds_after_two_ttls_with_dead_and_restarted_voter() {
     run(async |world| {
         let_voters_join(world).await;
         break_links(world, links(None, 2), LinkFault::Reset, NEVER);
@@ -157,7 +157,7 @@ fn next_to_a_dead_voter_and_a_restarted_one_the_second_try_succeeds_two_ttls_aft
 }
 
 #[test]
-fn one_try_takes_the_lock_next_to_a_restarted_voter() {
+fn single_try_succeeds_with_one_restarted_voter() {
     run(async |world| {
         let_voters_join(world).await;
         restart_empty(world, 0);
@@ -167,7 +167,7 @@ fn one_try_takes_the_lock_next_to_a_restarted_voter() {
 }
 
 #[test]
-fn a_longer_ttl_than_any_before_costs_no_wait_on_a_memory_of_that_age_and_delays_no_other_name() {
+fn long_ttl_lock_needs_only_equally_old_voters() {
     run(async |world| {
         try_once(world, "short", TTL).await.unwrap_err();
         sleep(TTL + TTL / 20).await;

@@ -17,7 +17,7 @@ async fn wait_for_leases(world: &World, count: usize) -> Duration {
 }
 
 #[test]
-fn a_standby_takes_over_from_a_leader_that_ends_or_dies() {
+fn handover_and_failover_succeed_with_slow_voters() {
     for (standbys, end, limit) in [(1, Fault::Shutdown(0), TTL), (3, Fault::Kill(0), 3 * TTL)] {
         assert_no_loss(&run(async |world| {
             leader_and_standbys(world, standbys).await;
@@ -32,7 +32,7 @@ fn a_standby_takes_over_from_a_leader_that_ends_or_dies() {
 }
 
 #[test]
-fn a_new_process_connects_leads_and_obeys_a_pause() {
+fn election_and_pause_succeed_with_slow_voters() {
     assert_no_loss(&run(async |world| {
         break_links(world, Links::ALL, ONE_SECOND_AWAY, NEVER);
         candidate(world, 0);
@@ -44,7 +44,7 @@ fn a_new_process_connects_leads_and_obeys_a_pause() {
 }
 
 #[test]
-fn a_lock_is_taken() {
+fn lock_succeeds_with_slow_voters() {
     run_program_on_joined_voters(async |process| {
         break_links(&process.world, Links::ALL, ONE_SECOND_AWAY, NEVER);
         let voters = connect(&process);
@@ -55,7 +55,7 @@ fn a_lock_is_taken() {
 }
 
 #[test]
-fn a_slow_voter_stands_in_for_a_dead_one() {
+fn handover_succeeds_with_slow_and_dead_voter() {
     run(async |world| {
         let leader = leader_and_standbys(world, 1).await;
         break_links(world, links(None, 0), LinkFault::Partition, NEVER);
@@ -67,7 +67,7 @@ fn a_slow_voter_stands_in_for_a_dead_one() {
 }
 
 #[test]
-fn a_voter_that_dies_during_an_attempt_costs_only_the_configured_timeout() {
+fn voter_failure_during_attempt_costs_one_timeout() {
     run(async |world| {
         let leader = leader_and_standbys(world, 1).await;
         // The timeout has backed off, and has to return.
@@ -82,7 +82,7 @@ fn a_voter_that_dies_during_an_attempt_costs_only_the_configured_timeout() {
 }
 
 #[test]
-fn status_waits_for_far_voters_but_not_for_dead_ones() {
+fn status_waits_for_slow_but_not_dead_voters() {
     for (affected, fault, responding, limit) in [
         (Links::ALL, ONE_SECOND_AWAY, 3, TTL),
         (links(None, 2), ONE_SECOND_AWAY, 3, TTL),

@@ -6,7 +6,7 @@ use quorate_sim::workloads::config;
 use super::*;
 
 #[test]
-fn a_failed_attempt_of_the_chosen_candidate_is_not_taken_for_its_leadership() {
+fn failed_attempt_of_target_is_not_reported_as_leadership() {
     run(async |world| {
         leader_and_standbys(world, 2).await;
         let stalling = async {
@@ -35,7 +35,7 @@ async fn switch_to(world: &Arc<World>, host: usize) -> String {
 }
 
 #[test]
-fn switchover_reaches_a_host_that_has_restarted_after_a_crash() {
+fn switchover_reaches_host_restarted_after_crash() {
     // Host 0 leads. Host 1 is back before the command, or while the command waits for it.
     for (host, down_for) in [(0, SECOND), (1, SECOND), (1, 3 * SECOND)] {
         run(async |world| {
@@ -58,7 +58,7 @@ fn switchover_reaches_a_host_that_has_restarted_after_a_crash() {
 }
 
 #[test]
-fn switchover_refuses_two_living_namesakes() {
+fn switchover_rejects_duplicate_identity() {
     run(async |world| {
         leader_and_standbys(world, 1).await;
         candidate(world, 1);

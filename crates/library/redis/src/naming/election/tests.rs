@@ -54,7 +54,7 @@ fn keys(election: &str) -> [String; 3] {
 }
 
 #[test]
-fn any_line_of_printable_text_is_a_name() {
+fn printable_election_names_are_accepted() {
     for name in ACCEPTED {
         assert_eq!(check_election(name).as_deref(), Ok(name).as_ref().map(|name| &**name));
     }
@@ -62,7 +62,7 @@ fn any_line_of_printable_text_is_a_name() {
 }
 
 #[test]
-fn what_nobody_sees_is_refused_with_its_number_and_what_to_do() {
+fn invalid_election_names_are_rejected_with_remedy() {
     for (name, rule, remedy) in [
         ("", "must not be empty", "choose a name"),
         (" a", "must not begin or end with a space", "remove"),
@@ -88,7 +88,7 @@ fn what_nobody_sees_is_refused_with_its_number_and_what_to_do() {
 }
 
 #[test]
-fn one_visible_name_is_one_election() {
+fn election_names_are_normalized_to_nfc() {
     for (decomposed, composed) in [("Cafe\u{301}", "Café"), ("и\u{306}од", "йод"), ("\u{1100}\u{1161}", "가")]
     {
         assert_eq!(check_election(decomposed).as_deref(), Ok(composed));
@@ -100,7 +100,7 @@ fn one_visible_name_is_one_election() {
 }
 
 #[test]
-fn names_of_today_keep_their_keys() {
+fn redis_key_format_is_stable() {
     let expected = ["record", "lease", "hint"].map(|what| format!("quorate:{{orders-writer}}:{what}"));
     assert_eq!(keys("orders-writer"), expected);
     assert_eq!(keys("invoice:42")[1], "quorate:{invoice:42}:lease");
@@ -124,7 +124,7 @@ fn two_elections_never_share_a_key() {
 }
 
 #[test]
-fn every_name_has_an_object_name_that_reads_like_it() {
+fn kubernetes_object_names_use_slug_and_hash() {
     for (name, object) in [
         ("orders-writer", "orders-writer"),
         ("my_resource_lock", "my-resource-lock-HASH"),

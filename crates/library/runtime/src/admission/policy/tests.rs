@@ -41,21 +41,21 @@ impl Leaders {
 }
 
 #[test]
-fn a_third_batch_waits_for_the_first_but_not_for_slow_voters() {
+fn third_renewal_batch_starts_after_max_yields() {
     let mut leaders = Leaders::new();
     let sizes: Vec<_> = (0..19).map(|_| leaders.start_batch(0, Duration::ZERO).run.len()).collect();
     assert_eq!(sizes, [&[50, 50][..], &[0; 16], &[50]].concat());
 }
 
 #[test]
-fn a_batch_grows_if_other_tasks_take_the_thread() {
+fn renewal_batch_grows_with_thread_cpu_time() {
     let mut leaders = Leaders::new();
     assert_eq!(leaders.start_batch(0, Duration::from_millis(100)).run.len(), 200);
     assert_eq!(leaders.start_batch(0, Duration::ZERO).run.len(), 50);
 }
 
 #[test]
-fn after_a_stall_all_keep_their_order_in_smaller_batches() {
+fn stall_shrinks_renewal_batches_without_shedding() {
     let mut leaders = Leaders::new();
     assert_eq!([5, 6].map(|now| leaders.finish_batch(now).run).concat(), (0..50).collect::<Vec<_>>());
     let load = leaders.policy.load(Some(QUEUE));
@@ -64,7 +64,7 @@ fn after_a_stall_all_keep_their_order_in_smaller_batches() {
 }
 
 #[test]
-fn leaders_that_are_too_late_get_a_few_turns_and_all_spare_time() {
+fn shed_leaders_get_minimum_share_and_spare_capacity() {
     let mut leaders = Leaders::new();
     leaders.finish_batch(1);
     let batch = leaders.finish_batch(4);
@@ -76,7 +76,7 @@ fn leaders_that_are_too_late_get_a_few_turns_and_all_spare_time() {
 }
 
 #[test]
-fn only_late_renewals_take_permits_from_standbys() {
+fn only_late_renewals_shrink_admission_window() {
     for (now, permits) in [(1, 64), (2, 1)] {
         let mut leaders = Leaders::new();
         while !leaders.finish_batch(now).run.is_empty() {}
@@ -85,7 +85,7 @@ fn only_late_renewals_take_permits_from_standbys() {
 }
 
 #[test]
-fn the_delay_ends_when_the_late_leaders_have_left() {
+fn renewal_delay_clears_when_late_renewals_end() {
     let mut leaders = Leaders::new();
     leaders.start_batch(1, Duration::ZERO);
     for &position in &leaders.positions {
@@ -96,7 +96,7 @@ fn the_delay_ends_when_the_late_leaders_have_left() {
 }
 
 #[test]
-fn a_leader_of_another_runtime_waits_only_until_it_is_due() {
+fn renewal_backlog_does_not_delay_other_runtime() {
     let mut policy = Leaders::new().policy;
     policy.add_renewal(QUEUE + 1, due(3, 9), 1000);
     policy.poll_renewals(QUEUE, second(1), Duration::ZERO);

@@ -27,7 +27,7 @@ fn proven_deployment(start_s: u64) -> ClusterModel {
 }
 
 #[test]
-fn a_broken_release_stops_the_old_work_once_for_each_trial() {
+fn broken_revision_interrupts_old_work_once_per_trial() {
     for trials in [1, 2] {
         let mut model = proven_deployment(2);
         model.options.trials = trials;
@@ -38,7 +38,7 @@ fn a_broken_release_stops_the_old_work_once_for_each_trial() {
 }
 
 #[test]
-fn a_trial_in_which_the_pod_never_led_is_repeated_at_most_twice() {
+fn missed_trial_is_retried_at_most_twice() {
     for (trials, lost, is_rolled_out) in [(1, 1, true), (1, 2, true), (1, 3, false), (MAX_TRIALS, 3, false)] {
         for mut model in all_deployments().step_by(3) {
             model.options.trials = trials;
@@ -52,7 +52,7 @@ fn a_trial_in_which_the_pod_never_led_is_repeated_at_most_twice() {
 }
 
 #[test]
-fn a_missed_trial_adds_neither_a_real_one_nor_time() {
+fn missed_trial_grants_no_extra_trial_or_time() {
     let mut model = proven_deployment(2);
     model.lost_requests = 1;
     model.roll_out(Behavior::NeverReady);
@@ -61,7 +61,7 @@ fn a_missed_trial_adds_neither_a_real_one_nor_time() {
 }
 
 #[test]
-fn a_trial_counts_if_its_container_is_killed() {
+fn killed_container_uses_up_trial() {
     let mut model = proven_deployment(2);
     model.roll_out(Behavior::NeverReady);
     model.run(MINUTE / 2);
@@ -72,7 +72,7 @@ fn a_trial_counts_if_its_container_is_killed() {
 
 #[test]
 #[ignore = "slow"]
-fn the_timeout_follows_the_proven_start_and_doubles_on_request_unless_it_is_explicit() {
+fn trial_timeout_adapts_and_doubles_on_retry_unless_explicit() {
     for (trials, timeout, start_s, expected) in [
         (1, TrialTimeout::Guessed(MINUTE), Some(2), [60, 120, 240]),
         (1, TrialTimeout::Guessed(MINUTE), Some(50), [100, 200, 400]),
@@ -99,7 +99,7 @@ fn the_timeout_follows_the_proven_start_and_doubles_on_request_unless_it_is_expl
 }
 
 #[test]
-fn a_slow_starter_rolls_out_and_fails_over_even_if_the_old_leader_is_deleted_first() {
+fn slow_starting_revision_survives_leader_deletions() {
     let mut model = proven_deployment(400);
     model.delete_leader();
     model.roll_out(ready_after(700));
@@ -112,7 +112,7 @@ fn a_slow_starter_rolls_out_and_fails_over_even_if_the_old_leader_is_deleted_fir
 }
 
 #[test]
-fn a_failed_revision_does_not_interrupt_the_usual_slow_start_of_the_old_work() {
+fn failed_revision_does_not_interrupt_slow_proven_start() {
     let mut model = proven_deployment(200);
     model.roll_out(CRASHES);
     model.run(MINUTE * 4);
@@ -120,7 +120,7 @@ fn a_failed_revision_does_not_interrupt_the_usual_slow_start_of_the_old_work() {
 }
 
 #[test]
-fn a_verdict_outlives_its_pods_and_the_data_of_the_voters_until_the_revision_is_forgotten() {
+fn trial_failure_survives_rollback_and_data_loss_until_expiry() {
     let mut model = proven_deployment(2);
     model.roll_out(CRASHES);
     model.run(MINUTE);
@@ -135,7 +135,7 @@ fn a_verdict_outlives_its_pods_and_the_data_of_the_voters_until_the_revision_is_
 }
 
 #[test]
-fn a_trial_on_request_that_succeeds_ends_the_verdict() {
+fn successful_manual_retry_clears_trial_failure() {
     let mut model = proven_deployment(2);
     model.roll_out(ready_after(90));
     model.run(MINUTE * 5);

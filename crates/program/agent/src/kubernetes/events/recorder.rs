@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_reason_has_a_limit_of_its_own_in_each_period() {
+    fn event_rate_limit_is_per_reason_and_period() {
         let mut limit = RateLimit::default();
         let now = clock::now().at;
         let mut admitted = |reason, at| (0..10_000).filter(|_| limit.admits(reason, at)).count();

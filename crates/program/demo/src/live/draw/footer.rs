@@ -85,7 +85,7 @@ mod tests {
     use super::format_thousands;
 
     #[test]
-    fn thousands_are_set_apart() {
+    fn numbers_get_thousands_separators() {
         assert_eq!([0, 999, 1_000, 1_234_567].map(format_thousands), ["0", "999", "1,000", "1,234,567"]);
     }
 }

@@ -29,7 +29,7 @@ mod tests {
     }
 
     #[test]
-    fn known_references_are_expanded_and_all_else_stays() {
+    fn only_known_variables_are_expanded() {
         for (text, expanded) in [
             ("-p$(PORT)/$(PORT)", "-p80/80"),
             ("$$(PORT)", "$(PORT)"),
@@ -46,7 +46,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn doubling_each_dollar_protects_any_text(text in r"(\$|\(|\)|PORT|é| ){0,12}") {
+        fn doubled_dollar_escapes_expansion(text in r"(\$|\(|\)|PORT|é| ){0,12}") {
             prop_assert_eq!(expand(&text.replace('$', "$$"), port), text);
         }
     }

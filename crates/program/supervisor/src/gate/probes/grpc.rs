@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_service_that_is_serving_passes() {
+    async fn grpc_probe_passes_only_when_serving() {
         for (code, health, expected) in [
             ("0", 1, "passed"),
             ("0", 2, "NOT_SERVING"),
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_names_its_service() {
+    fn grpc_request_encodes_service_name() {
         assert_eq!(request(""), [0, 0, 0, 0, 0]);
         assert_eq!(request("db"), [0, 0, 0, 0, 4, 0x0A, 2, b'd', b'b']);
         assert_eq!(request(&"x".repeat(300))[..8], [0, 0, 0, 1, 47, 0x0A, 0xAC, 0x02]);

@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_can_be_asked_is_a_target() {
+    fn health_target_accepts_only_plain_http_urls() {
         let target: HealthTarget = "http://localhost:8080/healthz?deep=1".parse().unwrap();
         assert_eq!((target.host.as_str(), target.port), ("localhost", 8080));
         let target: HealthTarget = "http://[::1]/".parse().unwrap();
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_needs_a_host_and_nothing_else() {
+    fn health_port_accepts_only_host_and_port() {
         for (text, host) in [("localhost:5432", "localhost"), ("[::1]:5432", "::1")] {
             let HealthPort(target) = text.parse().unwrap();
             assert_eq!((target.host.as_str(), target.port), (host, 5432));

@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_probe_has_the_defaults_of_kubernetes_also_for_zero() {
+    fn missing_or_zero_probe_fields_use_kubernetes_defaults() {
         for text in [
             r#"{"tcpSocket": {"port": 80}}"#,
             r#"{"tcpSocket": {"port": 80}, "exec": null, "periodSeconds": 0, "failureThreshold": 0, "timeoutSeconds": 0}"#,
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_kept_is_refused_by_name() {
+    fn invalid_probe_is_rejected_with_reason() {
         for (text, named) in [
             (r#"{"httpGet": {"port": "web"}}"#, "a number for the port"),
             (r#"{"httpGet": {"port": 80, "httpHeaders": [{"name": "A", "value": "\n"}]}}"#, "header \"A\""),
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn references_are_expanded_in_probes_and_not_in_hooks() {
+    fn variables_expand_in_probes_but_not_hooks() {
         let text = r#"{"exec": {"command": ["$(CARGO_PKG_NAME)$$"]}}"#;
         let name = std::env::var("CARGO_PKG_NAME").unwrap_or_else(|_| "$(CARGO_PKG_NAME)".to_owned());
         assert_eq!(text.parse::<ContainerProbe>().unwrap().action, Action::Exec(vec![name + "$"]));

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_drain_outlasts_the_ttl_while_renewals_succeed_and_ends_at_hard_when_they_do_not() {
+    fn renewals_extend_kill_deadline_up_to_drain_timeout() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS).given_up(at(1_000));
         let kill_deadline =
             KillDeadline::for_end_reason(EndReason::Resigned, &claim, at(1_000), Duration::from_secs(30));
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn last_call_is_in_the_last_tenth_of_a_drain_unless_the_lease_ends() {
+    fn remaining_processes_are_signalled_shortly_before_kill() {
         let stop_grace = Duration::from_secs(36);
         let claim = Claim::new(7, at(0), 0, at(120_000), Margins { stop_grace, ..MARGINS });
         let drain = |from| KillDeadline::drain(at(from), Duration::from_secs(30));
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn past_soft_a_renewal_gives_no_more_than_the_grace() {
+    fn renewal_after_soft_deadline_does_not_delay_kill() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS);
         let kill_deadline = KillDeadline::hard(&claim);
         let renewed = claim.given_up(at(6_500)).extended(at(6_600), at(16_000), MARGINS);
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_cannot_be_trusted_leaves_no_time() {
+    fn clock_fault_kills_work_immediately() {
         let claim = Claim::new(7, at(0), 0, at(10_000), MARGINS);
         for reason in [EndReason::ClockDiverged, EndReason::ClockStood] {
             let kill_deadline =

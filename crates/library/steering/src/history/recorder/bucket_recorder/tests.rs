@@ -6,7 +6,7 @@ use super::*;
 use crate::tests::tenure;
 
 #[test]
-fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep() {
+fn unwritten_history_queue_is_bounded() {
     let mut record = BucketRecorder::default();
     for term in 1..=150 {
         record.queue(tenure! { term });
@@ -16,7 +16,7 @@ fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep()
 }
 
 #[test]
-fn further_changes_do_not_put_off_a_write() {
+fn new_events_do_not_postpone_history_write() {
     let due = Some(clock::now().at);
     let mut record = BucketRecorder { due, ..BucketRecorder::default() };
     record.queue(Tenure::default());
@@ -25,7 +25,7 @@ fn further_changes_do_not_put_off_a_write() {
 }
 
 #[test]
-fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
+fn history_is_incomplete_until_last_two_leaders_write() {
     let begun = clock::now();
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
     handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
@@ -48,7 +48,7 @@ fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_wri
 }
 
 #[test]
-fn entries_of_a_removed_election_are_forgotten() {
+fn removing_election_drops_cached_history() {
     let handle = DriverHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), clock::now());
     let mut record = BucketRecorder::default();
     record.add(Bucket::Singles, handle.for_steering());
