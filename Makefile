@@ -120,7 +120,7 @@ test test-slow: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-the-full-ru
 test test-slow: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-the-full-run
 
 .PHONY: test
-test: ## unit tests, the protocol's rules, a short simulation, and the commands on this machine's redis-server
+test: ## unit tests, the protocol's rules, a short simulation, and the commands on real Redis (TESTS=part_of_a_name)
 	@# Unlike `cargo test`, nextest fails if TESTS matches nothing.
 	@scripts/tools.sh basics rust $(if $(TESTS),nextest)
 	@! type -P micromamba >/dev/null || scripts/tools.sh nextest || echo 'going on with cargo test, which is slower'

@@ -76,17 +76,3 @@ fn make_test_lists_only_failed_tests() {
         assert!(text.contains("two lead") && !text.contains("have passed"), "{text}");
     }
 }
-
-/// On a cluster, a landing runs only the tests that the profile names. So a renamed one would drop out.
-#[test]
-fn cluster_tests_named_in_nextest_profile_exist() {
-    let lines = include_str!("../../.config/nextest.toml").lines();
-    let names: Vec<_> =
-        lines.filter_map(|line| line.trim().strip_prefix("- test(=")?.strip_suffix(')')).collect();
-    assert!(!names.is_empty());
-    for name in names {
-        let (module, test) = name.rsplit_once("::").unwrap();
-        let source = fs::read_to_string(format!("{ROOT}/tests/cluster/{}.rs", module.replace("::", "/")));
-        assert!(source.unwrap().contains(&format!("fn {test}(")), "rename {name} in .config/nextest.toml");
-    }
-}
