@@ -10,44 +10,46 @@ import (
 )
 
 const (
-	// The most that the agent takes as waitMs.
+	// The largest waitMs that the agent accepts.
 	maxWait = 24 * time.Hour
-	// A lock stops waiting this long before its context's deadline, to hear why it was refused.
+	// The agent's wait ends this long before the context's deadline, so that its error response arrives in time.
 	timeForRefusal = 100 * time.Millisecond
-	// Between two tries of a campaign whose agent is missing or refuses for now.
+	// The delay before a campaign retries after a temporary error.
 	campaignPause = 250 * time.Millisecond
 )
 
-// An Option changes one lease.
+// An Option configures a lease request.
 type Option func(*request)
 
-// TTL is how long the lease lasts if nobody renews it, from 1 s to 10 min. Default: the agent's ttl.
+// TTL sets how long the lease lasts without renewal, from 1 s to 10 min. The default is the agent's TTL.
 //
-// All clients of a name must use the same ttl. After voters have lost their data, one with a shorter ttl can get the
-// name before the end that was promised to its holder.
+// All clients of a name must use the same TTL. Otherwise, after voters have lost their data, a client with a shorter
+// TTL can acquire the name before the current holder's hard deadline.
 func TTL(ttl time.Duration) Option {
 	return func(r *request) { ms := ttl.Milliseconds(); r.TTLMs = &ms }
 }
 
-// Limit lets up to 64 holders have a lock at the same time. All must give the same number. Not for campaigns.
+// Limit sets the maximum number of concurrent holders of a lock, up to 64. All clients of the name must use the same
+// limit. It does not apply to elections.
 func Limit(holders int) Option {
 	return func(r *request) { r.Limit = &holders }
 }
 
-// HoldAtLeast keeps the name until this long after it was granted, so that a host whose clock is behind does not do a
-// short job again. [Lease.Release] does not wait for that: the agent keeps the name, unless it ends first.
+// HoldAtLeast keeps the name locked for at least duration after it was granted, so that a host whose clock is behind
+// does not repeat a short job. [Lease.Release] does not block for that time: the agent keeps the name locked, unless
+// the agent exits first.
 //
-// Use it with [Client.TryLock]. A host that waits for the name does the job after the hold.
+// Use it with [Client.TryLock]. A host that waits for the lock would repeat the job afterwards.
 //
-// There is no hold after [Lease.ReleaseNow], or if the work of [Client.Lead] returns an error.
+// The minimum does not apply after [Lease.ReleaseNow], or if the work function of [Client.Lead] returns an error.
 func HoldAtLeast(duration time.Duration) Option {
 	return func(r *request) { r.HoldMs = duration.Milliseconds() }
 }
 
-// ExitAtEnd ends the process, with exit code 75, if the lease reaches its end without having been released.
+// ExitAtEnd makes the process exit with code 75 if the lease reaches its hard deadline without having been released.
 //
-// On Linux the kernel also sends SIGKILL then, which reaches a process that is stopped or starved, or is held by a
-// debugger. It does not reach process 1 of a container, which exits as soon as it runs again.
+// On Linux, a kernel timer also sends SIGKILL at that deadline. This kills even a process that is stopped, starved of
+// CPU time or held by a debugger. PID 1 of a container is immune to that signal, and exits as soon as it runs again.
 func ExitAtEnd() Option {
 	return func(r *request) { r.exitAtEnd = true }
 }
@@ -80,7 +82,7 @@ func newRequest(name string, options []Option) request {
 	return r
 }
 
-// waiting is the request with a wait that ends just before the context does, or else after withoutDeadline.
+// withWait returns r with a wait that ends just before ctx's deadline. If ctx has none, the wait is defaultWait.
 func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) request {
 	wait := withoutDeadline
 	if deadline, ok := ctx.Deadline(); ok {
@@ -92,13 +94,15 @@ func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) req
 	return r
 }
 
-// Lock waits for a name until ctx ends. Waiters take turns, and `quorate pause` does not affect them.
+// Lock blocks until it acquires the named lock or ctx is done. Waiters take turns, and `quorate pause` does not affect
+// them.
 //
-// ctx limits the wait only: the lease lasts until [Lease.Release]. If ctx ends first, the error matches ctx.Err(), and
-// after a deadline also the agent's last refusal, such as [ErrLocked].
+// ctx only limits the wait: the lease lasts until [Lease.Release]. If ctx is done first, the error matches ctx.Err().
+// If its deadline expired, the error also wraps the agent's last error, such as [ErrLocked].
 //
-// A call that fails leaves the name free, even if it was granted in that moment. To release it, the call may return up
-// to 100 ms after ctx has ended. The same holds for [Client.TryLock] and [Client.Campaign].
+// A failed call does not leave the name locked, even if the lock was granted just as ctx was cancelled. To release such
+// a lock, the call may return up to 100 ms after ctx is done. This also applies to [Client.TryLock] and
+// [Client.Campaign].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	for {
 		r := newRequest(name, options).waiting(ctx, maxWait)
@@ -107,7 +111,7 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 		hasWaited := time.Since(began).Milliseconds() >= *r.WaitMs*99/100
 		switch {
 		case errors.Is(err, ErrStopped):
-			// It ended before the work could begin.
+			// The lease ended before the work could start. Try again.
 		case status(err) != http.StatusConflict || !hasWaited:
 			return lease, err
 		case *r.WaitMs < maxWait.Milliseconds():
@@ -117,25 +121,27 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 	}
 }
 
-// TryLock takes a name unless a live process holds it; then the error matches [ErrLocked].
+// TryLock acquires the named lock, or returns an error that matches [ErrLocked] if a live process holds it.
 //
-// If ctx has a deadline, it waits that long for voters, and for the lease of a crashed holder to expire. Otherwise it
-// tries once, and waits for the response without a limit: give ctx a deadline against an agent that hangs.
+// If ctx has a deadline, TryLock waits until then for the voters to become available, and for the lease of a crashed
+// holder to expire. Otherwise it tries once, and waits indefinitely for the response. Set a deadline to guard against a
+// hung agent.
 func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	r := newRequest(name, options).waiting(ctx, 0)
 	r.OnlyIfFree = true
 	return c.acquire(ctx, r)
 }
 
-// Campaign waits until this process leads the election, or ctx ends. Pause, switchover, resign and priority apply.
+// Campaign blocks until this process leads the named election or ctx is done. Unlike a lock, an election is subject to
+// pause, switchover, resign and priority.
 //
-// It outlasts an agent that starts late or restarts. ctx limits the wait only.
+// Campaign retries if the agent has not started yet or restarts. ctx only limits the wait, not the lease.
 func (c *Client) Campaign(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	r := newRequest(name, options)
 	if r.Limit != nil && *r.Limit != 1 {
 		return nil, errors.New("quorate: an election has one leader: use Limit with Lock")
 	}
-	// Any limit would make it a lock.
+	// The agent treats any request with a limit as a lock.
 	r.Limit = nil
 	logged := -1
 	for {
@@ -161,10 +167,11 @@ func isTemporary(err error) bool {
 	return status(err) >= 500 || errors.Is(err, ErrUnreachable) || errors.Is(err, ErrStopped)
 }
 
-// Lead runs work whenever this process leads the election, and releases the lease each time after work has returned.
+// Lead calls work each time this process is elected, and releases the lease after work returns.
 //
-// The context of work ends with ctx, and at the lease's stop. After a stop Lead campaigns again, whatever work
-// returned. Otherwise it returns the result of work, or the error of the campaign.
+// The context passed to work is cancelled when ctx is done or the lease is stopped ([ErrStopped]). If the lease was
+// stopped and ctx is not done, Lead discards the result of work and campaigns again. Otherwise it returns the result of
+// work, or the error from [Client.Campaign].
 func (c *Client) Lead(ctx context.Context, name string, work func(context.Context) error, options ...Option) error {
 	for {
 		lease, err := c.Campaign(ctx, name, options...)
@@ -181,7 +188,7 @@ func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasS
 	working, cancel := context.WithCancelCause(l.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
-	// After a panic, goroutines of the work may still run. So the lease is not released then, but expires.
+	// If work panics, its goroutines may still be running. So let the lease expire instead of releasing it.
 	defer l.stopKeeping()
 	err = work(leaseContext{working, l})
 	wasStopped = errors.Is(l.Err(), ErrStopped)
@@ -192,7 +199,7 @@ func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasS
 	return wasStopped, err
 }
 
-// acquire asks once. An error that matches ErrStopped is about a lease that ended before the work could begin.
+// acquire requests a lease once. The error matches ErrStopped if the lease ended before the work could start.
 func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 	if err := checkName(r.Name); err != nil {
 		return nil, err
@@ -214,7 +221,7 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 	return lease, nil
 }
 
-// checkName refuses bytes that would be replaced on their way, which would make one name of several.
+// checkName rejects invalid UTF-8. Encoding would replace the invalid bytes, so that different names could collide.
 func checkName(name string) error {
 	if !utf8.ValidString(name) {
 		return fmt.Errorf("quorate: the name %q is not UTF-8", name)

@@ -19,45 +19,45 @@ import (
 )
 
 const (
-	// Earlier agents close a connection that has been idle for 10 s; a request must not meet that.
+	// Older agents close a connection after 10 s of idleness. Close it first, so that no request races with that.
 	idleTimeout = 5 * time.Second
-	// One connection for each lease that is taken at the same time.
+	// Each concurrent lease needs its own connection.
 	idleConnections = 64
-	// The largest response, a refusal with 64 holders, has some 50 KiB.
+	// The largest response, an error that lists 64 holders, is about 50 KiB.
 	responseLimit = 1 << 20
-	// The agent responds to DELETE within a few voter timeouts, unless its /verify has promised time to somebody.
+	// The agent responds to DELETE within a few voter timeouts, unless it must wait out validity that /verify promised.
 	releaseTimeout = 5 * time.Second
-	// Of a DELETE whose connection breaks. Only the first can meet a connection that had broken while it was idle.
+	// How often a DELETE is sent if its connection breaks. Only the first attempt can get a stale idle connection.
 	releaseTries = 3
 )
 
-// Config says where the agent is. The zero value means the socket that $QUORATE_SOCKET names.
+// Config configures the connection to the agent. The zero value uses the Unix socket at $QUORATE_SOCKET.
 type Config struct {
 	// Socket is the path of the agent's Unix socket.
 	Socket string
-	// Address is the agent's HOST:PORT, instead of a socket.
+	// Address is the agent's TCP address, as HOST:PORT. It cannot be combined with Socket.
 	Address string
-	// Token is the content of the agent's http.resignTokenFile. An agent on another host demands it.
+	// Token is the content of the agent's http.resignTokenFile. It is required if the agent is on another host.
 	Token string
-	// Logger gets a line when a campaign has to wait for the agent, or a name may stay locked.
-	// Default: slog.Default().
+	// Logger receives a warning when a campaign has to wait for the agent, or when a name may stay locked. The default
+	// is slog.Default().
 	Logger *slog.Logger
 }
 
-// Client asks one agent for leases. It may be used by many goroutines.
+// A Client acquires leases from one agent. It is safe for concurrent use.
 type Client struct {
 	transport *http.Transport
 	host      string
 	token     string
 	logger    *slog.Logger
 	now       func() instant
-	// Whether the latest lease had the id that this client chose.
+	// Whether the agent used the client-chosen ID for the latest lease.
 	acceptsIDs atomic.Bool
-	// Whether a name that may stay locked has been logged since the latest lease. A campaign tries four times a second.
+	// Whether "may stay locked" has been logged since the latest lease. A campaign would log it four times a second.
 	hasWarned atomic.Bool
 }
 
-// New returns a client. It does not connect yet, so the agent may start later.
+// New returns a client for the configured agent. It does not connect yet, so the agent may start later.
 func New(config Config) (*Client, error) {
 	network, address, host := "unix", cmp.Or(config.Socket, os.Getenv("QUORATE_SOCKET")), "localhost"
 	switch {
@@ -85,7 +85,7 @@ func New(config Config) (*Client, error) {
 
 // call sends one request, and decodes a successful response into reply, unless that is nil.
 //
-// It does without http.Client, which would follow redirects, and put the lease's secret id into its errors.
+// It avoids http.Client, which would follow redirects and include the lease's secret ID in its errors.
 func (c *Client) call(ctx context.Context, method, path string, body, reply any, changes ...func(*http.Request)) error {
 	var sent []byte
 	if body != nil {
@@ -124,7 +124,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any,
 	return refusal
 }
 
-// release deletes a lease. It may be repeated, because no other lease has that id.
+// release deletes a lease at the agent. Retrying is safe, because lease IDs are unique.
 func (c *Client) release(id string, endsHold bool) error {
 	path := leasePath(id)
 	if endsHold {
@@ -143,7 +143,7 @@ func (c *Client) release(id string, endsHold bool) error {
 
 func leasePath(id string) string { return "/leases/" + url.PathEscape(id) }
 
-// sleep reports false if the context ended first.
+// sleep waits for duration. It returns false if ctx is done first.
 func sleep(ctx context.Context, duration time.Duration) bool {
 	timer := time.NewTimer(duration)
 	defer timer.Stop()

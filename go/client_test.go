@@ -169,7 +169,7 @@ func TestALeaseEndsByItsOwnClock(t *testing.T) {
 			ctx, name := begin(t)
 			agent, toAgent := voters.StartAgent(t, "first"), new(testbed.Network)
 			first := held(t)(connect(t, quorate.Config{Address: toAgent.Relay(t, agent.Socket)}).Campaign(ctx, name))
-			// Unlike the lease's own, it does not read the clock when it is asked.
+			// Unlike the lease's own context, a derived context does not read the clock in Err.
 			work, cancel := context.WithCancel(first.Context())
 			defer cancel()
 			cause(t, agent, toAgent)
@@ -194,7 +194,7 @@ func TestSuspendCounts(t *testing.T) {
 	closes(t, "the end", waiting.Ended())
 }
 
-// In a namespace of time, CLOCK_BOOTTIME alone is ahead, as after a suspend.
+// A time namespace advances only CLOCK_BOOTTIME, as a suspend does.
 func TestTheClockIncludesSuspend(t *testing.T) {
 	t.Parallel()
 	before := quorate.Now()
@@ -217,7 +217,7 @@ func TestAfterALongWaitWorkBeginsWithAFreshPromise(t *testing.T) {
 		first.Release()
 	}()
 	next := held(t)(client.Campaign(ctx, name))
-	// Without the keep, it would release this lease as too old, and win another.
+	// Without the initial keep-alive, the client would release this lease as expired, and campaign again.
 	if count := agent.Metric(t, `quorate_lease_wait_seconds_count{kind="campaign"}`); next.Err() != nil || count != "1" {
 		t.Fatal(next.Err(), count)
 	}
@@ -226,7 +226,7 @@ func TestAfterALongWaitWorkBeginsWithAFreshPromise(t *testing.T) {
 func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T) {
 	ctx, name := begin(t)
 	agent := voters.StartAgent(t, "leading")
-	// It is not there yet.
+	// Lead starts while the agent is down.
 	agent.Signal(syscall.SIGKILL)
 	agent.Wait(t)
 	begun, drained, result := make(chan context.Context), make(chan struct{}), make(chan error)
@@ -243,7 +243,7 @@ func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T)
 	work := <-begun
 	voters.Quorate(t, "resign", "--address", agent.Address, "--for", "1s")
 	closes(t, "the stop", work.Done())
-	// Longer than all that was promised before the stop.
+	// Longer than the validity that the lease had before the stop.
 	short, stop := context.WithTimeout(ctx, 11*time.Second)
 	defer stop()
 	if next, err := clientOf(t, shared).Lock(short, name); err == nil || isClosed(quorate.FromContext(work).Ended()) {
@@ -275,7 +275,7 @@ func TestExitAtEnd(t *testing.T) {
 		if _, hasExited := process.Exited(); !hasExited {
 			t.Fatal("it still runs")
 		}
-		// On a busy machine the kernel is first.
+		// On a busy machine, the kernel's SIGKILL may come first.
 		if end := process.Wait(t); end != "exit status 75" && end != "signal: killed" {
 			t.Fatal(end)
 		}

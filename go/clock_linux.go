@@ -10,7 +10,7 @@ const (
 	timerAbstime  = 1
 )
 
-// now reads CLOCK_BOOTTIME. Go's monotonic clock stands still while the machine is suspended.
+// now reads CLOCK_BOOTTIME, because Go's monotonic clock stops while the machine is suspended.
 func now() instant {
 	var t syscall.Timespec
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)), 0); errno != 0 {
@@ -39,7 +39,7 @@ func newKillTimer() (killTimer, error) {
 	return timer, nil
 }
 
-// set cannot fail for a timer that exists and a valid time.
+// set arms the timer. The system call cannot fail for an existing timer and a valid time.
 func (t killTimer) set(at instant) {
 	times := struct{ interval, value syscall.Timespec }{value: syscall.NsecToTimespec(int64(at))}
 	syscall.RawSyscall6(syscall.SYS_TIMER_SETTIME, uintptr(t), timerAbstime, uintptr(unsafe.Pointer(&times)), 0, 0, 0)

@@ -13,15 +13,15 @@ var clock struct {
 	elapsed instant
 }
 
-// now advances by the larger of what the monotonic clock and the wall clock say, since only the latter is sure to
-// include suspend. A wall clock that is set ahead ends leases early, which is safe.
+// now advances by the larger of the monotonic and the wall-clock step, because only the wall clock is sure to include
+// suspend. Setting the wall clock ahead ends leases early, which is safe.
 func now() instant {
 	clock.Lock()
 	defer clock.Unlock()
 	t := time.Now()
 	if !clock.last.IsZero() {
 		step := t.Sub(clock.last)
-		// The two clocks differ in resolution, which must not add up.
+		// Ignore small differences, so that the clocks' rounding errors do not accumulate.
 		if wall := t.Round(0).Sub(clock.last.Round(0)); wall > step+20*time.Millisecond {
 			step = wall
 		}

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/go/internal/key"
 )
 
-// leaseContext carries a lease, and reads its clock when it is asked whether it has ended.
+// leaseContext carries a lease. Its Err method checks the lease's deadlines against the clock.
 type leaseContext struct {
 	context.Context
 	lease *Lease
@@ -14,7 +14,7 @@ type leaseContext struct {
 
 func (c leaseContext) Err() error {
 	if c.Context.Err() == nil && c.lease.Err() != nil {
-		// The lease has cancelled it, or another goroutine is doing so.
+		// lease.Err has cancelled the context, or another goroutine is doing so.
 		<-c.Context.Done()
 	}
 	return c.Context.Err()
@@ -27,16 +27,16 @@ func (c leaseContext) Value(k any) any {
 	return c.Context.Value(k)
 }
 
-// FromContext returns the lease of a context that comes from [Lease.Context], or nil.
+// FromContext returns the lease of a context derived from [Lease.Context], or nil if ctx carries no lease.
 func FromContext(ctx context.Context) *Lease {
 	lease, _ := ctx.Value(key.Lease{}).(*Lease)
 	return lease
 }
 
-// Term returns the fencing token of the context's lease, such as that of a controller's Reconcile.
+// Term returns the fencing token of the lease that ctx carries, for example in a controller's Reconcile.
 //
-// It fails with [ErrNoLease] if there is none, and with [Lease.Err] once the work must stop. Work that is already
-// under way then, and has to finish, gets its term from [FromContext].
+// It returns [ErrNoLease] if ctx carries no lease, and the error from [Lease.Err] once the work must stop. Work that
+// must still finish after that can get its term through [FromContext].
 func Term(ctx context.Context) (uint64, error) {
 	lease := FromContext(ctx)
 	if lease == nil {

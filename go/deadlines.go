@@ -11,25 +11,26 @@ type instant time.Duration
 func (i instant) add(d time.Duration) instant     { return i + instant(d) }
 func (i instant) sub(other instant) time.Duration { return time.Duration(i - other) }
 
-// promise is what the agent says about a lease. The durations count from its receipt of the request.
+// validity is the time left on a lease, as the agent reports it. It counts from when the agent received the request.
 type promise struct {
 	StopInMs int64  `json:"stopInMs"`
 	EndsInMs int64  `json:"endsInMs"`
 	Reason   string `json:"reason"`
 }
 
-// deadlines are the rules of a lease, without clock and I/O.
+// deadlines is the state machine of a lease's soft deadline (stop) and hard deadline (end). It reads no clock and does
+// no I/O.
 type deadlines struct {
 	stop, end instant
-	// Why the work must stop. Once set, it stays.
+	// Why the work must stop. Never reset.
 	stopped error
-	// Once true, it stays.
+	// Whether the lease has ended. Never reset.
 	over bool
 }
 
 var errNotRenewed = fmt.Errorf("%w: the lease was not renewed in time", ErrStopped)
 
-// promised counts from before the request was sent, less 1 % for clocks that run at different speeds.
+// newDeadlines counts the validity from before the request was sent, and subtracts 1% for clock drift.
 func promised(sent instant, p promise) deadlines {
 	const shortenedMs = 990 * time.Microsecond
 	d := deadlines{end: sent.add(time.Duration(p.EndsInMs) * shortenedMs)}
@@ -53,17 +54,17 @@ func (d *deadlines) advance(now instant) {
 	d.over = d.over || now >= d.end
 }
 
-// renew takes in a response that has arrived now. It undoes no deadline that has passed meanwhile.
+// renew applies a renewal that arrived at now. A deadline that has already passed stays in effect.
 func (d *deadlines) renew(now instant, next deadlines) {
 	d.halt(next.stopped)
 	d.advance(now)
-	// An agent that knows of no stop would move the end for ever.
+	// If only the client has stopped the work, the agent would keep extending the hard deadline indefinitely.
 	if !d.over && (d.stopped == nil || next.stopped != nil) {
 		d.stop, d.end = max(d.stop, next.stop), max(d.end, next.end)
 	}
 }
 
-// next is the deadline that comes next.
+// next returns the soft deadline, or the hard deadline once the work must stop.
 func (d *deadlines) next() instant {
 	if d.stopped == nil {
 		return d.stop

@@ -1,14 +1,23 @@
-// Package quorate takes locks and wins elections through a local `quorate agent`. It never speaks to Redis.
+// Package quorate provides distributed locks and leader election through a local `quorate agent`. It never connects to
+// Redis itself.
 //
-// A [Lease] has two deadlines, which each renewal moves ahead. At the first, the stop, its context is cancelled. At the
-// second, the end, the work must not run any more: another process may get the name soon after. Both are kept by this
-// process's own clock, so an agent that hangs or dies cannot delay them.
+// Create a [Client] with [New]. Then call [Client.Lock] for a lock, or [Client.Lead] for an election. For
+// controller-runtime, use the module quorate.dev/go/operator (docs/libraries/go.md).
 //
-// Not guaranteed: that work which ignores its context ends in time, unless [ExitAtEnd] is given; and that a request
-// which has been sent does not arrive late. Send [Lease.Term] with each write, and let the resource refuse smaller
-// terms (docs/libraries/fencing.md).
+// # Deadlines
 //
-// For controller-runtime there is the module quorate.dev/go/operator (docs/libraries/go.md).
+// A [Lease] has two deadlines, which each renewal extends. At the soft deadline, [Lease.Context] is cancelled and the
+// work must stop. At the hard deadline, [Lease.Ended] is closed and the work must have stopped, because another process
+// may acquire the name soon after. Both use this process's own clock, so an agent that hangs or crashes cannot delay
+// them.
+//
+// # Limits
+//
+// Work that ignores its context can run past the hard deadline, unless you use [ExitAtEnd]. A write that was sent in
+// time can still arrive late. So send [Lease.Term] with each write, and have the resource reject smaller terms
+// (docs/libraries/fencing.md).
+//
+// # Installation
 //
 // The site quorate.dev belongs to an unrelated project. Use both modules only through the replace directives that
 // docs/libraries/go.md shows.

@@ -6,46 +6,50 @@ import (
 )
 
 var (
-	// ErrLocked matches the refusal of a name that somebody else holds. [Error.Holder] says who.
+	// ErrLocked means that the name already has a holder. [Error.Holder] identifies the holder.
 	ErrLocked = errors.New("quorate: the name is held by somebody else")
-	// ErrUnreachable matches the error of a request to which the agent did not respond.
+	// ErrUnreachable means that the agent did not respond to a request.
 	ErrUnreachable = errors.New("quorate: the agent does not respond")
-	// ErrStopped matches the cause of a lease's context if the agent said stop, or did not renew the lease in time.
+	// ErrStopped means that the work must stop, because the agent requested it or the lease was not renewed in time.
+	// [Lease.Err] and the cause of the lease's context wrap it.
 	ErrStopped = errors.New("quorate: the work must stop")
 	// ErrReleased is the cause of a lease's context after [Lease.Release].
 	ErrReleased = errors.New("quorate: the lease has been released")
-	// ErrNoLease is what [Term] returns for a context without a lease.
+	// ErrNoLease is returned by [Term] for a context that carries no lease.
 	ErrNoLease = errors.New("quorate: this context has no lease")
 )
 
-// Error is a refusal by the agent.
+// Error is an error response from the agent.
 type Error struct {
 	// Status is the HTTP status.
 	Status int `json:"-"`
-	// Code is the cause for programs, such as "locked" or "voters-missing".
+	// Code is the machine-readable cause, such as "locked" or "voters-missing".
 	Code string `json:"code"`
-	// Message is the cause for people.
+	// Message is the human-readable cause.
 	Message string `json:"error"`
-	// Holder is nil unless the agent has seen who holds the name.
+	// Holder is the current holder of the name, or nil if the agent has not seen one.
 	Holder *Holder `json:"holder"`
 }
 
-// Holder is the holder of a name, as the voters showed it.
+// Holder describes the holder of a lock or the leader of an election, as reported by the voters.
 type Holder struct {
+	// Identity is the holder's name, by default that of its pod or host.
 	Identity string `json:"identity"`
-	Term     uint64 `json:"term"`
+	// Term is the holder's fencing token.
+	Term uint64 `json:"term"`
 }
 
+// Error returns the agent's message and the HTTP status.
 func (e *Error) Error() string {
 	return fmt.Sprintf("quorate: %s (HTTP %d)", e.Message, e.Status)
 }
 
-// Is lets errors.Is match [ErrLocked].
+// Is reports whether target is [ErrLocked] and e has the code "locked". It is used by [errors.Is].
 func (e *Error) Is(target error) bool {
 	return target == ErrLocked && e.Code == "locked"
 }
 
-// status is that of a refusal, and 0 for any other error.
+// httpStatus returns the status of an error response, or 0 for any other error.
 func status(err error) int {
 	var refusal *Error
 	if errors.As(err, &refusal) {

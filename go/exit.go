@@ -7,13 +7,13 @@ import (
 )
 
 const (
-	// As `quorate exec` when it is not elected: EX_TEMPFAIL.
+	// EX_TEMPFAIL, which `quorate exec` also uses when it is not elected.
 	exitCode = 75
-	// The process exits this long before the kernel would kill it, so that it can say why.
+	// The process exits this long before the kernel would kill it, so that it can print the reason.
 	exitEarly = 20 * time.Millisecond
 )
 
-// exit ends the process at the end of a lease. A nil one does nothing.
+// watchdog terminates the process at a lease's hard deadline. A nil watchdog does nothing.
 type exit struct {
 	lease string
 	timer killTimer
@@ -32,7 +32,7 @@ func (e *exit) check(now, end instant) {
 	if e == nil || end.sub(now) > exitEarly {
 		return
 	}
-	// Writing may block.
+	// Exit even if the write to stderr blocks.
 	time.AfterFunc(exitEarly/4, func() { os.Exit(exitCode) })
 	fmt.Fprintf(os.Stderr, "quorate: the lease of %s ends, and its work has not stopped: exiting\n", e.lease)
 	os.Exit(exitCode)

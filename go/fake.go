@@ -5,9 +5,10 @@ import (
 	"math"
 )
 
-// FakeLease returns a lease that no agent has granted, and that excludes nobody. It lasts until [Lease.Release].
+// FakeLease returns a lease for tests. It needs no agent, provides no mutual exclusion, and lasts until
+// [Lease.Release].
 //
-// It is for tests of code that calls [Term], such as a Reconcile: give that code the lease's [Lease.Context].
+// Pass its [Lease.Context] to code that calls [Term], such as a Reconcile method.
 func FakeLease(ctx context.Context, name string, term uint64) *Lease {
 	l := newLease(ctx, &Client{now: now}, grant{Name: name, Term: term})
 	l.deadlines = deadlines{stop: math.MaxInt64, end: math.MaxInt64}

@@ -9,12 +9,14 @@ import (
 	"strconv"
 )
 
-// Holder asks the voters who holds a lock or leads an election, and does not take it. Nil means nobody. With a [Limit]
-// it is the holder of the lowest slot that is held.
+// Holder returns the holder of a lock or the leader of an election, or nil if there is none. It queries the voters, and
+// does not acquire the name. With a [Limit], it returns the holder of the lowest held slot.
 //
-// A holder that has crashed counts until its lease has expired. Use the result to show it: only taking the name
-// excludes others. The error matches [ErrLocked] if another kind of Redis lock has the name, and
-// [errors.ErrUnsupported] if the agent is too old to tell.
+// A crashed holder is reported until its lease expires. Use the result for display only: mutual exclusion requires
+// acquiring the name.
+//
+// The error matches [ErrLocked] if another kind of Redis lock holds the name, and [errors.ErrUnsupported] if the agent
+// is too old for this query.
 func (c *Client) Holder(ctx context.Context, name string, options ...Option) (*Holder, error) {
 	holders, err := c.Holders(ctx, name, options...)
 	for _, holder := range holders {
@@ -25,7 +27,8 @@ func (c *Client) Holder(ctx context.Context, name string, options ...Option) (*H
 	return nil, err
 }
 
-// Holders is the [Client.Holder] of each slot of a lock with a [Limit].
+// Holders returns the holder of each slot of a lock with a [Limit], indexed by slot. Free slots are nil. See
+// [Client.Holder] for caveats and errors.
 func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([]*Holder, error) {
 	if err := checkName(name); err != nil {
 		return nil, err

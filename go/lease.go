@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// Go's timers leave out suspend, so the clock is read at least this often.
+	// Go's timers do not count suspended time, so the clock is read at least this often.
 	maxSleep = 50 * time.Millisecond
-	// Before the first keep, so that a short lock costs two requests; and after a keep that failed.
+	// The delay after a failed keep-alive. It also precedes the first one, so that a short lock costs only two
+	// requests.
 	keepPause = 20 * time.Millisecond
 )
 
-// Lease is a name that this process holds. It is renewed in the background until [Lease.Release], also while the work
-// is stopping, as far as the agent allows. It may be used by many goroutines.
+// A Lease is a lock or a leadership that this process holds. It is renewed in the background until [Lease.Release].
+// Renewal continues while the work is stopping, for as long as the agent allows. A Lease is safe for concurrent use.
 type Lease struct {
 	client  *Client
 	granted grant
 
-	// Ends at the stop.
+	// Cancelled when the work must stop.
 	working  context.Context
 	stopWork context.CancelCauseFunc
-	// Ends when no more keeps are to be sent.
+	// Cancelled to stop sending keep-alives.
 	keeping     context.Context
 	stopKeeping context.CancelFunc
-	// Closed at the end.
+	// Closed at the hard deadline, or on release.
 	ended chan struct{}
 
 	release  func() error
@@ -48,36 +49,40 @@ func newLease(ctx context.Context, client *Client, granted grant) *Lease {
 	return l
 }
 
-// Name is the name as the agent spells it; with a [Limit], that of the slot.
+// Name returns the name of the lock or election, as normalized by the agent. With a [Limit], it is the slot's name.
 func (l *Lease) Name() string { return l.granted.Name }
 
-// Term is the fencing token: larger than that of every earlier holder of the name, or with a [Limit] of the slot.
+// Term returns the fencing token, which is larger than the term of every earlier holder of the name. With a [Limit],
+// each slot has its own sequence of terms.
 func (l *Lease) Term() uint64 { return l.granted.Term }
 
-// Slot tells the holders of a lock with a [Limit] apart. It counts from 0.
+// Slot returns the zero-based index that distinguishes the concurrent holders of a lock with a [Limit].
 func (l *Lease) Slot() int { return l.granted.Slot }
 
-// String has name and term, and leaves out the id, which is a secret.
+// String returns the name and the term. It omits the lease's ID, which is a secret.
 func (l *Lease) String() string { return fmt.Sprintf("%s (term %d)", l.Name(), l.Term()) }
 
-// Context ends when the work must stop, and context.Cause says why. It has the values of the context with which the
-// lease was asked for, and the lease itself, for [Term]. It has no deadline, because renewals move the stop.
+// Context returns a context that is cancelled when the work must stop. [context.Cause] gives the reason.
+//
+// The context carries the lease, for [Term], and the values of the context that was used to acquire it. It reports no
+// deadline, because each renewal extends the soft deadline.
 func (l *Lease) Context() context.Context { return leaseContext{l.working, l} }
 
-// Ended is closed when the work must not run any more, and by [Lease.Release].
+// Ended returns a channel that is closed at the hard deadline, when the work must have stopped, or by [Lease.Release].
 func (l *Lease) Ended() <-chan struct{} { return l.ended }
 
-// Err is nil while work may go on. Then it matches [ErrStopped] or [ErrReleased], for good.
+// Err returns nil while the work may continue. After that, it always returns an error that matches [ErrStopped] or
+// [ErrReleased].
 //
-// It reads the clock, so it is right even in the first instant after the process was frozen.
+// Err reads the clock, so it is correct even immediately after a frozen process resumes.
 func (l *Lease) Err() error { return l.update(nil).stopped }
 
-// Release says that the work has ended, so that the next holder may begin at once. Call it after the work has
-// returned, also if the lease was stopped. After an error the lease expires by itself. Further calls do nothing.
+// Release releases the lease, so that the next holder can start immediately. Call it after the work has returned, even
+// if the lease was stopped. If Release fails, the lease expires by itself. Further calls only return the first result.
 func (l *Lease) Release() error { return l.release() }
 
-// ReleaseNow is [Lease.Release] without the hold of [HoldAtLeast]. Call it instead if the work has failed, so that
-// another host may try.
+// ReleaseNow is like [Lease.Release], but ignores [HoldAtLeast]. Use it if the work has failed, so that another host
+// can retry.
 func (l *Lease) ReleaseNow() error {
 	l.endsHold.Store(true)
 	return l.release()
@@ -101,10 +106,10 @@ func (l *Lease) end() {
 	})
 }
 
-// begin starts the lease's timers, or says why no work may begin.
+// start starts the lease's timers and renewals. It returns an error if the work must not start.
 func (l *Lease) begin(ctx context.Context, sent instant, exitAtEnd bool) error {
 	first := promised(sent, l.granted.promise)
-	// The 1 % of a long wait may be more than all the time that was promised.
+	// After a long wait, the 1% drift margin may exceed the remaining validity. So renew first.
 	if now := l.client.now(); first.stop.sub(now) < 10*now.sub(sent) {
 		ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 		defer cancel()
@@ -128,13 +133,13 @@ func (l *Lease) begin(ctx context.Context, sent instant, exitAtEnd bool) error {
 	return nil
 }
 
-// update changes the deadlines, reads the clock, and acts on what has passed.
+// update applies change, if any, and then acts on each deadline that has passed.
 func (l *Lease) update(change func(d *deadlines, now instant)) deadlines {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	d, now := &l.deadlines, l.client.now()
 	before := *d
-	// Before the change: a late response must not save the process.
+	// Check before the change, so that a late renewal cannot prevent the exit.
 	l.exit.check(now, d.end)
 	if change != nil {
 		change(d, now)
@@ -153,7 +158,7 @@ func (l *Lease) update(change func(d *deadlines, now instant)) deadlines {
 	return *d
 }
 
-// watch wakes up at the deadlines. It waits for nothing else, least of all for the agent.
+// watch enforces the deadlines. It never blocks on the agent.
 func (l *Lease) watch() {
 	for d := l.update(nil); !d.over; d = l.update(nil) {
 		now := l.client.now()
@@ -165,11 +170,11 @@ func (l *Lease) watch() {
 	}
 }
 
-// renew always has a keep open at the agent, which responds when it has news.
+// renew long-polls the agent with keep-alives. The agent responds when the lease changes.
 func (l *Lease) renew() {
 	for pause := keepPause; sleep(l.keeping, pause); {
 		d := l.update(nil)
-		// If this keep is lost, there is time for another.
+		// Leave time for a retry in case this keep-alive is lost.
 		left := max(d.next().sub(l.client.now()), keepPause)
 		ctx, cancel := context.WithTimeout(l.keeping, left*3/4)
 		next, err := l.keep(ctx, left/2)
@@ -179,7 +184,7 @@ func (l *Lease) renew() {
 			l.update(func(d *deadlines, now instant) { d.renew(now, next) })
 			pause = 0
 		case status(err) == http.StatusGone:
-			// The end that was promised still holds.
+			// The work must stop, but the hard deadline stays valid.
 			l.update(func(d *deadlines, _ instant) { d.halt(fmt.Errorf("%w: the agent has no such lease", ErrStopped)) })
 			return
 		default:

@@ -18,7 +18,7 @@ import (
 
 var (
 	voters *testbed.Voters
-	// For tests that do not harm their agent.
+	// For tests that inject no faults into their agent.
 	shared *testbed.Agent
 	names  atomic.Int64
 )
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// hold is a process whose work ignores its context.
+// runHolder is the main function of a child process that holds a lease and ignores its context.
 func hold(name string) {
 	client, err := quorate.New(quorate.Config{})
 	if err != nil {
@@ -55,7 +55,7 @@ func hold(name string) {
 	time.Sleep(time.Hour)
 }
 
-// begin returns a context with the tests' timeout, and a name that no other test has.
+// setUp marks the test as parallel. It returns a context with the test timeout, and a unique lock name.
 func begin(t *testing.T) (context.Context, string) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), testbed.WaitTimeout)
@@ -74,7 +74,8 @@ func clientOf(t *testing.T, agent *testbed.Agent) *quorate.Client {
 	return connect(t, quorate.Config{Socket: agent.Socket})
 }
 
-// held takes the results of Lock and its like.
+// mustAcquire returns a function that checks the result of Lock, TryLock or Campaign, and releases the lease on
+// cleanup.
 func held(t *testing.T) func(*quorate.Lease, error) *quorate.Lease {
 	return func(lease *quorate.Lease, err error) *quorate.Lease {
 		t.Helper()

@@ -13,15 +13,16 @@ import (
 	"time"
 )
 
-// A call whose context has ended waits this long for the release of what it may have got, because its process may be
-// about to exit. An agent that runs needs a few milliseconds. The release goes on after the call has returned.
+// cleanupTimeout is how long a cancelled call waits for the release of a lease that it may have been granted, because
+// the process may be about to exit. A healthy agent needs a few milliseconds. After the timeout, the release continues
+// in the background.
 const cleanupTimeout = 100 * time.Millisecond
 
-// take is one POST /leases. If its caller gets no lease, the agent keeps none.
+// attempt is one POST /leases. It ensures that the agent keeps no lease that the caller did not receive.
 //
-// The client chooses the lease's id, so it can delete the lease without having seen the response. An earlier agent
-// ignores that id. So until the agent has accepted one, a request is given up by closing only the sending half of its
-// connection: the agent then ends the wait, and a response that is on its way still arrives.
+// The client chooses the lease's ID, so it can delete the lease without having seen the response. Older agents ignore
+// that ID. So until the agent has accepted an ID, a request is aborted by half-closing its connection: the agent then
+// stops waiting, and a response in flight still arrives.
 type take struct {
 	client *Client
 	name   string
@@ -37,12 +38,12 @@ type take struct {
 	err     error
 
 	mutex sync.Mutex
-	// Nil while nothing can have been sent.
+	// Nil until the request has a connection, before which nothing can have been sent.
 	connection net.Conn
 	isGivenUp  bool
 }
 
-// take waits for the response until ctx ends.
+// requestLease sends r, and waits for the response until ctx is done.
 func (c *Client) take(ctx context.Context, r request) (grant, error) {
 	if ctx.Err() == nil {
 		t := c.beginTake(ctx, r)
@@ -72,7 +73,7 @@ func (c *Client) beginTake(ctx context.Context, r request) *take {
 		defer t.cancel()
 		t.err = c.call(ctx, http.MethodPost, "/leases", r, &t.granted, func(request *http.Request) {
 			request.Header.Set("Quorate-Lease-Id", t.id)
-			// No other request may get a connection that is half closed.
+			// The connection may get half-closed, so it must not be reused.
 			request.Close = !t.hasID
 		})
 		if t.err == nil {
@@ -100,7 +101,7 @@ func (t *take) giveUp() bool {
 	defer t.mutex.Unlock()
 	t.isGivenUp = true
 	if half, ok := t.connection.(interface{ CloseWrite() error }); ok && !t.hasID {
-		// It fails if the connection has ended.
+		// CloseWrite fails only if the connection is already closed.
 		_ = half.CloseWrite()
 	} else {
 		t.cancel()
@@ -113,7 +114,7 @@ func (t *take) withdraw() {
 	defer time.AfterFunc(releaseTimeout, t.cancel).Stop()
 	wasLost := t.isDone() && isLost(t.err)
 	if !t.giveUp() {
-		// It may have got a connection in the instant of its cancellation.
+		// The request may have got a connection just as it was cancelled.
 		if <-t.done; t.connection == nil {
 			return
 		}
@@ -148,8 +149,8 @@ func (t *take) isDone() bool {
 	}
 }
 
-// isLost reports whether the agent may have done what was asked, although there is an error. A proxy that has lost the
-// response sends a status of its own, without a code.
+// isOutcomeUnknown reports whether the agent may have executed the request despite err. A proxy that loses the response
+// returns its own 5xx status, without a code.
 func isLost(err error) bool {
 	var refusal *Error
 	if errors.As(err, &refusal) {
@@ -163,7 +164,7 @@ func isDialError(err error) bool {
 	return errors.As(err, &failed) && failed.Op == "dial"
 }
 
-// cleanUp runs release to its end, but waits for it no longer than cleanupTimeout after ctx has ended.
+// cleanUp runs release in a goroutine and waits for it, but for at most cleanupTimeout after ctx is done.
 func cleanUp(ctx context.Context, release func()) {
 	released, done := context.WithCancel(context.Background())
 	go func() {

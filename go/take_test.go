@@ -17,8 +17,8 @@ import (
 	"quorate.dev/go/internal/testbed"
 )
 
-// The last commit whose agent knows neither Quorate-Lease-Id nor GET /holder.
-// The Makefile knows the tests that run it by this commit in their names.
+// The last release whose agent supports neither Quorate-Lease-Id nor GET /holder. The Makefile selects tests of old
+// releases by the version in their names, such as v0_1_0.
 const earlierAgent = "a473ba2"
 
 const lastRelease = "a3c748b4"
@@ -27,7 +27,7 @@ type takeFunc func(*quorate.Client, context.Context, string, ...quorate.Option) 
 
 var takes = []takeFunc{(*quorate.Client).Lock, (*quorate.Client).TryLock, (*quorate.Client).Campaign}
 
-// relayed is an agent, and a client that reaches it through a network.
+// relayFixture is an agent, and a client that reaches it through a fault-injecting relay.
 type relayed struct {
 	agent   *testbed.Agent
 	network testbed.Network
@@ -47,7 +47,7 @@ func (l logLines) Write(line []byte) (int, error) {
 
 func newRelayed(t *testing.T, ctx context.Context, of *testbed.Voters, name string) *relayed {
 	r := &relayed{agent: of.StartAgent(t, name), log: make(logLines, 10)}
-	// New voters grant nothing for a ttl.
+	// New voters grant no lease for one TTL.
 	testbed.Check(t, held(t)(clientOf(t, r.agent).Lock(ctx, name)).Release())
 	var err error
 	r.client, err = quorate.New(quorate.Config{Address: r.network.Relay(t, r.agent.Socket), Logger: slog.New(slog.NewTextHandler(r.log, nil))})
@@ -55,7 +55,7 @@ func newRelayed(t *testing.T, ctx context.Context, of *testbed.Voters, name stri
 	return r
 }
 
-// once calls act for the next piece that has these words. The connection breaks if act says no.
+// interceptOnce calls allow for the next chunk that contains substring. If allow returns false, the connection breaks.
 func (r *relayed) once(words string, act func() bool) {
 	var isDone atomic.Bool
 	r.network.Intercept(func(data string) bool { return !strings.Contains(data, words) || isDone.Swap(true) || act() })
@@ -95,7 +95,7 @@ func withEachAgent(t *testing.T, test func(t *testing.T, ctx context.Context, r 
 
 func TestACallThatIsCancelledWhileItsGrantIsOnItsWayLeavesTheNameFree(t *testing.T) {
 	withEachAgent(t, func(t *testing.T, ctx context.Context, r *relayed, name string) {
-		// In the second round the client knows what its agent can do.
+		// In the second round, the client knows whether the agent accepts lease IDs.
 		for range 2 {
 			for _, take := range takes {
 				waiting, cancel := context.WithCancel(ctx)
@@ -141,7 +141,7 @@ func TestLostMessagesLeaveTheNameFree(t *testing.T) {
 	}
 	r.becomesIdle(t)
 
-	// A campaign asks again, and must not wait for its own lease.
+	// A campaign retries, and must not wait for its own lost lease.
 	r.once(`"term"`, lose)
 	lease := held(t)(r.client.Campaign(ctx, name))
 

@@ -82,7 +82,8 @@ func receive[V any](t *testing.T, channel <-chan V) V {
 	}
 }
 
-// work shows its context, ignores it, and returns what it is told to.
+// blockingRunnable returns a runnable that sends its context to begun, ignores cancellation, and returns the error sent
+// to end.
 func work() (runnable manager.RunnableFunc, begun chan context.Context, end chan error) {
 	begun, end = make(chan context.Context, 1), make(chan error, 1)
 	return func(ctx context.Context) error { begun <- ctx; return <-end }, begun, end
@@ -133,7 +134,7 @@ func TestAfterTheGracePeriodTheLeaseIsStillHeld(t *testing.T) {
 	failing, _, end := work()
 	s.start(stuck, failing)
 	lease := quorate.FromContext(receive(t, begun))
-	// Else it would end the test program.
+	// Otherwise ExitAtEnd would terminate the test binary.
 	defer lease.Release()
 	end <- errors.New("broken")
 	if err := receive(t, s.result); err == nil || !strings.Contains(err.Error(), "have not ended") || lease.Err() != nil {
@@ -143,7 +144,7 @@ func TestAfterTheGracePeriodTheLeaseIsStillHeld(t *testing.T) {
 
 func TestAStandbyServesWebhooksAndHasNoTerm(t *testing.T) {
 	t.Parallel()
-	// It lends its certificate, its client and its port.
+	// This server only provides a certificate, a client and a free port for the webhook server.
 	lender := httptest.NewTLSServer(nil)
 	certificate := func(config *tls.Config) {
 		config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &lender.TLS.Certificates[0], nil }

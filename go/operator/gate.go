@@ -7,11 +7,12 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
-// gate is the lock that client-go sees. It only decides when the manager starts its controllers: client-go sets no
-// timeout for the first Get, which returns when the election is won. Renewal, stop and release happen elsewhere.
+// startupLock is the resource lock passed to client-go. It only decides when the manager starts its controllers: the
+// first Get, for which client-go sets no timeout, blocks until the election is won. Renewal, stop and release happen
+// elsewhere.
 type gate struct {
 	name string
-	// Blocks, and reports whether the work may begin.
+	// Blocks until the campaign ends, and reports whether the work may start.
 	open func() bool
 
 	once   sync.Once
@@ -22,7 +23,7 @@ const self = "self"
 
 func (g *gate) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	g.once.Do(func() { g.isOpen = g.open() })
-	// An error would be logged as one, at each ordinary stop of a standby.
+	// Report another holder instead of an error, which client-go would log whenever a standby shuts down.
 	holder := "another"
 	if g.isOpen {
 		holder = self

@@ -2,9 +2,9 @@
 //
 //	mgr, err := operator.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{LeaderElectionID: "ledger"})
 //
-// Reconcile gets the fencing token from [quorate.Term]. When the lease must stop, the manager stops and its Start
-// returns an error. The lease is released only after all runnables have returned. If they have not by the end of the
-// lease, the process is ended ([quorate.ExitAtEnd]). See docs/libraries/go.md.
+// Reconcile gets the fencing token from [quorate.Term]. When the leader must stop working, the manager stops and its
+// Start method returns an error. The lease is released only after all runnables have returned. If any is still running
+// at the lease's hard deadline, the process exits ([quorate.ExitAtEnd]). See docs/libraries/go.md.
 package operator
 
 import (
@@ -29,11 +29,11 @@ import (
 const (
 	// controller-runtime's default of GracefulShutdownTimeout.
 	defaultGrace = 30 * time.Second
-	// Longer than a process runs, and an int32 in seconds.
+	// Longer than any process runs, but small enough for an int32 of seconds.
 	never = 20 * 365 * 24 * time.Hour
 )
 
-// An Option changes how the manager is elected.
+// An Option configures the manager's election.
 type Option func(*settings)
 
 type settings struct {
@@ -41,34 +41,34 @@ type settings struct {
 	alsoHoldLease bool
 }
 
-// Agent says where the agent is. Default: at $QUORATE_SOCKET.
+// Agent configures the connection to the agent. The default is the Unix socket at $QUORATE_SOCKET.
 func Agent(config quorate.Config) Option {
 	return func(s *settings) { s.agent = config }
 }
 
-// AlsoHoldLease makes the leader hold the Kubernetes Lease that the manager's options describe, too. It is for the one
-// release in which replicas that know only that Lease may run next to those that use Quorate.
+// AlsoHoldLease makes the leader also hold the Kubernetes Lease that the manager's options describe. Use it for the one
+// release that migrates to Quorate, while old replicas that only use the Lease may still be running.
 func AlsoHoldLease() Option {
 	return func(s *settings) { s.alsoHoldLease = true }
 }
 
-// NewManager is ctrl.NewManager with an election by Quorate, whose name is options.LeaderElectionID.
+// NewManager is like ctrl.NewManager, but Quorate elects the leader. options.LeaderElectionID names the election.
 //
-// There is always an election, whatever options.LeaderElection says. Controller.EnableWarmup defaults to true, so that
-// a standby has its caches filled. Its sources, predicates and event handlers run, too; only Reconcile waits for the
-// election. The other options of leader election count only with [AlsoHoldLease].
+// Leader election is always on, regardless of options.LeaderElection. The other leader election options apply only with
+// [AlsoHoldLease]. Controller.EnableWarmup defaults to true, so that a standby has warm caches. A standby therefore
+// runs its sources, predicates and event handlers. Only Reconcile waits for the election.
 //
-// The one exception is for development: with QUORATE_NO_AGENT=true in the environment the manager needs no agent, works
-// at once with term 0, and logs that. In a pod, or if an agent is named, the variable is an error.
+// For development, set QUORATE_NO_AGENT=true to skip the election. The manager then needs no agent, starts immediately
+// with term 0, and logs a warning. Setting the variable in a pod, or with an agent configured, is an error.
 //
-// All work of the leader must be a controller or a runnable (mgr.Add). The lease is released when those have returned,
-// so a goroutine that waits for mgr.Elected, or a deferred call of main, may run next to the next leader.
+// Run all of the leader's work in controllers or runnables (mgr.Add). The lease is released when they have returned. So
+// a goroutine that waits for mgr.Elected, or a call deferred in main, may overlap with the next leader.
 //
 // As with any elected manager, the process must exit when Start has returned. The manager stops as follows:
 //
-//   - If the context of Start ends, the runnables stop, the lease is released, and Start returns nil.
+//   - If Start's context is cancelled, the runnables stop, the lease is released, and Start returns nil.
 //   - At a handover, or if renewals fail, all runnables are cancelled at once, and Start returns [quorate.ErrStopped].
-//   - If runnables still run at the end of the lease, the process exits with 75 ([quorate.ExitAtEnd]).
+//   - If runnables still run at the lease's hard deadline, the process exits with code 75 ([quorate.ExitAtEnd]).
 //   - If runnables still run after GracefulShutdownTimeout, Start returns an error, and the lease has to expire.
 func NewManager(config *rest.Config, options manager.Options, more ...Option) (manager.Manager, error) {
 	var s settings
@@ -115,7 +115,7 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 	return m, nil
 }
 
-// elected is a manager whose Start holds the lease around that of controller-runtime's.
+// electedManager wraps a controller-runtime manager, and holds the lease until that manager has stopped.
 type elected struct {
 	manager.Manager
 	name   string
@@ -126,26 +126,28 @@ type elected struct {
 	// Nil without AlsoHoldLease.
 	old *oldLease
 
-	// Ends, with the cause, when the manager is to stop.
+	// Cancelled, with a cause, when the manager must stop.
 	running context.Context
 	stop    context.CancelCauseFunc
-	// The contexts of all runnables end with it.
+	// Cancelling base cancels the contexts of all runnables.
 	base            context.Context
 	cancelRunnables context.CancelFunc
 
 	isStarted atomic.Bool
-	// What has to be released; and the same for the runnables, once the Lease of AlsoHoldLease is held, too.
+	// lease is set once elected, for the release. leading exposes the same lease to the runnables, and is set only once
+	// the Kubernetes Lease of AlsoHoldLease is held too.
 	lease, leading atomic.Pointer[quorate.Lease]
 }
 
-// adapt takes every decision about time away from the manager and from client-go.
+// overrideOptions disables the timeouts of the manager and of client-go, so that only this package decides when to
+// stop.
 func (m *elected) adapt(options manager.Options) manager.Options {
 	options.LeaderElection = m.client != nil
 	options.LeaderElectionResourceLockInterface = &gate{name: m.name, open: m.campaign}
 	options.LeaderElectionReleaseOnCancel = false
-	// A manager whose client-go gives up returns without waiting for its runnables.
+	// If client-go timed out, the manager would return without waiting for its runnables.
 	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = ptr.To(2*never), ptr.To(never), ptr.To(time.Hour)
-	// So that its return means that they have ended.
+	// Without a timeout, the inner Start returns only after all runnables have returned.
 	options.GracefulShutdownTimeout = ptr.To(time.Duration(-1))
 	options.Controller.EnableWarmup = cmp.Or(options.Controller.EnableWarmup, ptr.To(true))
 	theirs := options.BaseContext
@@ -160,7 +162,7 @@ func (m *elected) adapt(options manager.Options) manager.Options {
 	return options
 }
 
-// onStop is called when the manager begins to stop, which it also does by itself if a runnable fails.
+// onStop is a runnable that calls its function when the manager starts to stop, including after a runnable fails.
 type onStop func()
 
 func (onStop) NeedLeaderElection() bool { return false }
@@ -171,7 +173,7 @@ func (f onStop) Start(ctx context.Context) error {
 	return nil
 }
 
-// withLease is made before the election, and has the lease from then on.
+// leaseContext is created before the election, and carries the lease once the election is won.
 type withLease struct {
 	context.Context
 	lease *atomic.Pointer[quorate.Lease]
@@ -184,7 +186,7 @@ func (c withLease) Value(k any) any {
 	return c.Context.Value(k)
 }
 
-// campaign reports whether the work may begin. If not, the manager is stopping.
+// campaign waits for the election, and reports whether the work may start. If not, the manager is stopping.
 func (m *elected) campaign() bool {
 	lease, err := m.win()
 	if err != nil {
@@ -200,12 +202,11 @@ func (m *elected) campaign() bool {
 	return lease.Err() == nil && m.running.Err() == nil
 }
 
-// win waits for the lease.
 func (m *elected) win() (*quorate.Lease, error) {
 	if m.client == nil {
 		m.logger.Info("WARNING: running without an agent and without an election, because " + noAgentVariable +
 			" is set; nothing keeps another replica from working at the same time")
-		// No resource that has seen a real term accepts this one, and no real leader is refused because of it.
+		// A resource that has seen a real term rejects term 0, and term 0 never fences out a real leader.
 		return quorate.FakeLease(m.running, m.name, 0), nil
 	}
 	lease, err := m.client.Campaign(m.running, m.name, quorate.ExitAtEnd())
@@ -225,7 +226,7 @@ func (m *elected) abort(cause error) {
 	m.cancelRunnables()
 }
 
-// errAsked is the cause of a stop that the caller of Start or the manager itself has asked for.
+// errStopRequested is the cause if the caller of Start, or the inner manager, requested the stop.
 var errAsked = errors.New("asked to stop")
 
 // Start returns nil after ctx has ended and the runnables have stopped, and an error that matches
@@ -236,13 +237,13 @@ func (m *elected) Start(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, func() { m.stop(errAsked) })()
 	if m.client == nil {
-		// client-go is left out, because it would log that it has acquired a lease.
+		// Bypass client-go, which would log that it has acquired a lease.
 		m.campaign()
 	}
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()
 	returned := make(chan error, 1)
-	// Its deferred part waits for the runnables, and for campaign.
+	// Before it returns, the inner Start waits for the runnables and for campaign.
 	go func() { returned <- m.Manager.Start(inner) }()
 
 	var err error
@@ -272,7 +273,7 @@ func (m *elected) Start(ctx context.Context) error {
 	return cause
 }
 
-// after never fires for a negative duration, which is "no limit" in the manager's options.
+// after is like time.After, but never fires for a negative duration, which means "no limit" in the manager's options.
 func after(duration time.Duration) <-chan time.Time {
 	if duration < 0 {
 		return nil
@@ -280,13 +281,13 @@ func after(duration time.Duration) <-chan time.Time {
 	return time.After(duration)
 }
 
-// release is for when no runnable runs any more.
+// release releases both leases. Call it only after all runnables have returned.
 func (m *elected) release() {
 	lease := m.lease.Load()
 	if lease == nil {
 		return
 	}
-	// First, so that the next leader finds it free.
+	// Release the Kubernetes Lease first, so that the next leader finds it free.
 	if err := m.old.release(); err != nil {
 		m.logger.Error(err, "cannot release the Kubernetes Lease; it will expire")
 	}

@@ -61,13 +61,13 @@ func TestAnAgentThatTheProgramNamesIsNotOverridden(t *testing.T) {
 	}
 }
 
-// A whole operator is in go/examples/counter.
+// See go/examples/counter for a complete operator.
 func ExampleNewManager() {
 	mgr, err := operator.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{LeaderElectionID: "ledger"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Add controllers and webhooks as ever. Reconcile calls quorate.Term(ctx).
+	// Add controllers and webhooks as usual. Reconcile calls quorate.Term(ctx).
 	if err := mgr.Start(ctrl.SetupSignalHandler()); err != nil {
 		log.Fatal(err)
 	}

@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// Asks for a manager that is not elected, on a developer's machine.
+	// Disables the election, for local development.
 	noAgentVariable = "QUORATE_NO_AGENT"
 	// The kubelet sets it in every container.
 	podVariable    = "KUBERNETES_SERVICE_HOST"
 	socketVariable = "QUORATE_SOCKET"
 )
 
-// runsWithoutAgent reports whether the user has asked for that. It fails where the request may be an accident, and if
-// there is neither an agent nor the request.
+// runsWithoutAgent reports whether QUORATE_NO_AGENT is true. It returns an error if the variable may have been set by
+// accident, or if neither the variable nor an agent is configured.
 func runsWithoutAgent(agent quorate.Config) (bool, error) {
 	isAsked, err := isSet(noAgentVariable)
 	isPod, hasSocket := os.Getenv(podVariable) != "", os.Getenv(socketVariable) != ""

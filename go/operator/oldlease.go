@@ -17,23 +17,23 @@ import (
 	quorate "quorate.dev/go"
 )
 
-// Quorate's lease waits for the release of the Lease, and must not end meanwhile.
+// Short, because Quorate's lease is released after the Kubernetes Lease, and must not expire meanwhile.
 const oldReleaseTimeout = time.Second
 
 var errOldLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
 
-// oldLease is the Kubernetes Lease of AlsoHoldLease. It is taken after Quorate's lease, so that no two replicas can
-// each hold one of them and wait for the other. A nil one does nothing.
+// kubeLease is the Kubernetes Lease of AlsoHoldLease. It is acquired after Quorate's lease, so that two replicas cannot
+// deadlock by holding one each. A nil kubeLease does nothing.
 type oldLease struct {
 	lock    resourcelock.Interface
 	timed   *timedLock
 	elector *election.LeaderElector
-	// From the sending of a renewal until the work must begin to stop, and until it must have ended.
+	// The soft and the hard deadline, counted from when the last renewal was sent.
 	stopAfter, endAfter time.Duration
 
 	renewing     context.Context
 	stopRenewing context.CancelFunc
-	// Closed when the Lease is held; when client-go has returned; and when the work must have ended after a loss.
+	// held is closed when the Lease is acquired, stopped when client-go has returned, and expired at the hard deadline.
 	held, stopped, expired chan struct{}
 	isStarted              bool
 }
@@ -68,7 +68,7 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 		}
 	}
 	o.timed = &timedLock{Interface: o.lock}
-	// Without ReleaseOnCancel, which also releases after a failed renewal, while the work runs.
+	// ReleaseOnCancel stays off, because it also releases after a failed renewal, while the work is still running.
 	o.elector, err = election.NewLeaderElector(election.LeaderElectionConfig{
 		Lock: o.timed, LeaseDuration: duration, RenewDeadline: deadline, RetryPeriod: retry, Name: o.lock.Describe(),
 		Callbacks: election.LeaderCallbacks{
@@ -79,7 +79,7 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 	return o, err
 }
 
-// acquire reports false if ctx ends first. It calls abort if the Lease is lost later.
+// acquire waits for the Lease, and returns false if ctx is done first. It calls abort if the Lease is lost later.
 func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	o.isStarted = true
 	go func() {
@@ -95,8 +95,8 @@ func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	}
 }
 
-// watch counts from the sending of the last renewal. client-go counts from its response, which may be seconds late,
-// while other replicas count from the write.
+// watch enforces the deadlines, counted from when the last renewal was sent. client-go counts from the response, which
+// may be seconds late, while other replicas count from the write.
 func (o *oldLease) watch(abort func(cause error)) {
 	for left := o.timed.left(o.stopAfter); left > 0; left = o.timed.left(o.stopAfter) {
 		select {
@@ -112,7 +112,7 @@ func (o *oldLease) watch(abort func(cause error)) {
 	close(o.expired)
 }
 
-// timedLock knows when its last successful write was sent.
+// timedLock records when its last successful write was sent.
 type timedLock struct {
 	resourcelock.Interface
 	sent atomic.Pointer[time.Time]
@@ -135,7 +135,7 @@ func (l *timedLock) timed(write func() error) error {
 	return err
 }
 
-// left is what remains of a duration that began with the last write. There must have been one.
+// remaining returns how much of duration is left, counted from the last write. It requires a successful write.
 func (l *timedLock) left(duration time.Duration) time.Duration {
 	return duration - time.Since(*l.sent.Load())
 }

@@ -6,7 +6,7 @@
 
 Beat's schedule file would go stale (docs/start/concepts.md#local-state-stays-behind), so Redis has the time at which
 each task was last sent. The next leader repeats nothing, and sends what became due while nobody led. A run is left out
-if the leader fails between noting and sending it. If Redis loses the times, the next leader counts from its election.
+if the leader fails between saving and sending it. If Redis loses the times, the next leader counts from its election.
 """
 
 import logging

@@ -28,5 +28,5 @@ def post_worker_init(worker):
 
 def worker_exit(server, worker):
     if hasattr(worker, "scheduler"):  # not if the worker has failed to start
-        worker.scheduler.shutdown()  # waits for jobs that run
+        worker.scheduler.shutdown()  # waits for running jobs
         worker.election.stop()  # another worker takes over at once

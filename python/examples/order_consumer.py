@@ -2,7 +2,8 @@
 
 REDIS_URL=redis://localhost:6379 python order_consumer.py
 
-An order stays in a second list until it is handled. So none is lost if a consumer is cut, but one may be handled twice.
+An order stays in a second list until it is handled. If a consumer is cancelled, no order is lost, but one may be
+handled twice.
 """
 
 import asyncio
@@ -17,10 +18,10 @@ async def handle(order, term):
 
 
 async def main():
-    # Without the timeout of redis-py, because there may be no order for hours.
+    # Disable redis-py's socket timeout, because there may be no order for hours.
     queue = Redis.from_url(os.environ["REDIS_URL"], decode_responses=True, socket_timeout=None)
     async for leadership in quorate.Voters(os.environ["REDIS_URL"]).election("order-consumer"):
-        async with leadership:  # cancels what is below when the work must stop
+        async with leadership:  # cancels the block when the work must stop
             while True:
                 order = await queue.lindex("orders:taken", 0) or await queue.blmove("orders", "orders:taken", 0)
                 await handle(order, leadership.term)

@@ -21,4 +21,4 @@ for leadership in quorate.Voters(os.environ["REDIS_URL"]).election("reports"):
     try:
         leadership.wait()  # until the work must stop
     finally:
-        scheduler.shutdown()  # waits for jobs that run
+        scheduler.shutdown()  # waits for running jobs

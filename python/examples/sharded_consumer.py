@@ -2,7 +2,8 @@
 
 REDIS_URL=redis://localhost:6379 python sharded_consumer.py
 
-An order stays in a second list until it is handled. So none is lost if a consumer is cut, but one may be handled twice.
+An order stays in a second list until it is handled. If a consumer is cancelled, no order is lost, but one may be
+handled twice.
 """
 
 import asyncio
@@ -16,7 +17,7 @@ SHARDS = [f"orders-{number}" for number in range(8)]
 
 async def consume(leadership, queues):
     shard, taken = leadership.name, f"{leadership.name}:taken"
-    async with leadership:  # cancels what is below when the shard is handed over, paused or lost
+    async with leadership:  # cancels the block when the shard is handed over, paused or lost
         while True:
             order = await queues.lindex(taken, 0) or await queues.blmove(shard, taken, 0)
             print(f"{order} of {shard} in term {leadership.term}", flush=True)
@@ -24,9 +25,9 @@ async def consume(leadership, queues):
 
 
 async def main():
-    # Without the timeout of redis-py, because there may be no order for hours.
+    # Disable redis-py's socket timeout, because there may be no order for hours.
     queues = Redis.from_url(os.environ["REDIS_URL"], decode_responses=True, socket_timeout=None)
-    consumers = {}  # asyncio keeps no task that nothing refers to
+    consumers = {}  # asyncio keeps only weak references to tasks
     async with quorate.Voters(os.environ["REDIS_URL"]).elections(SHARDS) as shards:
         async for leadership in shards:
             consumers[leadership.name] = asyncio.create_task(consume(leadership, queues))

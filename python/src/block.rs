@@ -64,6 +64,7 @@ impl LockBlock {
         Self
     }
 
+    /// Acquire the lock, and return its lease, which is released when the block exits.
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
         let block = slf.call_method0("_take")?;
         inside(slf)?.append(&block)?;
@@ -112,6 +113,7 @@ impl CandidateBlock {
         Self { blocks: PerProcess::new() }
     }
 
+    /// Campaign in the background until the last open block exits.
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
         // Count the block before starting, so that a block that ends in another thread meanwhile does not
         // stop the candidate.

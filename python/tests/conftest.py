@@ -1,4 +1,4 @@
-"""Real Redis servers on this host's loopback, which end with the tests."""
+"""Fixtures that run real Redis servers on loopback, and stop them after the tests."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ import pytest
 import quorate
 import redis
 
-#: Longer than anything takes on a busy machine.
+#: The timeout for any expected event, long enough for a busy machine.
 WAIT_TIMEOUT = 30.0
 ROOT = Path(__file__).parents[2]
 
@@ -29,18 +29,18 @@ rows_shown: list[str] = []
 
 
 def shows(*rows: str) -> Callable[[Test], Test]:
-    """Says which rows a test shows, each side of them with the real package."""
+    """Mark the table rows of docs/libraries/migrating.md that a test verifies, with the real package on each side."""
     rows_shown.extend(rows)
     return lambda test: test
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """What compiles takes longest, so it begins first."""
+    """Run the installation from source first, because compiling takes longest."""
     items.sort(key=lambda item: "its source" not in item.name)
 
 
 def eventually(what: str, condition: Callable[[], Any]) -> Any:
-    """What the condition gives once it is true."""
+    """Poll `condition` until its result is true, and return that result."""
     end = time.monotonic() + WAIT_TIMEOUT
     while not (found := condition()):
         assert time.monotonic() < end, f"never: {what}"
@@ -49,7 +49,7 @@ def eventually(what: str, condition: Callable[[], Any]) -> Any:
 
 
 def free_port() -> int:
-    """On the loopback."""
+    """Return an unused TCP port on loopback."""
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port: int = free.getsockname()[1]
@@ -57,7 +57,7 @@ def free_port() -> int:
 
 
 class Certificate:
-    """For 127.0.0.1: that of servers and of their clients, and its own authority."""
+    """A self-signed certificate for 127.0.0.1, used as the server, client and CA certificate."""
 
     def __init__(self, folder: Path) -> None:
         self.key, self.file = str(folder / "key.pem"), str(folder / "the certificate.pem")
@@ -66,13 +66,13 @@ class Certificate:
         subprocess.run([*make.split(), *names], check=True, capture_output=True)
 
     def options(self, port: int) -> list[str]:
-        """Those of a server that has TLS at this port."""
+        """Return the redis-server options that enable TLS on `port`."""
         files = ["--tls-cert-file", self.file, "--tls-key-file", self.key, "--tls-ca-cert-file", self.file]
         return ["--tls-port", str(port), *files]
 
 
 class Server:
-    """One Redis server, or a Sentinel if it gets the lines of its file."""
+    """A Redis server, or a Sentinel if `sentinel` holds the content of sentinel.conf."""
 
     def __init__(self, folder: Path, *options: str, password: str | None = None, sentinel: str = "") -> None:
         binary = os.environ.get("QUORATE_TEST_REDIS_70", "redis-server")
@@ -105,7 +105,7 @@ class Server:
 
 
 class Servers(list[Server]):
-    """The voters of some tests."""
+    """A group of servers that act as voters."""
 
     def urls(self) -> str | dict[str, str]:
         return self[0].url if len(self) == 1 else {name: server.url for name, server in zip("abcde", self)}
@@ -115,7 +115,7 @@ class Servers(list[Server]):
 
 
 def connections(servers: Servers) -> list[Any]:
-    """Each way in which redlock-py lets a program name a server."""
+    """Return a connection list for redlock-py that uses a different form for each server: dict, URL and client."""
     ways: list[Callable[..., Any]] = [
         lambda server: {"host": "127.0.0.1", "port": server.port, "db": 0},
         lambda server: f"redis://127.0.0.1:{server.port}/0",
@@ -126,7 +126,7 @@ def connections(servers: Servers) -> list[Any]:
 
 @pytest.fixture(scope="session")
 def new_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Servers]]:
-    """Starts servers. Those that are not new have been there for a day, so that nobody waits for a ttl."""
+    """A factory of servers. Unless `is_new`, they appear to be a day old, so that tests need not wait for a TTL."""
     started = Servers()
 
     def start(count: int, is_new: bool = False) -> Servers:
@@ -148,19 +148,19 @@ def new_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[.
 
 @pytest.fixture(scope="session")
 def one(new_servers: Callable[..., Servers]) -> Servers:
-    """One server, for tests that leave it as it is."""
+    """One shared server, for tests that inject no faults."""
     return new_servers(1)
 
 
 @pytest.fixture(scope="session")
 def three(new_servers: Callable[..., Servers]) -> Servers:
-    """Three of them."""
+    """Three shared servers, for tests that inject no faults."""
     return new_servers(3)
 
 
 @pytest.fixture
 def event_loop_of_the_thread() -> Iterator[None]:
-    """Python 3.9 needs one to make an asyncio client, and has none after an earlier test's `asyncio.run`."""
+    """Set an event loop. Python 3.9 needs one to create an asyncio client, and `asyncio.run` unsets it."""
     with closing(asyncio.new_event_loop()) as loop:
         asyncio.set_event_loop(loop)
         yield
@@ -169,13 +169,13 @@ def event_loop_of_the_thread() -> Iterator[None]:
 
 @pytest.fixture(params=["one", "three"])
 def voters(request: pytest.FixtureRequest) -> quorate.Voters:
-    """Both."""
+    """Run the test once with one voter, and once with three."""
     servers: Servers = request.getfixturevalue(request.param)
     return servers.voters()
 
 
 class Program(subprocess.Popen[str]):
-    """A Python program of its own. Its lines are read one by one."""
+    """A Python subprocess whose output can be read line by line."""
 
     def __init__(self, code: str | Path, *arguments: str, **options: Any) -> None:
         program = [str(code)] if isinstance(code, Path) else ["-c", code]
@@ -192,14 +192,14 @@ class Program(subprocess.Popen[str]):
         return line.strip()
 
     def ended(self) -> tuple[int, str]:
-        """Its exit code, and what it wrote since."""
+        """Wait for the process, and return its exit code and remaining output."""
         output, errors = self.communicate(timeout=WAIT_TIMEOUT)
         return self.returncode, output + errors
 
 
 @pytest.fixture
 def run() -> Iterator[Callable[..., Program]]:
-    """Starts programs, and ends them with the test."""
+    """A factory of Python subprocesses, which are killed after the test."""
     programs: list[Program] = []
 
     def start(code: str, *arguments: str, **options: Any) -> Program:
@@ -210,7 +210,7 @@ def run() -> Iterator[Callable[..., Program]]:
     for program in programs:
         if program.poll() is None:
             program.kill()
-        # pytest shows it if the test has failed.
+        # pytest shows this output if the test has failed.
         print(*program.communicate(), sep="")
 
 
@@ -228,7 +228,7 @@ class Operator:
         return self.started[-1]
 
     def __call__(self, *command: str) -> str:
-        """What a command prints. `status` also fails if nobody leads."""
+        """Run a command, and return its stdout. It must succeed, except `status`, which fails without a leader."""
         process = self.start(*command)
         output, _ = process.communicate(timeout=WAIT_TIMEOUT)
         assert process.returncode == 0 or command[0] == "status", output
@@ -237,7 +237,7 @@ class Operator:
 
 @pytest.fixture
 def prefix(one: Servers, three: Servers) -> str:
-    """A key prefix of the test's own, which the servers have had for a day."""
+    """A unique key prefix that appears to have been in use for a day."""
     name = uuid.uuid4().hex
     for servers in one, three:
         for server in servers:

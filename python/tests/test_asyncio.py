@@ -1,4 +1,4 @@
-"""Locks and elections as asyncio uses them."""
+"""Locks and elections with asyncio."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_one_has_the_lock(voters: quorate.Voters) -> None:
         assert not lease
         async with voters.lock("async", wait=0) as lease:
             await lease.release()
-            await asyncio.sleep(0.05)  # goes on without it
+            await asyncio.sleep(0.05)  # the task is not cancelled
         lease = await voters.lock("async", wait=0)
         await lease.release()
 
@@ -130,7 +130,7 @@ def test_work_that_has_dropped_the_cancellation_is_cancelled_again(new_servers: 
         with pytest.raises(quorate.LeaseLostError):
             async with servers.voters().lock("ignored", ttl=8) as lease:
                 servers[0].process.send_signal(signal.SIGSTOP)
-                # As `asyncio.wait_for` does if its work has just ended.
+                # Swallow the cancellation, as `asyncio.wait_for` does if its work has just finished.
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.sleep(60)
                 try:
@@ -249,7 +249,7 @@ def test_a_loop_that_ends_leaves_no_lock(voters: quorate.Voters, is_waiting: boo
     loop.run_until_complete(asyncio.sleep(0.3))
     loop.close()
     if holder is not None:
-        # The task still is there, and would have the lock now.
+        # The task still exists, and is next in line for the lock.
         holder.release()
         time.sleep(0.1)
     else:

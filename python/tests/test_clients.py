@@ -1,4 +1,4 @@
-"""`Voters` from what a program has for redis-py, valkey-py or Django. Each lock is looked for at the real server."""
+"""`Voters` created from redis-py, valkey-py and Django objects. Each lock is checked on the real server."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from django.core.cache import cache, caches  # type: ignore[import-untyped]
 from django.test import override_settings  # type: ignore[import-untyped]
 from django_redis import get_redis_connection  # type: ignore[import-untyped]
 
-#: With all that has a meaning in a URL.
+#: A password that contains the special characters of URLs.
 PASSWORD, ENCODED = "s3cret /?#@:&+%ä", "s3cret%20%2F%3F%23%40%3A%26%2B%25%C3%A4"
 LOGIN: dict[str, Any] = {"username": "shop", "password": PASSWORD, "db": 3}
 BUILT_IN, DJANGO_REDIS = "django.core.cache.backends.redis.RedisCache", "django_redis.cache.RedisCache"
@@ -37,7 +37,7 @@ if not settings.configured:
 
 
 class Guarded(Server):
-    """Takes only the user of `LOGIN`: by TCP, by a socket, and by TLS with a client certificate."""
+    """A server that accepts only the user in `LOGIN`, over TCP, a Unix socket, or TLS with a client certificate."""
 
     def __init__(self, folder: Path) -> None:
         self.socket, self.tls_port = str(folder / "a socket"), free_port()
@@ -223,7 +223,7 @@ def test_what_cannot_be_honoured_is_refused_without_the_password(make: Callable[
 def test_every_option_of_redis_py_and_valkey_py_is_known() -> None:
     library: Any
     for library in (redis, valkey):
-        # Not for a URL: they are Python objects, or say what the URL says itself.
+        # These arguments are not URL options: they are Python objects, or already part of the address.
         others = """
             cache cache_allow_list cache_config cache_deny_list client_cache connection_pool driver_info host port
             event_dispatcher maint_notifications_config oss_cluster_maint_notifications_handler unix_socket_path

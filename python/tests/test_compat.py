@@ -1,4 +1,4 @@
-"""What redlock-py documents, with redlock-py and with `quorate.compat`."""
+"""The documented behaviour of redlock-py, tested against both redlock-py and `quorate.compat`."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from quorate._clients import url_of
 
 @pytest.fixture(params=[redlock, quorate.compat], ids=["redlock-py", "compat"])
 def module(request: pytest.FixtureRequest) -> ModuleType:
-    """The one line that changes."""
+    """The module that provides `Redlock`."""
     module: ModuleType = request.param
     return module
 
 
 @pytest.fixture(params=["one", "three"])
 def servers(request: pytest.FixtureRequest) -> Servers:
-    """As in the README of redlock-py, and one."""
+    """One server, or three as in redlock-py's README."""
     servers: Servers = request.getfixturevalue(request.param)
     return servers
 
@@ -47,7 +47,7 @@ def test_who_comes_second_gets_false_until_it_is_unlocked(module: ModuleType, se
     first.unlock(lock)
     again = second.lock("taken", 60_000)
     assert again
-    # Its time is over: nothing happens.
+    # Unlocking a stale lock has no effect.
     first.unlock(lock)
     assert first.lock("taken", 60_000) is False
     second.unlock(again)

@@ -1,4 +1,4 @@
-"""Waits that could never end are refused, and no others."""
+"""Deadlock detection rejects waits that could never end, and allows all others."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ Locking = Callable[[], quorate.Lock]
 
 @pytest.fixture
 def lock(one: Servers, request: pytest.FixtureRequest) -> Locking:
-    """Makes a lock on the test's name, with voters of its own. The limit only ends a test that fails."""
+    """A factory of locks on the test's name, each with its own `Voters`. The timeout only ends a failing test."""
     return lambda: one.voters().lock(request.node.name, wait=WAIT_TIMEOUT)
 
 
@@ -161,7 +161,7 @@ def test_a_lock_is_refused_inside_a_leadership_of_its_name(one: Servers) -> None
 
 @pytest.mark.parametrize("is_wrapped", [True, False])
 def test_a_thread_that_has_entered_a_block_for_another_request_waits(lock: Locking, is_wrapped: bool) -> None:
-    """As FastAPI enters what it injects: in a pool's thread, which then serves other requests."""
+    """FastAPI enters injected dependencies in a pool thread, which then serves other requests."""
 
     @contextlib.contextmanager
     def wrapped() -> Iterator[quorate.Lease]:
@@ -219,7 +219,7 @@ def test_await_of_acquire_fails_at_once_and_names_the_right_way(one: Servers) ->
     lock: Any = one.voters().lock("awaited", wait=WAIT_TIMEOUT)
 
     async def main() -> None:
-        # Held as by another process.
+        # Another thread holds the lock, standing in for another process.
         with ThreadPoolExecutor() as threads, threads.submit(lock.acquire).result():
             with pytest.raises(TypeError, match="await lock"):
                 await lock.acquire()
@@ -229,7 +229,7 @@ def test_await_of_acquire_fails_at_once_and_names_the_right_way(one: Servers) ->
         with pytest.raises(TypeError, match="await lock"):
             await later
         assert not await lock.locked_async()
-        # What blocks the loop only for a while is still allowed.
+        # A call that blocks the loop only briefly is still allowed.
         with lock.acquire():
             await asyncio.sleep(0)
 

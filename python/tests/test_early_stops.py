@@ -1,4 +1,4 @@
-"""Work that stops because its lease is in doubt does not do so in silence."""
+"""A warning is logged when work must stop early."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from conftest import Servers, eventually
 
 
 def warnings_about(name: str, voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> list[str]:
-    """Logs are written in their order, so all earlier ones are there once the warning about a dropped lease is."""
+    """Return the warnings about a lease. Logs are ordered, so waiting for a later warning flushes them."""
     voters.lock(f"after-{name}").acquire()
     eventually("the last warning", lambda: f"'after-{name}'" in caplog.text)
     records = [record for record in caplog.records if f"lease of '{name}'" in record.getMessage()]

@@ -1,4 +1,4 @@
-"""Elections as threads use them."""
+"""Elections with the blocking API."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_each_turn_of_the_loop_is_a_leadership_that_is_released_at_its_end(voter
         if len(terms) == 3:
             break
     assert terms == sorted(set(terms))
-    # Also after a break.
+    # `break` also releases the leadership.
     voters.lock("turns", wait=1).acquire().release()
 
 
@@ -91,7 +91,7 @@ def test_the_background_leads_for_a_framework(new_servers: Callable[..., Servers
     assert leader.leadership is None and not leadership
     eventually("the other one leads", lambda: standby.leadership)
 
-    # Nobody says that the work has stopped, and it campaigns again by itself.
+    # After a loss, the candidate campaigns again without an explicit release.
     term = eventually("it leads", lambda: standby.leadership).term
     servers[0].process.send_signal(signal.SIGSTOP)
     eventually("it is lost", lambda: standby.leadership is None)

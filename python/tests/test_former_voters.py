@@ -19,7 +19,7 @@ def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_serv
         first = lease.term
         assert old.voters().lock("invoice", ttl=3).locked()
         eventually("new voters have a floor", lambda: all(one.client.hget("quorate:memory", ":floor") for one in new))
-    # As `quorate change-voters` leaves them.
+    # Simulate `quorate change-voters`.
     for server in new:
         server.client.hset("quorate:memory", mapping={":voters": "3 x,y,z", ":floor": first})
     old[0].end()

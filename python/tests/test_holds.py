@@ -27,7 +27,7 @@ def job():
 
 @pytest.mark.parametrize("form", ["with", "async with", "decorator", "release", "all", "in memory"])
 def test_the_caller_goes_on(one: Servers, run: Callable[..., Program], form: str) -> None:
-    # In a program of its own, whose end would wait for the hold.
+    # Use a subprocess, because the process would wait for `hold_at_least` at exit.
     code = """
 import asyncio, quorate.testing
 form = sys.argv[4]

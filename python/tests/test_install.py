@@ -1,4 +1,4 @@
-"""Each way to install the package, in an environment that has nothing else, and its main job there."""
+"""Installs the package into an empty environment in each supported way, and runs a smoke test."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ for leadership in voters.election("installed"):
     ids=["a wheel", "its source"],
 )
 def test_it_is_installed_from(sources: list[str], one: Servers, tmp_path: Path) -> None:
-    # What has been compiled for the tests is not compiled again.
+    # Reuse the build artifacts of the tests.
     built = {"MATURIN_PEP517_ARGS": "--profile dev", "CARGO_TARGET_DIR": str(ROOT / "target")}
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"} | built
     for number, source in enumerate(sources):
         folder = tmp_path / str(number)
-        # To install a pip of its own there would take longer than the rest.
+        # Installing pip into the environment would take longer than the rest of the test.
         subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
         python = str(folder / "bin/python")
         pip = [sys.executable, "-m", "pip", "--python", python, "install", "--quiet", source]

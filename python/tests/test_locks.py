@@ -1,4 +1,4 @@
-"""Locks as threads use them."""
+"""Locks with the blocking API."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_one_has_the_lock_and_others_are_told_who(voters: quorate.Voters) -> Non
 
 
 def test_who_waits_has_the_lock_as_soon_as_it_is_released(voters: quorate.Voters) -> None:
-    # So long that nobody can have polled, or waited for it.
+    # With this TTL, neither polling nor expiry can explain a quick acquisition.
     first = voters.lock("soon", ttl=600).acquire()
     threading.Timer(0.3, first.release).start()
     begun = time.monotonic()
@@ -59,7 +59,7 @@ def test_a_limit_is_one_whatever_the_servers_do(new_servers: Callable[..., Serve
 
 
 def test_who_waits_without_a_limit_is_told_that_servers_are_missing(caplog: pytest.LogCaptureFixture) -> None:
-    # Nobody listens there until the test ends.
+    # Reserve a port on which nothing listens.
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         lock = quorate.Voters(f"redis://127.0.0.1:{server.getsockname()[1]}").lock("told")
@@ -158,7 +158,7 @@ def test_a_block_may_be_left_by_another_thread(voters: quorate.Voters) -> None:
         with lock as lease:
             yield lease
 
-    # As frameworks do with what they inject.
+    # Enter and exit in different threads, as dependency injection does.
     holding = hold()
     with ThreadPoolExecutor() as threads:
         lease = threads.submit(next, holding).result()
@@ -184,13 +184,13 @@ def test_a_short_job_keeps_its_lock_until_the_others_have_come(voters: quorate.V
 
     with ThreadPoolExecutor() as hosts:
         assert sorted(hosts.map(job, [0, 0.3, 0.6])) == [False, False, True]
-    # Work that has failed is for somebody else, at once.
+    # A failed job releases the lock immediately, so that another host can retry.
     begun = time.monotonic()
     for _ in range(2):
         with pytest.raises(ZeroDivisionError), lock:
             _ = 1 / 0
     assert time.monotonic() - begun < 1.5
-    # This is how commands end that have succeeded.
+    # `sys.exit(0)` counts as success.
     with pytest.raises(SystemExit), lock:
         sys.exit(0)
     assert time.monotonic() - begun >= 1.5

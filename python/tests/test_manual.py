@@ -10,7 +10,7 @@ from conftest import ROOT, Program, Servers
 
 
 def is_shown(page: str, name: str, printed: str) -> bool:
-    """Whether it fits an example of output, in which terms vary and `…` stands for any text."""
+    """Return whether `printed` matches the page's sample output. Terms may differ, and `…` matches any text."""
     text = (ROOT / "docs" / page).read_text()
     shown = text.split(f"<!-- output: {name} -->\n```console\n")[1].split("\n```")[0]
     pattern = re.sub(r"\d{13}", r"\\d{13}", re.escape(shown)).replace("…", ".*")

@@ -1,4 +1,4 @@
-"""What operators do with a Python program: choose it, prefer it, pause it, and read its history and metrics."""
+"""Switchover, priority, pause, history and metrics of a Python candidate."""
 
 from __future__ import annotations
 

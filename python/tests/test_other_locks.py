@@ -29,7 +29,7 @@ PAGE = (ROOT / "docs/libraries/migrating.md").read_text().split("\n## Share a lo
 
 
 def programs() -> list[str]:
-    """Of two lines that import the same name, each makes a program of its own."""
+    """Return the page's code blocks. A block with alternative imports of `Redlock` gives one program per import."""
     found = []
     for block in re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL):
         imports = re.findall(r"^from .* import Redlock.*\n", block, re.MULTILINE)
@@ -56,7 +56,7 @@ def test_a_program_charges_under_a_lock_and_releases_it(program: str, one: Serve
         "invoice": 42,
         "pottery": pottery,
         "quorate": quorate,
-        # The client that it makes is for the server that every other program of this machine may use, too.
+        # The page's `redis.Redis()` would connect to the machine's default server, so substitute the test's server.
         "redis": SimpleNamespace(Redis=lambda: one[0].client),
         "sleep": time.sleep,
         "uuid4": uuid.uuid4,

@@ -1,4 +1,4 @@
-"""A program that asks for much at once becomes slower, and nothing else."""
+"""Admission control: a burst of lock requests only slows the program down."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters:
     async def main() -> None:
         tasks = [asyncio.create_task(work(number)) for number in range(TASKS)]
         await asyncio.sleep(0)
-        # The loop is blocked from here on, and a lock of its thread does not wait behind those of its tasks.
+        # The event loop is now blocked. A blocking request must not queue behind the requests of the loop's tasks.
         with voters.lock(name) as held:
             before = -1
             while before != (before := admission(metrics, "queued")):
@@ -84,7 +84,7 @@ def test_a_wait_that_ends_in_the_queue_blames_this_process(voters: quorate.Voter
         ahead = [asyncio.create_task(work(number, None)) for number in range(TASKS)]
         last = asyncio.create_task(work(TASKS, 0.005))
         await asyncio.sleep(0)
-        # The queue stands still for as long as this blocks the loop.
+        # The queue does not advance while this call blocks the event loop.
         eventually("the last one has given up", lambda: admission(metrics, "refusals_total"))
         for task in ahead:
             task.cancel()

@@ -22,12 +22,12 @@ voters = quorate.Voters(sys.argv[1])
 
 @pytest.fixture
 def start(run: Callable[..., Program], one: Servers) -> Callable[..., Program]:
-    """A program with `voters`."""
+    """A factory of subprocesses in which `voters` is defined."""
     return lambda code: run(BEGIN + code, one[0].url)
 
 
 def is_free(servers: Servers, name: str) -> bool:
-    """Soon: at once, or after what a crashed holder would leave."""
+    """Return whether the lock can be acquired without waiting for a lease to expire."""
     begun = time.monotonic()
     servers.voters().lock(name).acquire().release()
     return time.monotonic() - begun < 5
@@ -39,7 +39,7 @@ for leadership in voters.election("paused", ttl=2):
     print("leads")
     while leadership:
         term = leadership.term
-        # From here on in one step, as far as Python is concerned.
+        # Freeze the process immediately before the check.
         os.kill(os.getpid(), signal.SIGSTOP)
         print(bool(leadership), leadership.remaining())
         break
@@ -111,7 +111,7 @@ import ctypes
 arrives = ctypes.pythonapi.PyErr_SetInterrupt
 arrives.argtypes = [ctypes.py_object]
 class Signal:
-    # Python sees to it before the first line of the next function.
+    # Python handles the signal before the first line of the next function.
     now = property(arrives)
 lock, signal = voters.lock("end of a block"), Signal()
 for _ in range(3):
@@ -192,7 +192,7 @@ for leadership in election:
 
 
 def test_forks_at_any_moment_do_not_hang(start: Callable[..., Program]) -> None:
-    # Above all in the first milliseconds, in which much is initialised that a child would wait for.
+    # Focus on the first milliseconds, when a child could inherit half-finished initialization.
     for moment in range(12):
         program = start(f"""
 def busy(number):
@@ -216,7 +216,7 @@ print("done")
 
 @pytest.mark.parametrize("call", ["lock(name, wait=20).acquire()", "election(name)"])
 def test_a_fork_during_the_first_call_does_not_hang(start: Callable[..., Program], call: str) -> None:
-    # The main thread forks where the other first lets go of the interpreter: on one processor it preempts that thread.
+    # The main thread forks when the other thread first releases the GIL. On a single CPU it preempts that thread.
     program = start(f"""
 import ctypes
 sleep_with_interpreter = ctypes.PyDLL(None).usleep
@@ -277,7 +277,7 @@ for _ in range(10):
         os._exit(0)
 thread.join()
 """
-    # Nobody listens there, which is found out when the certificates of the system have been read.
+    # Nothing listens on the port, but the client loads the system's certificates before it notices.
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         program = run(BEGIN + code, f"rediss://127.0.0.1:{server.getsockname()[1]}")
@@ -367,7 +367,7 @@ def end():
         asyncio.run(lock_later())
     except quorate.QuorateError as error:
         print("without asyncio" in str(error))
-# The last one that is called, because it is registered first.
+# Registered before the import, so it runs after the package's own exit handler.
 atexit.register(end)
 import quorate
 voters = quorate.Voters(sys.argv[1])
@@ -380,7 +380,7 @@ election = voters.election("stopped at exit").start()
 @pytest.mark.parametrize(
     "code",
     [
-        # Tells Python about its leadership until the very end.
+        # The native module logs until the interpreter exits.
         """
 class Slow(logging.Handler):
     def emit(self, record):
@@ -398,7 +398,7 @@ async def main():
     await asyncio.gather(*map(work, range(20)))
 asyncio.run(main())
 """,
-        # Its thread wakes up as the interpreter ends.
+        # The background thread wakes up while the interpreter exits.
         """
 election = voters.election(f"background-{os.getpid()}").start()
 while not election.leadership:
@@ -408,7 +408,7 @@ while not election.leadership:
     ids=["logs", "asyncio", "background"],
 )
 def test_no_thread_takes_an_interpreter_that_ends(start: Callable[..., Program], code: str) -> None:
-    # On a busy machine, so many programs warn of a slow voter.
+    # Suppress warnings of slow voters, which this many processes can cause on a busy machine.
     programs = [start("import asyncio, logging; logging.lastResort.setLevel(logging.ERROR)" + code) for _ in range(15)]
     assert [program.ended() for program in programs] == [(0, "")] * 15
 
@@ -470,6 +470,6 @@ sys.exit(os.waitpid(child, 0)[1] != 0)
 
 
 def test_a_fork_during_the_first_block_of_a_process_leaves_nothing_half_made() -> None:
-    """A race: about one try in twelve meets the first block."""
+    """This is a race: about one fork in twelve coincides with the first block."""
     for attempt in range(40):
         subprocess.run([sys.executable, "-c", FORK_AT_FIRST_BLOCK, str(attempt % 4)], check=True)

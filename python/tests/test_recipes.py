@@ -24,7 +24,7 @@ EXAMPLES = Path(__file__).parents[1] / "examples"
 
 @pytest.fixture
 def start(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
-    """A program that finds the server and its own files."""
+    """A factory of subprocesses that have REDIS_URL set, and can import the test's files."""
     path = os.pathsep.join([str(tmp_path), os.environ["PYTHONPATH"]])
     environment = {**os.environ, "PYTHONPATH": path, "REDIS_URL": one[0].url}
 
@@ -36,7 +36,7 @@ def start(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable
 
 @pytest.fixture
 def recipe(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callable[..., Program]:
-    """Gives a shell the command line at the top of an example. Each host is a folder with the test's Python files."""
+    """Run the command line in an example's docstring. Each host is a directory with the test's Python files."""
     commands = tmp_path / "bin"
     commands.mkdir()
     installed = Path(celery.__file__).parents[1] / "bin"
@@ -60,7 +60,7 @@ def recipe(run: Callable[..., Program], one: Servers, tmp_path: Path) -> Callabl
         line = (EXAMPLES / example).read_text().splitlines()[2]
         line = line.replace("redis://localhost:6379", one[0].url).replace("/srv/shop", shlex.quote(str(folder)))
         line, is_cron = re.subn(r"^([\d*]+ +){5}", "", line)
-        # bash replaces itself with the command, which so gets the test's signals.
+        # bash execs the command, so the command receives the test's signals.
         shell = "import os, sys; os.execvp('bash', ['bash', '-c', sys.argv[1]])"
         return run(shell, line, env=environment, cwd=commands if is_cron else folder)
 
@@ -94,12 +94,12 @@ app.conf.beat_schedule = {"tick": {"task": "tick", "schedule": 0.1}, "bill": {"t
         self.client.incrby("minutes", minutes)
 
     def senders(self, task: str) -> list[int]:
-        """The process of each such task that was sent, the oldest first. Celery calls it gen123@host."""
+        """Return the sender's PID for each message of `task`, oldest first. Celery reports it as gen123@host."""
         sent = [json.loads(message)["headers"] for message in reversed(self.client.lrange("celery", 0, -1))]
         return [int(each["origin"].split("@")[0].removeprefix("gen")) for each in sent if each["task"] == task]
 
     def wait_for_ticks(self, beat: Program) -> None:
-        """After these, it has also sent whatever else was due."""
+        """Wait for several ticks, by which time `beat` has also sent every other due task."""
 
         def ticks() -> int:
             assert beat.poll() is None, beat.ended()[1]
@@ -262,7 +262,7 @@ def test_of_two_asyncio_consumers_one_takes_the_orders(recipe: Callable[..., Pro
         return any(client["cmd"] == "blmove" and "b" in client["flags"] for client in clients)
 
     eventually("it waits for the next one", waits_for_an_order)
-    # As if it had been cut while it handled an order.
+    # Simulate a consumer that was cancelled while handling an order.
     one[0].client.rpush("orders:taken", "cut")
     stop(first)
     one[0].client.rpush("orders", "third")
@@ -273,7 +273,7 @@ def test_of_two_asyncio_consumers_one_takes_the_orders(recipe: Callable[..., Pro
 
 @pytest.fixture
 def gunicorn(one: Servers, tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
-    """Workers that are forked from a process which leads."""
+    """A gunicorn server whose workers are forked from the leader."""
     (tmp_path / "web.py").write_text("""
 import os
 import quorate
@@ -344,7 +344,7 @@ def charge(number):
 
 
 def test_the_readme_s_program_runs(one: Servers) -> None:
-    """What the top of docs/libraries/python.md shows."""
+    """Run the first code block of docs/libraries/python.md."""
     page = (Path(__file__).parents[2] / "docs/libraries/python.md").read_text()
     code = page.split("```python\n")[1].split("```")[0].replace("redis://localhost:6379", one[0].url)
     done: list[int] = []

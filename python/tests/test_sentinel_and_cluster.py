@@ -1,4 +1,4 @@
-"""Clients and URLs of Sentinel and of Redis Cluster, with real ones that ask for passwords and certificates."""
+"""Sentinel and Redis Cluster clients and URLs, against real servers that require passwords and certificates."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ if not settings.configured:
 
 
 class Node(Server):
-    """Has a port with TLS, and one without."""
+    """A server with a TLS port and a plain port."""
 
     def __init__(self, group: Group, *options: str, password: str = PASSWORD, sentinel: str = "") -> None:
         # Another process may take one of its ports before it starts.
@@ -71,7 +71,7 @@ def group(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Group]:
 
 
 def watched(group: Group) -> tuple[list[Node], list[Node]]:
-    """A primary and its replica, and three Sentinels that name their ports for TLS."""
+    """Start a primary, its replica, and three Sentinels that announce the servers' TLS ports."""
     options = ["--masterauth", PASSWORD, "--repl-diskless-sync-delay", "0"]
     primary = Node(group, *options)
     replica = Node(group, *options, "--replicaof", HOST, str(primary.tls_port))
@@ -116,7 +116,7 @@ def test_a_failover_ends_a_lock_before_the_next_one_begins(group: Group) -> None
         return quorate.Voters(manager.master_for("shop", password=PASSWORD, **group.tls))
 
     def fails_over() -> bool:
-        # Until the Sentinel knows the replica.
+        # The command fails until the Sentinel has discovered the replica.
         with suppress(redis.ResponseError):
             return bool(sentinels[0].ask("SENTINEL", "FAILOVER", "shop"))
         return False
@@ -142,7 +142,7 @@ def test_the_sentinels_are_the_same_voter_in_any_order() -> None:
 
 
 def clustered(group: Group) -> None:
-    """Three shards."""
+    """Start a cluster of three shards."""
     for number in range(3):
         node = Node(group, "--cluster-enabled", "yes", "--tls-cluster", "yes")
         node.ask("CLUSTER", "ADDSLOTSRANGE", number * 5462, min(16383, number * 5462 + 5461))
@@ -160,7 +160,7 @@ def test_clients_and_urls_of_a_cluster_have_the_nodes_that_were_given(group: Gro
     observer: Any = redis.RedisCluster(HOST, group[0].port, password=PASSWORD)
 
     def of(server: object) -> str:
-        """The nodes of its voter."""
+        """Check that `server` grants locks, and return the node addresses in its voter URL."""
         gets_locks(server, lambda key: observer.exists(f"{{quorate}}:{key}"))
         return quorate.Voters(server)._servers["a"].split("@")[1].split("?")[0]
 
@@ -168,7 +168,7 @@ def test_clients_and_urls_of_a_cluster_have_the_nodes_that_were_given(group: Gro
     assert of(f"rediss+cluster://:{encoded}@{','.join(places)}?{group.query}")
     for library in (redis, redis.asyncio):
         nodes = [library.cluster.ClusterNode(HOST, node.tls_port) for node in group]
-        # With this, the client for asyncio has a redis_connect_func of its own, too.
+        # Load balancing makes the asyncio client install its own redis_connect_func too.
         spread = redis.cluster.LoadBalancingStrategy.ROUND_ROBIN
         every = library.RedisCluster(startup_nodes=nodes[::-1], load_balancing_strategy=spread, **login)
         single = library.RedisCluster.from_url(f"rediss://:{encoded}@{places[0]}?{group.query}")

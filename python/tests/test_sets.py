@@ -16,7 +16,7 @@ NAMES = [f"shard-{number}" for number in range(6)]
 
 
 class Member:
-    """A process's part in a set, with a thread for each leadership."""
+    """A participant in a set, with one thread per leadership."""
 
     def __init__(self, elections: quorate.Elections) -> None:
         self.elections = elections

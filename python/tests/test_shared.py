@@ -1,4 +1,4 @@
-"""One object for many blocks: each releases its own lease, and what is interrupted leaves no name locked."""
+"""Shared lock objects: each block releases its own lease, and an interruption leaks no lock."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def threads() -> Iterator[list[ThreadPoolExecutor]]:
 
 
 class Wrapper:
-    """As a program adds logs or metrics to a lock."""
+    """A delegating context manager, like one that adds logs or metrics to a lock."""
 
     def __init__(self, lock: Any) -> None:
         self.lock = lock
@@ -56,7 +56,7 @@ def by_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
 
 
 def by_long_statement(lock: quorate.Lock) -> Iterator[quorate.Lease]:
-    """Before Python 3.11 the instruction of a long block has a prefix."""
+    """Before Python 3.11, the instruction that starts a long block has an EXTENDED_ARG prefix."""
     names: dict[str, Any] = {}
     exec("def long(lock):\n with lock as lease:\n" + "  slot = lease.slot\n" * 200 + "  yield lease", names)
     yield from names["long"](lock)
@@ -315,7 +315,7 @@ def test_a_cancellation_at_each_await_leaves_no_name_locked(one: Servers, form: 
                 break
 
     class Cancelled:
-        """Cancels its task when the work is about to go on from an `await`: its result is there, and gets lost."""
+        """Cancels the work just as it resumes from its nth `await`, so that the awaited result is lost."""
 
         def __init__(self, at: int) -> None:
             self.at = at
@@ -345,7 +345,7 @@ def test_a_cancellation_at_each_await_leaves_no_name_locked(one: Servers, form: 
 @pytest.mark.parametrize("has_block", [True, False])
 def test_ctrl_c_at_each_call_leaves_no_name_locked(one: Servers, has_block: bool) -> None:
     lock = one.voters().lock(uuid.uuid4().hex, ttl=600, wait=WAIT_TIMEOUT)
-    # As a prompt or an error tracker keeps them, with all variables of their tracebacks.
+    # Keep the exceptions and the locals of their tracebacks alive, as a REPL or an error tracker does.
     errors = []
 
     def interrupt(at: int) -> Callable[[Any, str, object], None]:

@@ -1,4 +1,4 @@
-"""Programs that are started anew for each run: their first lock, crashed holders, and what they are told."""
+"""Short-lived processes: their first lock, crashed holders, and the errors and logs that they get."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 import quorate
 from conftest import Program, Servers, eventually
 
-#: It leaves by `os._exit`, so nothing is done after the error. Logging is not configured.
+#: The job ends with `os._exit`, so no cleanup runs after the error. Logging is not configured.
 JOB = """
 import json, os, sys, time, quorate
 voters = quorate.Voters(json.loads(sys.argv[1]))
@@ -33,7 +33,7 @@ if os.system("unshare --uts true 2>/dev/null") != 0:
     namespaces.append("--map-root-user")
 os.execvp("unshare", ["unshare", *namespaces, sys.executable, "-u", "-c", {JOB!r}, *sys.argv[1:]])
 """
-#: On a busy machine a server may answer too late to count as unused, so each way gets several sets of servers.
+#: On a busy machine a server may respond too late to count as unused, so each scenario gets several sets of servers.
 SETS = 3
 WAYS: dict[str, tuple[int, dict[str, float]]] = {
     "one server and no limit": (1, {}),
@@ -42,7 +42,7 @@ WAYS: dict[str, tuple[int, dict[str, float]]] = {
     "a wait as long as the ttl": (1, {"wait": 10, "ttl": 10}),
     "many processes at once": (3, {"wait": 0}),
 }
-#: What a busy machine may cause. It shows nothing about the name, so the try is repeated.
+#: Errors that a busy machine can cause. They are inconclusive, so the attempt is repeated.
 TIMED_OUT = ("UndecidedError", "VotersMissingError")
 
 Run = Callable[..., Program]
@@ -81,11 +81,11 @@ def test_the_first_lock_on_unused_servers_is_there_at_once(
 ) -> None:
     count, settings = WAYS[way]
     sets = [new_servers(count, is_new=True) for _ in range(SETS)]
-    # The default ttl and 3 s.
+    # The default TTL plus 3 s.
     time.sleep(13)
     names = [f"invoice-{number}" for number in range(8 if "many" in way else 1)]
     for servers in sets:
-        # They begin together, after the time that Python takes to start.
+        # The jobs request their locks together, once all interpreters have started.
         begin = time.time() + len(names) / 4
         code = JOB.replace("try:", f"time.sleep(max(0, {begin} - time.time()))\ntry:")
         jobs = [start(run, servers, name, 0, code, **settings) for name in names]

@@ -1,4 +1,4 @@
-"""Work is told to stop by a timer of its own thread, while the thread that renews its lease gets no CPU time."""
+"""A timer in the work's own thread stops the work, even if the renewal thread gets no CPU time."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 logging.disable()
 voters, name = quorate.Voters(sys.argv[1]), sys.argv[2]
 lock = voters.lock(name, ttl=3)
-# The hooks for a fork suspend the thread that renews, and no other.
+# The fork hooks suspend only the renewal thread.
 starve, resume = quorate._native.before_fork, quorate._native.after_fork
 """
 
@@ -53,7 +53,7 @@ def test_wait_returns(kind: str, run: Callable[..., Program], one: Servers) -> N
 
 BLOCK = """
 async def work(lease):
-    # Until a renewal has moved the deadline, if the TTL is short.
+    # With a short TTL, wait until a renewal has extended the deadline.
     await asyncio.sleep({renewing})
     starve()
     # The event loop may have scheduled one step before the deadline.

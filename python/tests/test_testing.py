@@ -47,7 +47,7 @@ def test_waits_end_by_a_release_a_limit_or_a_cancellation() -> None:
         cancelled, still_waiting = (asyncio.ensure_future(voters.lock("waited")) for _ in range(2))
         await asyncio.sleep(0.01)
         releasing = lease._native.release()
-        # It has the lock by now, and does not know.
+        # The task has been granted the lock, but has not resumed yet.
         cancelled.cancel()
         with pytest.raises(quorate.LeaseLostError):
             async with await asyncio.wait_for(still_waiting, WAIT_TIMEOUT):

@@ -17,7 +17,7 @@ from conftest import WAIT_TIMEOUT, Servers
 
 
 class Work:
-    """Blocks until it may end."""
+    """A function that blocks until `may_end` is set."""
 
     def __init__(self) -> None:
         self.has_begun, self.may_end = threading.Event(), threading.Event()
@@ -47,7 +47,7 @@ def lock(voters: quorate.Voters) -> quorate.Lock:
 
 
 async def settle() -> None:
-    """Lets other tasks do all that needs no thread."""
+    """Yield to other tasks until they can only wait for threads."""
     for _ in range(20):
         await asyncio.sleep(0)
 

@@ -1,4 +1,4 @@
-"""A lease that the program does not keep: its work may go on, so the name stays locked."""
+"""A dropped lease stays held, because its work may still be running."""
 
 from __future__ import annotations
 

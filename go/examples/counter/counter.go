@@ -16,7 +16,7 @@ import (
 	quorate "quorate.dev/go"
 )
 
-// The largest term that has worked on a ConfigMap.
+// termAnnotation stores the largest term that has claimed a ConfigMap.
 const termAnnotation = "example.quorate.dev/term"
 
 // The counter's own writes are not a reason to reconcile.
@@ -26,7 +26,7 @@ type counter struct {
 	client client.Client
 	// Reads from the API server: the cache may not have the last count yet.
 	reader client.Reader
-	// A Lease has none.
+	// False if the leader is elected by a Kubernetes Lease, which has no fencing token.
 	hasTerms bool
 }
 
@@ -45,7 +45,7 @@ func (c *counter) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Res
 		}
 	}
 
-	// It stands for a call to another system that cannot be cancelled.
+	// The sleep simulates a call to another system that cannot be cancelled.
 	logger := ctrl.LoggerFrom(ctx).WithValues("term", term)
 	logger.Info("job began")
 	time.Sleep(*job)
@@ -53,15 +53,16 @@ func (c *counter) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Res
 
 	count, _ := strconv.Atoi(object.Data["count"])
 	object.Data = map[string]string{"count": strconv.Itoa(count + 1)}
-	// A job that was done is counted, also while the manager stops: the lease is held until Reconcile returns.
+	// Count a finished job even while the manager is stopping: the lease is held until Reconcile returns.
 	if err := c.client.Update(context.WithoutCancel(ctx), &object); err != nil {
 		return ctrl.Result{}, err
 	}
 	return ctrl.Result{RequeueAfter: *every}, nil
 }
 
-// claim writes the term into the object before any work (docs/libraries/fencing.md). That changes its resourceVersion, so the API
-// server refuses a late write of an earlier leader; and one that reads the object again finds the larger term.
+// claim writes the term into the object before any work (docs/libraries/fencing.md). That changes the resourceVersion,
+// so the API server rejects a late write from an earlier leader. If that leader reads the object again, it finds the
+// larger term.
 func (c *counter) claim(ctx context.Context, object *corev1.ConfigMap, term uint64) error {
 	seen, _ := strconv.ParseUint(object.Annotations[termAnnotation], 10, 64)
 	switch {

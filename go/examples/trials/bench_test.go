@@ -21,7 +21,7 @@ var (
 	rounds  = flag.Int("rounds", 10, "trials of each fault")
 )
 
-// TestBench has the faults of the tests, with Quorate and with a stock Lease, both with their default timing.
+// TestBench measures the gap after each fault, with Quorate and with a Kubernetes Lease, both with default timing.
 func TestBench(t *testing.T) {
 	var mutex sync.Mutex
 	gaps := map[string][]time.Duration{}
@@ -29,7 +29,7 @@ func TestBench(t *testing.T) {
 		t.Run(fault.name+" "+electBy, func(test *testing.T) {
 			t := newTrial(test)
 			leader, standby := t.pair(electBy, electBy)
-			// At any point between two renewals, and between two polls of the standby.
+			// Inject the fault at a random point between renewals, and between the standby's polls.
 			time.Sleep(time.Second + rand.N(4*time.Second))
 			fault.cause(t, leader, standby)
 			gap := t.gap(leader, standby)

@@ -12,9 +12,9 @@ import (
 	"quorate.dev/go/internal/testbed"
 )
 
-// buildByThePage builds the operator as a user would: in a project of its own, by docs/libraries/go.md. It takes the
-// steps of kubebuilder's Dockerfile, each on only the files that the image has by then. It has the flags of this test,
-// such as -race, if they are in $GOFLAGS.
+// buildAsDocumented builds the operator in a separate project, following docs/libraries/go.md. It runs the steps of
+// kubebuilder's Dockerfile, each with only the files that the image has at that point. Flags in $GOFLAGS, such as
+// -race, apply to the build.
 func buildByThePage(t testbed.T) string {
 	checkout, home, image := testbed.Checkout(t), testbed.Folder(t), testbed.Folder(t)
 	page, err := os.ReadFile(filepath.Join(checkout, "docs/libraries/go.md"))
@@ -47,7 +47,7 @@ func buildByThePage(t testbed.T) string {
 	return filepath.Join(image, "manager")
 }
 
-// block is the page's first block of code in this language.
+// codeBlock returns the page's first code block in the given language.
 func block(t testbed.T, page, language string) string {
 	_, rest, found := strings.Cut(page, "```"+language+"\n")
 	if !found {

@@ -32,7 +32,7 @@ func TestReconcilesNeverOverlapAndTermsGrow(t *testing.T) {
 func TestTheLeaseIsHeldUntilASlowReconcileHasEnded(test *testing.T) {
 	t := newTrial(test)
 	leader, standby := t.pair("quorate", "quorate", "--job", "12s")
-	// It takes longer than the ttl.
+	// The job takes longer than the TTL.
 	leader.beginsJob(t)
 	leader.Signal(syscall.SIGTERM)
 	t.handsOver(leader, standby)
@@ -64,7 +64,7 @@ func TestTheMoveFromALease(t *testing.T) {
 			t := newTrial(test)
 			leader, standby := t.pair(step[0], step[1])
 			if step[0] == "lease" {
-				// It has one of the two, and must wait for the other.
+				// The standby holds Quorate's lease, and must wait for the Kubernetes Lease.
 				standby.Prints(t, `"msg":"elected"`)
 				for range 4 {
 					leader.beginsJob(t)

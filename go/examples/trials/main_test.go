@@ -33,7 +33,7 @@ var (
 	voters  *testbed.Voters
 	config  *rest.Config
 	cluster *kubernetes.Clientset
-	// The program.
+	// The path of the operator's binary.
 	counter string
 )
 
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// startAPIServer needs no root, unlike scripts/cluster.sh, whose kube-apiserver it starts.
+// startAPIServer starts etcd and the kube-apiserver of scripts/cluster.sh. Unlike that script, it needs no root.
 func startAPIServer(t testbed.T) *rest.Config {
 	folder, token := testbed.Folder(t), rand.Text()
 	file := func(name string, content []byte) string {

@@ -26,10 +26,10 @@ type trial struct {
 	replicas []*replica
 }
 
-// replica is what a pod would be: the operator, and its agent.
+// replica simulates a pod: the operator and its agent.
 type replica struct {
 	*testbed.Process
-	// Nil with a Lease alone.
+	// Nil if the replica only uses a Kubernetes Lease.
 	agent         *testbed.Agent
 	isLeaseCut    atomic.Bool
 	interruptedAt time.Time
@@ -60,7 +60,7 @@ func (t *trial) start(electBy string, flags ...string) *replica {
 	return r
 }
 
-// pair returns a leader at work, and a standby that has started its watch.
+// startPair starts a working leader, and a standby that has started its watch.
 func (t *trial) pair(leaderBy, standbyBy string, leaderFlags ...string) (leader, standby *replica) {
 	leader = t.start(leaderBy, leaderFlags...)
 	leader.Prints(t, "job began")
@@ -76,13 +76,12 @@ func (t *trial) pair(leaderBy, standbyBy string, leaderFlags ...string) (leader,
 	return leader, standby
 }
 
-// beginsJob returns when one more job has begun.
 func (r *replica) beginsJob(t *trial) {
 	count := len(r.jobs())
 	testbed.Eventually(t, "the next job", func() bool { return len(r.jobs()) > count })
 }
 
-// interrupt sends a signal after which the process does nothing.
+// interrupt sends a signal that freezes or kills the process, and records the time.
 func (r *replica) interrupt(signal syscall.Signal) {
 	r.Signal(signal)
 	r.interruptedAt = time.Now()
@@ -99,7 +98,7 @@ type job struct {
 	term         uint64
 }
 
-// jobs are those of the log. One without an end lasts as long as its process could run.
+// jobs parses the jobs from the log. An unfinished job counts as running for as long as its process could run.
 func (r *replica) jobs() []job {
 	limit, hasExited := r.Exited()
 	if !r.interruptedAt.IsZero() {
@@ -119,13 +118,13 @@ func (r *replica) jobs() []job {
 	return jobs
 }
 
-// gap is the time from the end of the leader's work to the first job of the next: negative if both have worked.
+// gap returns the time from the leader's last work to its successor's first job. It is negative if they overlapped.
 func (t *trial) gap(leader, next *replica) time.Duration {
 	next.Prints(t, "job ended")
 	leader.Signal(syscall.SIGCONT)
 	leader.Wait(t)
 	last := leader.jobs()[len(leader.jobs())-1]
-	// A job that began in the instant of a signal has its end before its beginning.
+	// A job that started just as the signal was sent appears to end before it began.
 	return next.jobs()[0].began.Sub(slices.MaxFunc([]time.Time{last.began, last.ended}, time.Time.Compare))
 }
 
@@ -142,7 +141,7 @@ func (t *trial) handsOver(leader, next *replica) {
 			t.Errorf("term %d follows %d, and the object has %s", after, before, stored)
 		}
 	}
-	// On a busy machine the next one may be too slow to show an early release by an overlap.
+	// On a busy machine, the successor may start too slowly for an early release to show as an overlap.
 	if _, later, _ := strings.Cut(leader.Output(), `"msg":"released"`); strings.Contains(later, `"msg":"job `) {
 		t.Error("the leader has worked after its release")
 	}
@@ -157,9 +156,9 @@ func (t *trial) handsOver(leader, next *replica) {
 type fault struct {
 	name  string
 	cause func(t *trial, leader, standby *replica)
-	// Whether it can happen with a Lease too.
+	// Whether the fault also applies to election by a Kubernetes Lease.
 	isCommon bool
-	// How the leader's process ends if it has time to stop. Empty: it has none.
+	// The leader's expected exit status, or "" if it cannot shut down gracefully.
 	exit string
 }
 
@@ -174,7 +173,7 @@ var faults = []fault{
 	}, false, "exit status 1"},
 	{"pause", pause, false, "exit status 1"},
 	{"switchover", func(t *trial, _, standby *replica) {
-		// It is refused until the standby has shown that it could lead.
+		// The switchover is rejected until the standby has shown that it can lead.
 		testbed.Eventually(t, "a switchover", func() bool {
 			end := voters.Quorate(t, "switchover", "--election", t.name, "--to", standby.agent.Identity).Wait(t)
 			return end != "exit status 1"
@@ -182,7 +181,7 @@ var faults = []fault{
 	}, false, "exit status 1"},
 }
 
-// cutOff takes away the way to what elects: the voters, or else the Leases of the API server.
+// cutOff disconnects the replica from the voters or, if it has no agent, from the API server's Leases.
 func cutOff(_ *trial, r, _ *replica) {
 	if r.agent != nil {
 		r.agent.Network.Cut()

@@ -1,4 +1,4 @@
-// Package key has the key under which a context carries its lease, for the client and for the operator's manager.
+// Package key defines the context key for a lease, which the packages quorate and operator share.
 package key
 
 // Lease is the key of a *quorate.Lease.

@@ -22,7 +22,8 @@ type Voters struct {
 	sockets []string
 }
 
-// StartVoters starts $QUORATE_TEST_REDIS_70 or redis-server, for $QUORATE or the checkout's target/debug/quorate.
+// StartVoters starts three servers from $QUORATE_TEST_REDIS_70 or redis-server. Their agents run $QUORATE, or else the
+// checkout's target/debug/quorate.
 func StartVoters(t T) *Voters {
 	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(Checkout(t), "target/debug/quorate"))}
 	for range 3 {
@@ -39,7 +40,8 @@ func StartVoters(t T) *Voters {
 	return v
 }
 
-// Released returns the same voters for the program of an earlier commit. It skips the test in a checkout without history.
+// WithRelease returns the same voters with the quorate binary of a released version, such as "0.4.0". It skips the test
+// in a checkout without history.
 func (v *Voters) Released(t *testing.T, commit string) *Voters {
 	script := Start(t, nil, filepath.Join(Checkout(t), "scripts/released.sh"), commit)
 	if script.Wait(t) == "exit status 3" {
@@ -49,7 +51,7 @@ func (v *Voters) Released(t *testing.T, commit string) *Voters {
 	return &Voters{program: lines[len(lines)-1], sockets: v.sockets}
 }
 
-// command is one of quorate that reaches the voters through this network, and reads no file of this machine.
+// command returns a quorate command line with its own configuration file, which reaches the voters through network.
 func (v *Voters) command(t T, network *Network, arguments []string) []string {
 	config := "voters:\n"
 	for i, socket := range v.sockets {
@@ -60,7 +62,7 @@ func (v *Voters) command(t T, network *Network, arguments []string) []string {
 	return slices.Concat([]string{v.program}, arguments, []string{"--config", file})
 }
 
-// Quorate starts a command such as pause.
+// Quorate starts a quorate subcommand, such as pause.
 func (v *Voters) Quorate(t T, arguments ...string) *Process {
 	t.Helper()
 	return Start(t, nil, v.command(t, new(Network), arguments)...)
@@ -69,7 +71,7 @@ func (v *Voters) Quorate(t T, arguments ...string) *Process {
 // Agent is a `quorate agent`.
 type Agent struct {
 	*Process
-	// Its way to the voters.
+	// Network connects the agent to the voters.
 	Network  Network
 	Identity string
 	Socket   string
@@ -78,7 +80,7 @@ type Agent struct {
 	variables, command []string
 }
 
-// StartAgent returns when the agent listens.
+// StartAgent starts an agent, and waits until it listens.
 func (v *Voters) StartAgent(t T, identity string, variables ...string) *Agent {
 	t.Helper()
 	a := &Agent{Identity: identity, Socket: filepath.Join(Folder(t), "agent.sock"), variables: variables}
@@ -98,7 +100,7 @@ func (a *Agent) Restart(t T) {
 	a.Address = listening.FindStringSubmatch(a.Output())[1]
 }
 
-// Metric is the value of a series, or empty.
+// Metric returns the value of a series, or "" if the series is missing.
 func (a *Agent) Metric(t T, series string) string {
 	response, err := http.Get("http://" + a.Address + "/metrics")
 	Check(t, err)
@@ -110,7 +112,7 @@ func (a *Agent) Metric(t T, series string) string {
 	return value
 }
 
-// AwaitsCampaign returns when a client campaigns at this agent.
+// WaitForCampaign waits until a client campaigns through this agent.
 func (a *Agent) AwaitsCampaign(t T) {
 	t.Helper()
 	Eventually(t, "a campaign at "+a.Identity, func() bool { return a.Metric(t, `quorate_leases_waiting{kind="campaign"}`) == "1" })

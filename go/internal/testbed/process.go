@@ -19,10 +19,10 @@ import (
 	"time"
 )
 
-// WaitTimeout is how long anything may take that has to happen. No test needs a quiet machine.
+// WaitTimeout limits every wait for an expected event. It is long, so that tests pass on a busy machine.
 const WaitTimeout = 2 * time.Minute
 
-// T is the part of testing.T that TestMain can offer too.
+// T is the subset of testing.T that is also available in TestMain.
 type T interface {
 	Helper()
 	Cleanup(func())
@@ -31,7 +31,7 @@ type T interface {
 	Logf(format string, args ...any)
 }
 
-// Main is for TestMain: it runs the tests with what setup has started, and exits.
+// Main calls setup, runs the tests, cleans up and exits. Call it from TestMain.
 func Main(tests interface{ Run() int }, setup func(T)) {
 	t := new(mainT)
 	setup(t)
@@ -79,7 +79,7 @@ func Eventually(t T, what string, holds func() bool) {
 	}
 }
 
-// Folder is a temporary one, with a path that is short enough for sockets.
+// TempDir creates a temporary directory whose path is short enough for Unix sockets.
 func Folder(t T) string {
 	folder, err := os.MkdirTemp("", "quorate-go-")
 	Check(t, err)
@@ -87,7 +87,7 @@ func Folder(t T) string {
 	return folder
 }
 
-// Checkout is the top folder of the repository: the first above the working directory with a Cargo.lock.
+// RepoRoot returns the nearest directory with a Cargo.lock, from the working directory upwards.
 func Checkout(t T) string {
 	folder, err := os.Getwd()
 	Check(t, err)
@@ -100,16 +100,16 @@ func Checkout(t T) string {
 	return ""
 }
 
-// Process is a program that ends with its test, or with the test program.
+// Process is a child process that is killed when its test ends or the test binary exits.
 type Process struct {
 	command *exec.Cmd
 	output  output
 	exited  chan struct{}
-	// Valid once it has exited.
+	// Valid once exited is closed.
 	exitedAt time.Time
 }
 
-// Start runs a command with these variables, and without those of Quorate that the test's environment may have.
+// Start runs a command with additional environment variables. The command inherits no QUORATE_ variables.
 func Start(t T, variables []string, command ...string) *Process {
 	t.Helper()
 	p := &Process{command: exec.Command(command[0], command[1:]...), exited: make(chan struct{})}
@@ -119,7 +119,7 @@ func Start(t T, variables []string, command ...string) *Process {
 	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started := make(chan error)
 	go func() {
-		// Pdeathsig comes when the thread ends that has started the process.
+		// Pdeathsig is sent when the thread that started the process exits.
 		runtime.LockOSThread()
 		defer close(p.exited)
 		started <- p.command.Start()
@@ -139,10 +139,10 @@ func Start(t T, variables []string, command ...string) *Process {
 	return p
 }
 
-// Signal does nothing if the process has exited.
+// Signal sends a signal, unless the process has exited.
 func (p *Process) Signal(signal syscall.Signal) { _ = p.command.Process.Signal(signal) }
 
-// Exited says whether and when the process has exited.
+// Exited reports when and whether the process exited.
 func (p *Process) Exited() (time.Time, bool) {
 	select {
 	case <-p.exited:
@@ -152,7 +152,7 @@ func (p *Process) Exited() (time.Time, bool) {
 	}
 }
 
-// Wait returns how the process has ended, such as "exit status 0" or "signal: killed".
+// Wait waits for the process to exit, and returns its status, such as "exit status 0" or "signal: killed".
 func (p *Process) Wait(t T) string {
 	t.Helper()
 	Eventually(t, fmt.Sprint("the end of ", p.command.Args), func() bool { _, ok := p.Exited(); return ok })
@@ -181,7 +181,7 @@ func (p *Process) Prints(t T, text string) {
 	})
 }
 
-// Output is what the process has written so far, to both streams.
+// Output returns the combined stdout and stderr so far.
 func (p *Process) Output() string {
 	p.output.Lock()
 	defer p.output.Unlock()

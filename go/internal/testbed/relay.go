@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// Network joins relays that fail together.
+// Network is a group of relays that share injected faults.
 type Network struct {
 	isCut atomic.Bool
 	delay atomic.Int64
 	check atomic.Pointer[func(data string) bool]
 }
 
-// Cut drops everything from now on. The connections do not notice.
+// Cut silently drops all further data, and leaves the connections open.
 func (n *Network) Cut() { n.isCut.Store(true) }
 
-// Delay holds each response back.
+// Delay delays each response.
 func (n *Network) Delay(delay time.Duration) { n.delay.Store(int64(delay)) }
 
-// Intercept shows each piece of a request or response to passes first. If that says no, the connection breaks.
+// Intercept calls allow for each chunk of a request or response. If allow returns false, the connection breaks.
 func (n *Network) Intercept(passes func(data string) bool) { n.check.Store(&passes) }
 
-// Relay returns an address of loopback that leads to the socket.
+// Relay returns a loopback TCP address that forwards to the Unix socket.
 func (n *Network) Relay(t T, socket string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	Check(t, err)

@@ -1,13 +1,13 @@
-"""Locks and leader election over Redis that tell a program in time when they are lost.
+"""Distributed locks and leader election over Redis, with advance notice before a lease expires.
+
+Start with `Voters`, which creates locks and elections. For guides, see docs/libraries/python.md and
+docs/libraries/migrating.md in the repository.
 
 >>> import quorate
 >>> voters = quorate.Voters(url)                      # such as redis://localhost:6379
 >>> with voters.lock("invoice-42", wait=5) as lease:
 ...     charge("invoice 42", token=lease.term)
 charged invoice 42
-
-`Voters` is where everything begins. The pages are docs/libraries/python.md and docs/libraries/migrating.md of the
-repository.
 """
 
 from ._decorator import current_lease

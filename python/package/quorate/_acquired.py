@@ -1,4 +1,4 @@
-"""Finds the lease that `Lock.release` means."""
+"""Tracks acquired leases, so that `Lock.release` can find its caller's lease."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 
 class Acquired:
-    """The leases that `acquire` of one lock has returned."""
+    """The leases that one lock's `acquire` has returned, by thread, generator and coroutine."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
         self._of_thread = threading.local()
-        # A later call of the same function may get the address of its frame again, so the latest counts.
+        # A later call of the same function may reuse the frame address, so the latest entry wins.
         self._of_generators: dict[Lease, list[Resumable]] = {}
-        # The functions of all generators and coroutines that ever acquired it, and of those that awaited them.
+        # The code of every generator or coroutine that has acquired the lock, and of those that awaited them.
         self._acquiring: set[CodeType] = set()
         self._awaiting: set[CodeType] = set()
 
@@ -41,7 +41,7 @@ class Acquired:
         self._awaiting.update(owner.code for owner in owners[1:])
 
     def last(self, caller: FrameType | None) -> Lease:
-        """What the calling generator or coroutine has acquired last, or else this thread."""
+        """Return the latest lease of the calling generator or coroutine, or else of this thread."""
         owners = resumables_of(caller)
         if not (leases := self._kept_by_generators(owners) if owners else self._kept_outside_of_generators()):
             leases = [] if self._acquires_itself(owners) else self._left_to_others()
@@ -50,13 +50,16 @@ class Acquired:
         return leases[-1]
 
     def _acquires_itself(self, owners: list[Resumable]) -> bool:
-        """If so, its lease has been released already, and all that remain are those of others."""
+        """Return whether the caller has ever acquired the lock. If so, it must not release another caller's lease."""
         if not owners:
             return hasattr(self._of_thread, "has_acquired")
         return any(owner.code in self._acquiring or owner.code in self._awaiting for owner in owners)
 
     def _left_to_others(self) -> list[Lease]:
-        """As by a start-up hook to a shutdown hook. With a `limit`, which generator's lease is meant is unknown."""
+        """Return leases that other code left for the caller, as a startup hook does for a shutdown hook.
+
+        With a `limit`, leases of generators are excluded, because the choice would be ambiguous.
+        """
         return self._kept_by_thread() if self._limit == 1 else self._kept_outside_of_generators()
 
     def _kept_by_generators(self, owners: list[Resumable]) -> list[Lease]:
@@ -74,6 +77,6 @@ class Acquired:
         return [lease for lease in self._kept_by_thread() if lease not in self._of_generators]
 
     def _kept_by_thread(self) -> list[Lease]:
-        """Several only with a `limit`: else the next lease replaces one that was lost."""
+        """Return this thread's unreleased leases. At most `limit` count, because a new lease replaces a lost one."""
         leases: list[Lease] = getattr(self._of_thread, "leases", [])
         return [lease for lease in leases[-self._limit :] if lease._native.is_kept()]

@@ -1,4 +1,4 @@
-"""What admission control has to know about a task that asks for a lock."""
+"""Per-task and per-event-loop state for the admission control of lock requests."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ if TYPE_CHECKING:
 
 
 class _Paces(threading.local):
-    """The pace of the event loop that this thread has run last."""
+    """The backpressure state of the event loop that this thread ran last."""
 
     loop: weakref.ref[asyncio.AbstractEventLoop] | None = None
     pace: _native.Pace
 
 
 _paces = _Paces()
-#: A task, and the first of its locks. Tasks that it starts inherit this, and hold nothing by it.
+#: A task's ID and its first lock. Child tasks inherit the value, so the ID shows which task holds the lock.
 _first_lock: ContextVar[tuple[int, weakref.ref[AsyncLease]] | None] = ContextVar("first_lock", default=None)
 
 
 def pace() -> _native.Pace:
-    """That of the running event loop."""
+    """Return the backpressure state of the running event loop."""
     loop = asyncio.get_running_loop()
     if _paces.loop is None or _paces.loop() is not loop:
         _paces.loop, _paces.pace = weakref.ref(loop), _native.Pace()
@@ -35,7 +35,7 @@ def pace() -> _native.Pace:
 
 
 def is_holder() -> bool:
-    """Whether the running task has a lock."""
+    """Return whether the current task holds a lock."""
     if (first := _first_lock.get()) is None:
         return False
     task, lease = first[0], first[1]()
@@ -43,5 +43,5 @@ def is_holder() -> bool:
 
 
 def note_first_lock(lease: AsyncLease) -> None:
-    """The running task has taken a lock, and had none."""
+    """Record the lease of a task that held no lock before."""
     _first_lock.set((id(asyncio.current_task()), weakref.ref(lease)))

@@ -1,13 +1,15 @@
-"""Finds out which block of a shared lock ends, because Python does not tell `__exit__`.
+"""Matches each `__exit__` of a shared lock object to its `__enter__`, which Python does not do.
 
-The thread or task does not show it: generators take turns in a thread, and move between those of a pool. But a `with`
-statement enters and leaves in the same frame, and an `ExitStack` with the same callbacks. That is the block's owner.
-Only its address is kept: a frame would keep a generator, and with it its lock.
+The thread or task does not identify a block: generators interleave in one thread, and move between
+the threads of a pool. But a `with` statement enters and exits in the same frame, and an `ExitStack`
+with the same callback list. That frame or list is the block's owner. Only its address is stored,
+because a reference to a frame would keep a generator and its lock alive.
 
-If a program calls `__enter__` and `__exit__` itself, the block is the only one of its generator or coroutine, or else
-of its thread. If there is none or several, no lease is released until all blocks that may be meant have ended.
+A manual call of `__exit__` is matched to the only block of its generator or coroutine, or else of
+its thread. If the match is ambiguous, no lease is released until all possible blocks have ended.
 
-No lock of Python's guards the lists: the child of a fork could find it locked. To remove a block is to claim it.
+No mutex guards the lists, because a forked child could inherit it locked. A thread claims a block
+by removing it from its list.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
 #: Methods that enter or leave a block for their caller.
 _ENTERING = frozenset({"__enter__", "__aenter__"})
 _LEAVING = frozenset({"__exit__", "__aexit__"})
-#: The instructions that begin a `with` statement in some version of Python, and those from there to its `__enter__`.
+#: The opcodes that start a `with` statement in any Python version, and those that lead up to its `__enter__` call.
 _WITH = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
 _OPERANDS = frozenset({"LOAD_CONST", "LOAD_COMMON_CONSTANT", "PUSH_NULL"})
 _CALLING = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
@@ -36,18 +38,18 @@ class Owner(NamedTuple):
     """A `with` statement's frame, or an `ExitStack`."""
 
     address: int
-    #: False if it has entered another context manager, which has entered the lock.
+    #: False if the owner entered the lock through another context manager.
     is_direct: bool
 
 
 class Block(NamedTuple):
-    """A block that has not ended. The native module reads the first two fields."""
+    """An open `with` block. The native module reads the first two fields."""
 
     owner: Owner | None
     lease: Any
-    #: The generator or coroutine that has entered it, or else the thread and greenlet.
+    #: The generator or coroutine that entered the block, or else the thread and greenlet.
     runner: Resumable | tuple[int, int]
-    #: The call that has entered it.
+    #: The call site that entered the block.
     call: tuple[CodeType, int] | None
 
     def may_end_by_hand(self) -> bool:
@@ -55,19 +57,19 @@ class Block(NamedTuple):
 
 
 def new_block(lease: object, caller: FrameType | None) -> Block:
-    """`caller` has called `__enter__`."""
+    """Create the record of a block. `caller` is the frame that called `__enter__`."""
     return Block(_entering_owner(caller), lease, _runner(caller), _call(caller))
 
 
 class Blocks(list[Block]):
-    """The blocks of one lock that have not ended, oldest first."""
+    """The open blocks of one lock, oldest first."""
 
     def __init__(self) -> None:
-        # Stand-ins for blocks that have ended, when it was not known which. Their own work may still run.
+        # Blocks that were removed by an ambiguous `__exit__`. Their work may still be running.
         self._deferred: list[Block] = []
 
     def leave(self, caller: FrameType | None, error: BaseException | None) -> Any:
-        """Removes the block for which `caller` has called `__exit__`. Returns its lease, unless that has to stay."""
+        """Remove the block that `caller` exits. Return its lease, or `None` if the release must be deferred."""
         while True:
             block, is_known = self._find(caller)
             if _claim(self, block):
@@ -86,7 +88,7 @@ class Blocks(list[Block]):
         return block.lease if is_known else None
 
     def _find(self, caller: FrameType | None) -> tuple[Block, bool]:
-        """The block that ends and true, or one of those that may be meant and false."""
+        """Return the block that `caller` most likely exits, and whether the match is certain."""
         blocks = self[::-1]
         for owner in _leaving_owners(caller):
             for block in blocks:
@@ -94,7 +96,7 @@ class Blocks(list[Block]):
                     return block, True
         by_hand = [block for block in blocks if block.may_end_by_hand()]
         runner, call = _runner(caller), _call(caller)
-        # One call that both enters and leaves is that of a pool, whose threads serve anybody.
+        # A call site that both enters and exits belongs to a thread pool, so its thread identifies no block.
         own = [block for block in by_hand or blocks if block.runner == runner and block.call != call]
         if len(own) == 1 and not self._deferred:
             return own[0], True
@@ -106,7 +108,7 @@ class Blocks(list[Block]):
 
 
 def _claim(blocks: list[Block], block: Block) -> bool:
-    """False if another thread was first."""
+    """Remove `block` from `blocks`. Return False if another thread removed it first."""
     try:
         blocks.remove(block)
     except ValueError:
@@ -126,7 +128,7 @@ def _entering_owner(caller: FrameType | None) -> Owner | None:
         if _is_with_statement(frame.f_code, frame.f_lasti):
             return Owner(id(frame), frame is caller)
         if frame.f_code.co_name in EXIT_STACKS and (stack := exit_stack_of(frame)) is not None:
-            # `pop_all` hands the callbacks on to another stack.
+            # `pop_all` moves the callback list to another stack.
             return Owner(id(stack._exit_callbacks), frame is caller)
         frame = frame.f_back if frame.f_code.co_name in _ENTERING else None
     return None
@@ -146,7 +148,7 @@ def _leaving_owners(caller: FrameType | None) -> list[Owner]:
 
 @functools.lru_cache(maxsize=1024)
 def _is_with_statement(code: CodeType, running: int) -> bool:
-    """Whether the instruction at this offset enters a block. Any other frame may end before its block does."""
+    """Return whether this offset is the start of a `with` statement. Only then does the frame outlive the block."""
     is_entering = False
     for instruction in dis.get_instructions(code):
         # Before Python 3.11 the offset of an instruction is that of its prefix.
@@ -160,14 +162,15 @@ def _is_with_statement(code: CodeType, running: int) -> bool:
 
 
 def _call(caller: FrameType | None) -> tuple[CodeType, int] | None:
-    """By its line, because the offset of a call varies as Python specializes it."""
+    """Identify a call site by its line, because its offset varies as Python specializes the bytecode."""
     return None if caller is None else (caller.f_code, caller.f_lineno)
 
 
 def _runner(caller: FrameType | None) -> Resumable | tuple[int, int]:
     if resumables := resumables_of(caller):
         return resumables[-1]
-    # Another thread may be importing the module. A thread has its first greenlet without it, too.
+    # Another thread may still be importing greenlet. A thread's main greenlet counts as no greenlet, so that the import
+    # does not change the result.
     current = getattr(sys.modules.get("greenlet"), "getcurrent", None)
     greenlet = None if current is None or current().parent is None else current()
     return threading.get_native_id(), id(greenlet)

@@ -1,8 +1,9 @@
-"""Makes a voter's URL of what a program has for Redis: a client or a pool of redis-py or valkey-py, a cache of Django.
+"""Converts redis-py and valkey-py clients and pools, and Django caches, to voter URLs.
 
-A client of Sentinel or of Redis Cluster is one voter. Only settings are read: nothing is connected, and no client is
-kept. The options go into the URL, whose parser uses or refuses them (crates/library/redis/src/url/query.rs). No
-message shows a value, because it may be a password.
+A Sentinel or Redis Cluster client is one voter. Only settings are read: no connection is opened,
+and no client is kept. Options go into the URL, whose parser accepts or rejects them
+(crates/library/redis/src/url/query.rs). Error messages never include a value, because it may be a
+password.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from urllib.parse import quote
 from ._waiting import texts
 from .errors import SettingError
 
-#: What a single server is called. The list of names is stored there, and all programs must give the same one.
+#: The voter name of a single server. The servers store the list of names, so all programs must use the same name.
 _ONLY = "a"
 #: The arguments of `redis.Redis` from version 2 to 8, except for those that begin with `ssl_`; and `path` of its pools.
 _ARGUMENTS = frozenset(
@@ -31,14 +32,14 @@ _ARGUMENTS = frozenset(
     socket_keepalive socket_keepalive_options socket_read_size socket_timeout ssl unix_socket_path username
     """.split()  # noqa: SIM905
 )
-#: With those that begin with `ssl_`, the options that decide whom a client trusts and how it logs in.
+#: The authentication options that are copied to the URL, in addition to the `ssl_` options.
 _LOGINS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
-#: Where Django splits a LOCATION.
+#: Matches the separator between two URLs in Django's LOCATION.
 _NEXT_URL = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
 _BY_NAME = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
 _PRIMARY = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
 _ANNOUNCED = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
-#: Clients that have no one server, by a part of the name of a class: what they are for, and the remedy.
+#: Clients without a single real server. Maps part of a class name to a description and a remedy.
 _WITHOUT_SERVER = {
     "ShardClient": ("a sharded cache", "give the URL of one of its servers"),
     "Fake": ("fakeredis", "give the URL of a real server, or use quorate.testing.Voters in tests"),
@@ -46,7 +47,7 @@ _WITHOUT_SERVER = {
 
 
 def urls_by_name(servers: object) -> dict[str, str]:
-    """Of one server, or of several by name."""
+    """Return each voter's URL by name, given one server or a mapping of names to servers."""
     if isinstance(servers, (list, tuple)) and len(servers) == 1:
         servers = servers[0]
     if isinstance(servers, (list, tuple, set, frozenset)):
@@ -55,7 +56,7 @@ def urls_by_name(servers: object) -> dict[str, str]:
     if not isinstance(servers, Mapping) or _is_one_server(servers):
         return {_ONLY: url_of(servers)}
     if isinstance(default := servers.get("default"), Mapping) and "BACKEND" in default:
-        # Else each cache would be a voter, and the servers would store that list.
+        # Otherwise each cache would become a voter, and the servers would store that list.
         raise SettingError('these are all of the CACHES of Django: give one of them, such as CACHES["default"]')
     for name in servers:
         texts(name=name)
@@ -63,7 +64,7 @@ def urls_by_name(servers: object) -> dict[str, str]:
 
 
 def former_urls_by_name(servers: object) -> dict[str, str]:
-    """The same for `former_voters`, which may be empty, as from an environment variable that is not set."""
+    """Like `urls_by_name`, but accept an empty value, such as that of an unset environment variable."""
     if servers is None or (isinstance(servers, (str, list, tuple, Mapping)) and not servers):
         return {}
     try:
@@ -73,13 +74,13 @@ def former_urls_by_name(servers: object) -> dict[str, str]:
 
 
 def _is_one_server(settings: Mapping[Any, object]) -> bool:
-    """An entry of `CACHES`, or the arguments of redis-py. A voter may be called "host", but then it has a URL."""
+    """Return whether the mapping is a `CACHES` entry or redis-py arguments. A voter named "host" has a URL."""
     host = settings.get("host")
     return "BACKEND" in settings or (isinstance(host, str) and "://" not in host)
 
 
 def url_of(server: object) -> str:
-    """Of a URL, a client, a pool, a dictionary of redis-py's arguments, a cache of Django, or an entry of `CACHES`."""
+    """Return the URL for a URL, client, pool, dict of redis-py arguments, Django cache or `CACHES` entry."""
     if isinstance(server, str):
         texts(url=server)
         if _NEXT_URL.search(server):
@@ -101,7 +102,7 @@ def url_of(server: object) -> str:
 
 
 def _cache(entry: Mapping[str, Any]) -> object:
-    """What Django makes of an entry of `CACHES`. Each backend has rules of its own for `LOCATION` and `OPTIONS`."""
+    """Instantiate the backend of a `CACHES` entry, because each backend parses `LOCATION` and `OPTIONS` differently."""
     module, _, name = str(entry["BACKEND"]).rpartition(".")
     try:
         backend = getattr(import_module(module), name)
@@ -121,7 +122,7 @@ def _refuse_without_server(*things: object) -> None:
 
 
 def _pool(server: Any) -> Any:
-    """The pool of a client, or the one that a cache writes to, which is that of its primary. Else the object itself."""
+    """Return the pool of a client or of a cache's primary. Return any other object unchanged."""
     _refuse_without_server(server)
     if hasattr(server, "nodes_manager"):
         return server
@@ -136,7 +137,7 @@ def _pool(server: Any) -> Any:
     except SettingError:
         raise
     except ValueError:
-        # Its text may have a piece of the password.
+        # The original message may contain part of the password.
         remedy = "write redis://host:port/0, and percent-encode a password"
         raise SettingError(f"redis-py cannot read the LOCATION or the OPTIONS of the cache: {remedy}") from None
     return server
@@ -154,7 +155,7 @@ def _url_of_client(server: object) -> str:
 
 
 def _settings_of_server(pool: Any) -> dict[str, Any]:
-    """The arguments of redis-py. Refuses all for which its default, localhost:6379, may not be what is meant."""
+    """Return a pool's redis-py arguments. Reject pools for which the default, localhost:6379, may be wrong."""
     if not (isinstance(getattr(pool, "connection_kwargs", None), Mapping) and hasattr(pool, "connection_class")):
         kinds = "a URL, a client or a pool of redis-py or valkey-py, or a cache of Django that uses Redis"
         raise SettingError(f"a server must be {kinds}, not {type(pool).__name__}")
@@ -166,16 +167,16 @@ def _settings_of_server(pool: Any) -> dict[str, Any]:
 
 
 def _settings(arguments: Mapping[str, Any], connection: object) -> dict[str, Any]:
-    """Of connections of a class, which decides on TLS."""
+    """Return `arguments` with the TLS settings that the connection class implies."""
     settings = {**arguments, "ssl": any("SSL" in name for name in _class_names(connection))}
     if not _checks_hostname_by_default(connection):
-        # Then False is not the program's choice. Quorate checks the name, and says so if it is another one.
+        # False is only the client's default here. Quorate verifies the hostname, and reports a mismatch.
         settings.pop("ssl_check_hostname", None)
     return settings
 
 
 def _url_of_sentinels(pool: Any) -> str:
-    """Of a pool of `master_for`. One of `slave_for` leads to the primary, too."""
+    """Return the URL for a `master_for` pool. A `slave_for` pool also resolves to the primary."""
     manager, service = pool.sentinel_manager, pool.service_name
     if getattr(manager, "_force_master_ip", None):
         raise SettingError(f"a client with force_master_ip cannot be taken over: {_ANNOUNCED} (replica-announce-ip)")
@@ -198,7 +199,7 @@ def _url_of_sentinels(pool: Any) -> str:
 
 
 def _url_of_cluster(client: Any) -> str:
-    """The nodes that the program gave are the witnesses. Those that the client discovers differ between processes."""
+    """Return the URL for a cluster client. Its startup nodes are the witnesses: discovered nodes vary by process."""
     manager = client.nodes_manager
     if getattr(manager, "address_remap", None):
         raise SettingError(f"a client with address_remap cannot be taken over: {_ANNOUNCED} (cluster-announce-ip)")
@@ -206,7 +207,7 @@ def _url_of_cluster(client: Any) -> str:
     if not nodes:
         remedy = 'give them as "redis+cluster://n1:6379,n2:6379,n3:6379", or use redis-py 7 or later'
         raise SettingError(f"this client of Redis Cluster does not keep the nodes that it was given: {remedy}")
-    # The client has put a function of its own in the place of the program's.
+    # The client has replaced the program's connect function with its own.
     arguments = {name: value for name, value in manager.connection_kwargs.items() if not name.endswith("_connect_func")}
     arguments["redis_connect_func"] = getattr(client, "user_on_connect_func", None)
     settings = _settings(arguments, arguments["connection_class"]) if "connection_class" in arguments else arguments
@@ -214,7 +215,7 @@ def _url_of_cluster(client: Any) -> str:
 
 
 def _checks_hostname_by_default(connection: object) -> bool:
-    """valkey-py does not, and neither does redis-py before version 6."""
+    """Return the default of `ssl_check_hostname`, which is False in valkey-py and before redis-py 6."""
     for kind in getattr(connection, "__mro__", ()):
         if option := inspect.signature(kind.__init__).parameters.get("ssl_check_hostname"):
             return bool(option.default)
@@ -222,7 +223,7 @@ def _checks_hostname_by_default(connection: object) -> bool:
 
 
 def _url(settings: dict[str, Any]) -> str:
-    """Of a single server."""
+    """Return the URL of a standalone server."""
     options, database = _options(settings), _database(settings)
     if path := settings.get("unix_socket_path") or settings.get("path"):
         query = _query({"db": database, **options})
@@ -250,7 +251,7 @@ def _fixed_provider(settings: dict[str, Any]) -> Any:
 
 
 def _login(settings: dict[str, Any]) -> tuple[str, str]:
-    """User and password, encoded."""
+    """Return the percent-encoded username and password."""
     login = vars(provider) if (provider := _fixed_provider(settings)) else settings
     return _encoded(login.get("username") or ""), _encoded(login.get("password") or "")
 
@@ -261,12 +262,12 @@ def _credentials(settings: dict[str, Any]) -> str:
 
 
 def _options(settings: dict[str, Any]) -> dict[str, str]:
-    """Those that decide whom a client trusts and how it logs in, encoded. As in redis-py, TLS needs `ssl`."""
+    """Return the percent-encoded TLS and authentication options. As in redis-py, TLS options need `ssl`."""
     is_tls = settings.get("ssl")
     options = {name: value for name, value in settings.items() if name in _LOGINS or (is_tls and name[:4] == "ssl_")}
     if _fixed_provider(settings):
         del options["credential_provider"]
-    # Also None turns the check off. The default has several spellings, which must not count as differences.
+    # None also disables verification. The default has several spellings, which must compare equal.
     asked = options.pop("ssl_cert_reqs", "required") or "none"
     if _encoded(asked) not in ("required", "2"):
         options["ssl_cert_reqs"] = asked
@@ -278,13 +279,13 @@ def _options(settings: dict[str, Any]) -> dict[str, str]:
 
 
 def _places(addresses: Iterable[tuple[object, object]]) -> str:
-    """Sorted, because a client moves the node that has answered to the front."""
+    """Join the addresses in sorted order, because a client moves the node that responded to the front."""
     return ",".join(sorted({_place(host, port) for host, port in addresses}))
 
 
 def _place(host: object, port: object) -> str:
     if not (host and port):
-        # As from an environment variable that is not set.
+        # The usual cause is an unset environment variable.
         raise SettingError(f"the {'port' if host else 'host'} of a server is empty: give it a value")
     name = _encoded(host, ":")
     # An IPv6 address needs brackets in a URL.

@@ -1,10 +1,12 @@
-"""Finds the waits for a lock that cannot end, because the one who waits keeps the holder from going on.
+"""Detects deadlocks in which the caller that waits for a lock blocks the lock's holder.
 
-Each thread knows the names that it holds. It is refused a wait inside its own `with` block, and a wait that would block
-the event loop whose tasks have or want the name. Being the same thread is not enough: a pool's thread may enter a block
-for one request, as frameworks do with what they inject, and then wait for the name for another request.
+Each thread tracks the names that it holds. Two kinds of wait are rejected: a wait inside the
+caller's own `with` block, and a wait that would block an event loop whose tasks hold or await the
+name. Sharing a thread with the holder does not prove a deadlock. With dependency injection, a pool
+thread may enter a block for one request, and then wait for the name for another request.
 
-Only weak references and addresses are kept here. A frame would keep a generator, and with it its lock.
+Only weak references and addresses are stored, because a reference to a frame would keep a generator
+and its lock alive.
 """
 
 from __future__ import annotations
@@ -28,32 +30,32 @@ from .errors import DeadlockError
 if TYPE_CHECKING:
     from ._lease import _AnyLease
 
-#: Functions that enter a block for their caller, and return while it lasts.
+#: Functions that enter a block for their caller, and return while the block is open.
 _ENTERING = frozenset({"_take", "__enter__", "__aenter__"})
 _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
-#: By how many bytes the place of one call in a function varies, as Python specializes it.
+#: How many bytes a call's offset may shift when Python specializes the bytecode.
 _SAME_CALL = 4
 #: The instructions between a call and an `await` of its result, or of a call that takes it as an argument.
 _PASSING_ON = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
-#: Functions that take an awaitable. To others a lease may be an ordinary argument.
+#: Functions that take an awaitable. Other functions may take a lease as an ordinary argument.
 _TAKING_AWAITABLES = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
-#: How many names that are not in use any more a thread may keep.
+#: How many unused names a thread may track before it prunes them.
 _PRUNE_AT_LEAST = 64
 
 
 class Wanted(NamedTuple):
-    """What a lock or a candidate asks for."""
+    """The names that a lock or a candidate requests, and its identity."""
 
     #: The servers and the key prefix.
     scope: Hashable
     names: tuple[str, ...]
-    #: How many may have each name at a time.
+    #: The maximum number of concurrent holders of each name.
     limit: int
     identity: str | None
 
 
 class _Place(NamedTuple):
-    """Where a running function was when a block began."""
+    """A frame and its instruction offset at the time a block was entered."""
 
     frame: int
     code: CodeType
@@ -61,18 +63,18 @@ class _Place(NamedTuple):
 
 
 class _Hold:
-    """A lease in this thread."""
+    """A lease that this thread holds."""
 
     def __init__(self, lease: _AnyLease, identity: str | None, frame: FrameType | None) -> None:
-        """`frame` enters the lease's block, if it has one."""
+        """Record a lease. `frame` is the frame that enters its `with` block, if any."""
         self.lease, self.slot, self.term, self.identity = weakref.ref(lease), lease.slot, lease._native.term, identity
         loop = asyncio._get_running_loop()
         task = None if loop is None else asyncio.current_task(loop)
         self.loop = None if loop is None else weakref.ref(loop)
         self.task = None if task is None else weakref.ref(task)
-        # The `ExitStack` that has the block, and the address of its callbacks, which `pop_all` hands on.
+        # The `ExitStack` that owns the block, and the address of its callback list, which `pop_all` moves.
         self.exit_stack: tuple[weakref.ref[object], int] | None = None
-        # The generators that have the block, and then the function that has called them.
+        # The generators that contain the block, followed by the function that called them.
         self.places: list[_Place] = []
         while frame is not None:
             code = frame.f_code
@@ -86,7 +88,7 @@ class _Hold:
             frame = frame.f_back
 
     def lasts(self) -> bool:
-        """False once it is released or only waits for its threads, and in the child of a fork."""
+        """Return False if the lease is released, only waits for its threads, or belongs to the parent process."""
         lease = self.lease()
         return lease is not None and lease._native.is_kept() and not lease._is_ending
 
@@ -110,17 +112,17 @@ class _Hold:
                 if frame.f_code is not place.code:
                     continue
                 if abs(frame.f_lasti - place.instruction) <= _SAME_CALL:
-                    # A loop that enters blocks for others has come round.
+                    # The same call site runs again, so it is a loop that enters blocks on behalf of other code.
                     is_entered_anew = True
                 elif id(frame) == place.frame:
                     return True
             frame = frame.f_back
-        # A task serves one request, so a block that was injected into it is its own.
+        # A task serves one request, so an injected block belongs to that task.
         return self.task is not None and not is_entered_anew
 
 
 class _Uses:
-    """Of one name in one thread. It lasts for as long as a lease or a waiting task refers to it."""
+    """The holders and waiters of one name in one thread. Leases and waiting tasks keep this object alive."""
 
     def __init__(self) -> None:
         self.holds: list[_Hold] = []
@@ -129,9 +131,10 @@ class _Uses:
 
 
 class _ByName(threading.local):
-    """The uses of each name in this thread.
+    """The holders and waiters of each name in this thread.
 
-    No `WeakValueDictionary`: it runs Python code when a lease goes, and a `KeyboardInterrupt` in there is lost.
+    A `WeakValueDictionary` would run Python code when a lease is collected, and a
+    `KeyboardInterrupt` raised in that code would be lost.
     """
 
     def __init__(self) -> None:
@@ -160,7 +163,7 @@ def _uses(wanted: Wanted) -> list[_Uses]:
 
 
 def note_hold(lease: _AnyLease, wanted: Wanted, entering: FrameType | None) -> object:
-    """Notes a lease, or that its block begins. The lease keeps the result."""
+    """Record a new lease, or the start of its block. The lease must keep a reference to the result."""
     hold, all_uses = _Hold(lease, wanted.identity, entering), _uses(wanted)
     for uses in all_uses:
         uses.holds = [*(other for other in uses.holds if other.lease() is not lease and other.lasts()), hold]
@@ -169,7 +172,7 @@ def note_hold(lease: _AnyLease, wanted: Wanted, entering: FrameType | None) -> o
 
 @contextmanager
 def task_waits(wanted: Wanted) -> Iterator[None]:
-    """Notes that a task of the running event loop waits."""
+    """Record that a task of the running event loop waits for the names."""
     loop, all_uses = id(asyncio.get_running_loop()), _uses(wanted)
     for uses in all_uses:
         uses.waiting[loop] = uses.waiting.get(loop, 0) + 1
@@ -182,7 +185,7 @@ def task_waits(wanted: Wanted) -> Iterator[None]:
 
 
 def refuse_endless_wait(wanted: Wanted, stops_event_loop: bool) -> None:
-    """`stops_event_loop`: the wait has no limit, and blocks the thread."""
+    """Raise `DeadlockError` if a wait could never end. `stops_event_loop` means a blocking wait without a timeout."""
     for name in wanted.names:
         if (uses := _by_name.get((wanted.scope, name))) is None:
             continue
@@ -199,9 +202,9 @@ def refuse_endless_wait(wanted: Wanted, stops_event_loop: bool) -> None:
 
 
 def is_awaited(caller: FrameType) -> bool:
-    """Whether the caller will await the result of its call, as in `await f()` or `await asyncio.wait_for(f(), 5)`.
+    """Return whether the caller awaits the result, as in `await f()` or `await asyncio.wait_for(f(), 5)`.
 
-    A function cannot know that otherwise before it has blocked the event loop.
+    Reading the bytecode is the only way to find out before the call blocks the event loop.
     """
     is_async = caller.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)
     return bool(is_async) and _is_awaited_at(caller.f_code, caller.f_lasti)

@@ -1,4 +1,4 @@
-"""Functions and coroutines that hold a lock during each call, with a name that is made from their arguments."""
+"""The decorator form of a lock, whose name can depend on the arguments of each call."""
 
 from __future__ import annotations
 
@@ -19,14 +19,17 @@ if TYPE_CHECKING:
     from ._lock import Lock
 
 Function = TypeVar("Function", bound=Callable[..., Any])
-#: Takes the arguments of a call.
+#: A function that computes lock names from the arguments of a call.
 Naming = Callable[..., Iterable[Name]]
 
 _LEASE: ContextVar[Lease | AsyncLease] = ContextVar("quorate.lease")
 
 
 def current_lease() -> Lease | AsyncLease:
-    """The lease of the innermost running function that has a lock as its decorator.
+    """Return the lease of the innermost running function that is decorated with a lock.
+
+    Raises:
+        NotHeldError: No such function is running in this thread or task.
 
     >>> @voters.lock("invoice-{number}", wait=5)
     ... def pay(number):
@@ -44,7 +47,7 @@ def current_lease() -> Lease | AsyncLease:
 
 
 def decorate(function: Function, names: tuple[str, ...] | Naming, lock_on: Callable[[list[str]], Lock]) -> Function:
-    """`names` are templates, or a function that makes the names."""
+    """Wrap `function` in a lock. `names` holds name templates, or is a function that computes the names."""
     _refuse_unfit(function)
     naming = names if callable(names) else _Templates(names, function)
 
@@ -81,7 +84,7 @@ def decorate(function: Function, names: tuple[str, ...] | Naming, lock_on: Calla
 
 
 def _reset(former: Any) -> None:
-    # Python closes the coroutines that an event loop has left in whatever context it happens to be.
+    # When an event loop ends, Python closes its unfinished coroutines in an arbitrary context.
     with contextlib.suppress(ValueError):
         _LEASE.reset(former)
 
@@ -131,7 +134,7 @@ class _Templates(string.Formatter):
         return [self.vformat(template, (), values) for template in self._templates]
 
     def get_field(self, field_name: str, args: Any, kwargs: Any) -> tuple[Any, Any]:
-        """Refuses values whose text differs between processes, which would not exclude each other."""
+        """Reject values whose text differs between processes, because each process would lock a different name."""
         value, key = super().get_field(field_name, args, kwargs)
         if not isinstance(value, (str, bytes)) and (isinstance(value, (set, frozenset)) or " at 0x" in str(value)):
             raise SettingError(

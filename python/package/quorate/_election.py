@@ -1,4 +1,4 @@
-"""Long-lived work that one of several processes does."""
+"""Leader election, for long-running work that only one process may do at a time."""
 
 from __future__ import annotations
 
@@ -19,10 +19,14 @@ if TYPE_CHECKING:
 
 
 class Election(_native.CandidateBlock):
-    """An election that this process takes part in. Made by `Voters.election`.
+    """An election in which this process is a candidate. Create it with `Voters.election`.
 
-    Loops over leaderships, with `for` or `async for`: each turn begins when this process is elected, and the leadership
-    is released when the turn ends, however it ends.
+    Iterate over it with `for` or `async for`. Each iteration starts when this process is elected,
+    and yields the leadership as a `Lease` or an `AsyncLease`. The leadership is released when the
+    iteration ends for any reason.
+
+    If a framework owns the main loop, call `start()` to campaign in the background, and check
+    `leadership` before each operation.
 
     >>> for leadership in voters.election("scheduler"):
     ...     while leadership:
@@ -30,27 +34,32 @@ class Election(_native.CandidateBlock):
     ...         break
     ...     break
     working
-
-    If a framework has the main loop, `start()` campaigns in the background, and `leadership` is asked before each
-    act.
     """
 
     def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
         self._native, self._wanted = native, wanted
-        # What `campaign` has returned last, and the means to release it once the program has dropped it.
+        # The latest result of `campaign`, and a native handle to release it after the program has dropped it.
         self._last: tuple[weakref.ref[Lease], _native.Lease] | None = None
-        # The process that has called `start`, or that was warned that another one has.
+        # The PID that called `start`, or that of a forked child that has already logged its warning.
         self._started_in: int | None = None
 
     def __bool__(self) -> NoReturn:
-        """Else `if election:` would do the work on every host."""
+        """Raise `TypeError`, because `if election:` would otherwise do the work on every host."""
         raise TypeError("an election is neither true nor false: ask its `leadership`")
 
     def campaign(self, wait: Duration | None = None) -> Lease:
-        """Waits until this process is elected. Past `wait` it raises a `NotAcquiredError`, which says who leads.
+        """Block until this process is elected, and return the leadership.
 
-        0 is one try. Each thread that campaigns needs an election of its own. A leadership that nothing refers to
-        stays until the next campaign of this object, or until the program ends.
+        Each thread that campaigns needs its own `Election`. If you drop the leadership without
+        releasing it, it stays held until this object campaigns again or the program exits.
+
+        Args:
+            wait: The timeout, in seconds or as a `timedelta`. 0 tries once, and `None` waits
+                indefinitely.
+
+        Raises:
+            NotAcquiredError: The timeout expired. A `TakenError` names the current leader.
+            StillHeldError: The previous leadership has not been released.
         """
         lease = self._campaign(wait)
         self._last = weakref.ref(lease), lease._native.again()
@@ -66,46 +75,58 @@ class Election(_native.CandidateBlock):
         return Lease(finish(self._native.campaign(limit_ms)), self._wanted)
 
     def __iter__(self) -> Iterator[Lease]:
+        """Campaign repeatedly. Yield each leadership, and release it when its iteration ends."""
         while True:
             lease = self._campaign()
             try:
-                # The turn is its block.
+                # For deadlock detection, the loop body counts as the lease's `with` block.
                 lease._note_hold(sys._getframe())
                 yield lease
-                # A child of a fork that goes on with its parent's loop is told so here.
+                # Raises `ForkedError` in a forked child that continues its parent's loop.
                 lease.release()
             finally:
                 lease.__exit__(None, None, None)
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
+        """Campaign repeatedly, like `__iter__`, and yield each leadership as an `AsyncLease`."""
         return _AsyncLeaderships(self._native, self._wanted)
 
     def leader(self) -> Leader | None:
-        """Who leads, as far as this process has seen. The first call begins to watch."""
+        """Return the leader as last seen by this process, or `None`.
+
+        The first call starts watching the election.
+        """
         leader = self._native.leader()
         return None if leader is None else Leader(*leader)
 
     def status(self) -> dict[str, Any]:
-        """Everything that this process knows about the election: the document of docs/reference/http-api.md.
+        """Return this process's view of the election.
 
-        Its "history" has the latest leaderships of all candidates.
+        The result is the status document described in docs/reference/http-api.md. Its "history"
+        lists the most recent leaderships of all candidates.
         """
         status: dict[str, Any] = json.loads(self._native.status())
         return status
 
     def events(self) -> Events:
-        """The present state of the election, then every change. The first call begins to watch."""
+        """Return an iterator over the election's current state and every later change.
+
+        The first call starts watching the election.
+        """
         return Events(self._native.events(), self)
 
     def start(self) -> Election:
-        """Campaigns in the background from now on, again after each loss, for as long as this object exists.
+        """Start campaigning in the background, and return this election.
+
+        The candidate campaigns again after each lost leadership, until you call `stop()` or drop
+        this object. A forked child takes part only after it has called `start()` itself.
+
+        `with voters.election("beat") as election:` calls `start()` and `stop()` for you. If several
+        blocks share the object, the last block to exit stops it.
 
         >>> election = voters.election("beat").start()
-        >>> leadership = election.leadership       # before each act; None while somebody else leads
+        >>> leadership = election.leadership       # before each operation; None on a standby
         >>> election.stop()                        # when the work has stopped
-
-        `with voters.election("beat") as election:` does both. If several blocks share the object, the last one to end
-        stops it. A child of a fork takes part only once it has called `start()` itself.
         """
         _green.expect_logs()
         self._native.start()
@@ -115,7 +136,7 @@ class Election(_native.CandidateBlock):
 
     @property
     def leadership(self) -> Lease | None:
-        """The leadership that the background has, while its work may go on."""
+        """The leadership won after `start()`, or `None` if this process may not work right now."""
         native = self._native.leadership()
         if native is None and self._started_in not in (None, os.getpid()):
             self._started_in = os.getpid()
@@ -128,18 +149,18 @@ class Election(_native.CandidateBlock):
         return None if native is None else Lease(native, self._wanted)
 
     def stop(self) -> None:
-        """Ends the background and releases its leadership. Call this when the work has stopped."""
+        """Stop the background campaign, and release its leadership. Stop your work first."""
         self._left(self._native.stop())
 
     def _left(self, stopping: Pending[None] | None) -> None:
-        """What is left to do once `__exit__` of the native module has begun to stop."""
+        """Wait for the stop that `stop` or the native `__exit__` has started."""
         self._started_in = None
         if stopping is not None:
             finish(stopping)
 
 
 class _AsyncLeaderships(AsyncIterator[AsyncLease]):
-    """A generator would be closed only when its event loop finds the time."""
+    """The iterator behind `async for`. An async generator would be finalized late, delaying the release."""
 
     def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
         self._native, self._wanted = native, wanted

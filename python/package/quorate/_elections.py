@@ -1,4 +1,4 @@
-"""Many elections at once, spread over the processes that take part in them."""
+"""Sets of elections, spread over the participating processes."""
 
 from __future__ import annotations
 
@@ -17,10 +17,14 @@ if TYPE_CHECKING:
 
 
 class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLease]):
-    """A set of elections, of which this process leads its share. Made by `Voters.elections`.
+    """A set of elections, of which this process leads a share. Create it with `Voters.elections`.
 
-    `for` or `async for` gives each leadership that this process wins. They last side by side, so pass each to a thread
-    or a task, which releases it when its work has stopped. A leadership becomes false when it is to be handed over.
+    Iterating with `for` or `async for` yields each leadership that this process wins. The
+    leaderships are concurrent, so pass each one to a thread or task, which releases it after its
+    work has stopped. A leadership becomes false when it must be handed over.
+
+    Exiting a `with` or `async with` block stops the set, as `stop()` does. Only the process that
+    created the set can use it.
 
     >>> import threading
     >>> def consume(leadership):
@@ -31,8 +35,6 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     ...     for leadership in shards:
     ...         threading.Thread(target=consume, args=[leadership]).start()
     ...         break
-
-    The end of the block, `with` or `async with`, is `stop()`. A set belongs to the process that made it.
     """
 
     def __init__(self, native: _native.Elections, wanted: _deadlocks.Wanted) -> None:
@@ -40,73 +42,98 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         self._native, self._wanted = native, wanted
 
     def __bool__(self) -> NoReturn:
-        """Else `if elections:` would do the work on every host."""
+        """Raise `TypeError`, because `if elections:` would otherwise do the work on every host."""
         raise TypeError("a set of elections is neither true nor false: ask its leaderships")
 
     def next(self, wait: Duration | None = None) -> Lease | None:
-        """Waits for the next leadership; `None` past `wait`, and once the set is stopped.
+        """Block until this process wins another election, and return the leadership.
 
-        Call it in a loop: an election that is won, and not yet returned here, has a leader that does nothing.
+        Call this in a loop. An election that has been won has an idle leader until this method
+        returns it.
+
+        Args:
+            wait: The timeout, in seconds or as a `timedelta`. `None` waits indefinitely.
+
+        Returns:
+            The leadership, or `None` if the timeout expired or the set is stopped.
         """
         native = finish(self._native.next(limit("wait", wait)))
         return None if native is None else Lease(_until_released(native), self._wanted._replace(names=(native.name,)))
 
     def __next__(self) -> Lease:
+        """Block until the next leadership. The iteration ends when the set is stopped."""
         if (lease := self.next()) is None:
             raise StopIteration
         return lease
 
     async def __anext__(self) -> AsyncLease:
+        """Wait for the next leadership. The iteration ends when the set is stopped."""
         if (native := await finish_async(self._native.next(None))) is None:
             raise StopAsyncIteration
         return AsyncLease(_until_released(native), self._wanted._replace(names=(native.name,)))
 
     def set_names(self, names: Iterable[Name]) -> None:
-        """Replaces the names. Elections in both sets go on undisturbed; a leadership of a removed one becomes false.
+        """Replace the names of the elections in the set.
 
-        If a name is invalid, nothing changes. Give all processes the same names, or they do not share evenly.
+        Elections that remain in the set are not disturbed. The leadership of a removed election
+        becomes false. Give all processes the same names, or the elections are not spread evenly.
+
+        Raises:
+            SettingError: A name is invalid. The set is unchanged.
         """
         finish(self._native.set_names(texts_of(names)))
 
     def leader(self, name: Name) -> Leader | None:
-        """Who leads one of the elections, as far as this process has seen."""
+        """Return the leader of the named election as last seen by this process, or `None`."""
         leader = finish(self._native.leader(text_of(name)))
         return None if leader is None else Leader(*leader)
 
     def status(self, name: Name) -> dict[str, Any] | None:
-        """As `Election.status`; `None` if this process takes no part in that election, or has not begun to yet."""
+        """Return the status of the named election, like `Election.status`.
+
+        The result is `None` if this process does not take part in that election, or has not joined
+        it yet.
+        """
         status: dict[str, Any] | None = json.loads(finish(self._native.status(text_of(name))))
         return status
 
     def events(self) -> Events:
-        """The events of all its elections, also of those that are added later, until the set is stopped."""
+        """Return an iterator over the events of all elections, including those added later.
+
+        The iterator ends when the set is stopped.
+        """
         return Events(finish(self._native.events()), self)
 
     def stop(self) -> None:
-        """Hands all elections over: each leadership becomes false, and loops over the set end. Any thread may call it.
+        """Hand over all elections. Any thread may call this.
 
-        Returns when the program has released all leaderships, or after one ttl. Those that it still has stay held.
+        Each leadership becomes false, and loops over the set end. The call returns when the program
+        has released all leaderships, or after one TTL. Leaderships that it has not released by then
+        stay held.
         """
         self._left(self._native.stop())
 
     def __enter__(self) -> Elections:
+        """Return the set, which is stopped when the block exits."""
         return self
 
     def _left(self, stopping: Pending[None] | None) -> None:
-        """What is left to do once `__exit__` of the native module has begun to stop."""
+        """Wait for the stop that `stop` or the native `__exit__` has started."""
         if stopping is not None:
             finish(stopping)
 
     async def __aenter__(self) -> Elections:
+        """Return the set, which is stopped when the block exits."""
         return self
 
     async def __aexit__(self, *error: object) -> None:
+        """Stop the set, like `stop`, without blocking the event loop."""
         stopping = self._native.stop()
         if stopping is not None and this_task() is not None:
             await finish_async(stopping)
 
 
 def _until_released(native: _native.Lease) -> _native.Lease:
-    """The work may go on without a reference to its lease."""
+    """Keep the lease held until it is released explicitly, because the work may not keep a reference to it."""
     native.set_needs_release(True)
     return native

@@ -1,4 +1,4 @@
-"""What happens to locks and elections at the end of the program."""
+"""Releases locks and stops elections when the program exits."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ _expecting: int | None = None
 
 @atexit.register
 def _end() -> None:
-    # What Python calls a dummy is a thread of somebody else's, such as the one that calls back from the native module.
+    # A dummy thread was not started by Python. The native module's callback thread is one.
     threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
     try:
-        # The work is over, too, unless a thread goes on that nobody waits for.
+        # The work has stopped by now, unless a daemon thread is still running.
         daemons = [thread.name for thread in threads if thread is not threading.main_thread()]
         if daemons:
             _warn_of_leaderships(daemons)
@@ -39,13 +39,13 @@ def _end() -> None:
 
 
 def expect_stop(election: Election) -> None:
-    """Notes an election that has been started. One of `quorate.testing` keeps no other process waiting."""
+    """Register a started election for the warning at exit. In-memory elections block no other process."""
     if isinstance(election._native, _native.Election):
         _started[id(election)] = election
 
 
 def _warn_of_leaderships(daemons: list[str]) -> None:
-    # `valuerefs` makes a copy, so those threads may go on starting elections.
+    # `valuerefs` returns a copy, so daemon threads can safely start elections meanwhile.
     for reference in _started.valuerefs():
         if (election := reference()) is not None and election._native.leadership() is not None:
             LOGGER.warning(
@@ -58,7 +58,7 @@ def _warn_of_leaderships(daemons: list[str]) -> None:
 
 
 def _wait_for_holds() -> None:
-    # What ends the program: Python has printed it, or `multiprocessing` has yet to.
+    # The fatal exception is in `last_value` once Python has printed it, and in `exc_info` under `multiprocessing`.
     is_interrupted = isinstance(sys.exc_info()[1] or getattr(sys, "last_value", None), KeyboardInterrupt)
     if is_interrupted or (holds := _native.wait_for_holds()) is None:
         return
@@ -70,7 +70,7 @@ def _wait_for_holds() -> None:
 
 
 def expect_holds() -> None:
-    """A child of `multiprocessing` may end without `atexit`, but it calls the finalizers of that package."""
+    """Make a `multiprocessing` child wait for `hold_at_least` at exit. It may skip `atexit`, but runs finalizers."""
     global _expecting
     if _expecting == os.getpid():
         return

@@ -1,7 +1,7 @@
-"""How greenlets of gevent and eventlet wait for the native module, so that the others of their thread go on.
+"""Lets gevent and eventlet greenlets wait for the native module without blocking their thread.
 
-The native module calls back from a thread of its own, which must not switch greenlets: it only wakes their hub.
-Neither package is imported here unless the program has imported it.
+The native module calls back from its own thread, which must not switch greenlets, so it only wakes
+the hub. Neither package is imported here unless the program has imported it.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ._native import Pending
 
-#: More lines wait only if the hub does not run. Then the oldest are dropped.
+#: The queue fills up only if the hub does not run. The oldest lines are then dropped.
 _LOG_QUEUE_CAPACITY = 1000
 
 
 def way_to_wait() -> Callable[[Pending[Any]], None] | None:
-    """`None` if this thread has no hub, or if the hub itself is running, which cannot wait for anything."""
+    """Return a cooperative wait function, or `None` if this thread has no hub or the caller is the hub itself."""
     if "greenlet" not in sys.modules:
         return None
     if (hub := _hub_of_gevent()) is not None:
@@ -54,7 +54,7 @@ _has_threads_of_eventlet = partial(_has_green_threads, "eventlet.patcher", "is_m
 
 
 def _hub_of_gevent() -> Any:
-    """A thread without a hub has no other greenlets, so one is made only for the logs. `get_hub` makes one."""
+    """Return this thread's gevent hub, if any. If threads are patched, create one, because logging needs it."""
     if _has_threads_of_gevent():
         return sys.modules["gevent"].get_hub()
     existing = getattr(sys.modules.get("gevent._hub_local"), "get_hub_if_exists", None)
@@ -62,7 +62,7 @@ def _hub_of_gevent() -> Any:
 
 
 def _hub_of_eventlet() -> Any:
-    """The same for eventlet."""
+    """Return this thread's eventlet hub, if any. If threads are patched, create one, because logging needs it."""
     if _has_threads_of_eventlet():
         return sys.modules["eventlet.hubs"].get_hub()
     return _existing_hub_of_eventlet()
@@ -73,10 +73,10 @@ def _existing_hub_of_eventlet() -> Any:
 
 
 def _wait_until_deadline(package: str, wait: Callable[[], object], pending: Pending[Any]) -> None:
-    """A timer of the hub checks the operation's deadline, because the threads of the native module may be behind."""
+    """Call `wait`, checking the operation's deadline with a hub timer, because the native threads may lag."""
     left = pending.check_deadline()
     while True:
-        # Also if the operation has ended, so that the other greenlets get a turn.
+        # Wait even if the operation has ended, so that other greenlets get to run.
         with sys.modules[package].Timeout(left, False):
             wait()
             return
@@ -89,7 +89,7 @@ def _wait_in_gevent(hub: Any, pending: Pending[Any]) -> None:
     watcher.start(waiter.switch, None)
 
     def wake() -> None:
-        # The greenlet may have been killed just now. Only the loop of libuv minds that, with a plain Exception.
+        # The greenlet may just have been killed. The libuv loop then raises a plain Exception.
         with contextlib.suppress(Exception):
             watcher.send()
 
@@ -102,9 +102,9 @@ def _wait_in_gevent(hub: Any, pending: Pending[Any]) -> None:
 
 
 class _Inbox:
-    """Calls from other threads for a hub of eventlet, which has no such thing. One pipe serves all its greenlets.
+    """A thread-safe callback queue for an eventlet hub, which lacks one. One pipe serves all greenlets.
 
-    It uses `posix`, because eventlet replaces the functions of `os`.
+    It uses `posix`, because eventlet patches the functions of `os`.
     """
 
     def __init__(self, hub: Any) -> None:
@@ -124,7 +124,7 @@ class _Inbox:
         return inbox
 
     def call(self, callback: Callable[[], object]) -> None:
-        """From any thread."""
+        """Schedule `callback` in the hub. Any thread may call this."""
         self._calls.append(callback)
         # A full pipe wakes the hub as well.
         with contextlib.suppress(BlockingIOError):
@@ -139,18 +139,18 @@ class _Inbox:
         eventlet = sys.modules["eventlet"]
         while True:
             eventlet.hubs.trampoline(self._reader, read=True)
-            # A child of a fork has this greenlet, too, and must not read what is meant for its parent.
+            # A forked child inherits this greenlet, and must not consume its parent's wake-ups.
             if self._process != os.getpid():
                 return
             with contextlib.suppress(BlockingIOError):
                 posix.read(self._reader, 4096)
             while self._calls:
-                # Each in a greenlet of its own: a log handler may wait.
+                # Each callback gets its own greenlet, because a log handler may block.
                 eventlet.spawn_n(self._calls.popleft())
 
 
 def _is_main_thread() -> bool:
-    """Asks the system, because a patched `threading` knows only greenlets."""
+    """Ask the operating system whether this is the main thread. A patched `threading` only knows greenlets."""
     if sys.platform == "darwin":
         import ctypes
 
@@ -159,7 +159,7 @@ def _is_main_thread() -> bool:
 
 
 class _Logs:
-    """Patched locks, such as those of log handlers, work in one thread only. So the main thread's hub writes logs."""
+    """Forwards logs to the main thread's hub, because the patched locks of log handlers work in one thread only."""
 
     def __init__(self) -> None:
         self.process = os.getpid()
@@ -167,9 +167,9 @@ class _Logs:
         self._lines: deque[tuple[int, str]] = deque(maxlen=_LOG_QUEUE_CAPACITY)
 
     def needs_hub(self) -> bool:
-        """Whether the caller's hub is the one."""
+        """Return whether the caller's hub should be registered to write the logs."""
         if self.process != os.getpid():
-            # Servers such as uWSGI fork without telling Python.
+            # Servers such as uWSGI fork without running Python's fork hooks.
             self.__init__()  # type: ignore[misc]
         if self.call_in_hub is not None:
             return False
@@ -192,17 +192,17 @@ class _Logs:
 _logs = _Logs()
 #: Called by a thread of the native module.
 log = _logs.add
-#: The hub does not run again at the end of the program.
+#: Flushes the queue at exit, when the hub no longer runs.
 write_last_logs = _logs.write
 
 
 def expect_logs() -> None:
-    """For what logs before it has waited for anything."""
+    """Register the hub that writes logs. Call this if the native module may log before the first wait."""
     way_to_wait()
 
 
 def _forked() -> None:
-    """eventlet leaves a child the epoll of its parent, from which the child would remove the parent's pipe."""
+    """Give a forked child its own epoll. eventlet shares the parent's, so the child would unregister its pipe."""
     hub = _existing_hub_of_eventlet()
     if hasattr(hub, "quorate_inbox") and type(getattr(hub, "poll", None)).__name__ == "epoll":
         hub.poll = type(hub.poll)()

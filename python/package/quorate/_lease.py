@@ -1,4 +1,4 @@
-"""What a program has while it holds a lock or leads."""
+"""Leases, which represent a held lock or a leadership."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 
-#: How often a body is cancelled at most, and how many seconds lie in between at least.
+#: The maximum number of times a task is cancelled, and the minimum interval in seconds.
 _MAX_CUTS, _AGAIN = 100, 0.01
 
 _STOP_REASONS = {
@@ -39,7 +39,7 @@ AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await loc
 
 
 class _Terms(Mapping[Name, int]):
-    """Finds a name in each of its forms."""
+    """A mapping from names to terms that accepts every form of a name, such as 42, "42" or b"42"."""
 
     def __init__(self, terms: Iterable[tuple[str, int]]) -> None:
         self._terms = dict(terms)
@@ -61,30 +61,37 @@ class _Terms(Mapping[Name, int]):
 
 
 class _AnyLease:
-    """What can be asked without waiting."""
+    """The non-blocking members that `Lease` and `AsyncLease` share."""
 
-    #: Whether its release only waits for the functions of `to_thread`.
+    #: Whether the release has been requested, and only waits for `to_thread` calls.
     _is_ending = False
     _has_warned_of_stop = False
 
     def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
         self._native = native
         self._wanted = wanted
-        # If a lock is lost, its block ends with an error. A candidate campaigns again.
+        # The block of a lost lock raises an error. The block of a lost leadership does not.
         self._is_lock = is_lock
         self._has_block = False
         self._warned_in: int | None = None
 
     @property
     def name(self) -> str:
-        """The name of the lock or the election. With a `limit` that of the slot; of several names, all with commas."""
+        """The name of the lock or the election.
+
+        For a lock with a `limit`, this is the name of the slot. For `Voters.lock_all`, it is all
+        names joined by commas.
+        """
         return self._native.name
 
     @property
     def term(self) -> int:
-        """The fencing token: larger than that of everybody who had this name before.
+        """The fencing token, which is larger than the term of every earlier holder of this name.
 
-        Send it with every write, and let the resource refuse smaller ones. Below 2**53.
+        Send it with every write, and have the resource reject smaller terms. It is less than 2**53.
+
+        Raises:
+            TypeError: The lease covers several names. Use `terms` instead.
         """
         if len(self._wanted.names) > 1:
             raise TypeError("each of several names has a term of its own: use `lease.terms[name]`")
@@ -92,20 +99,27 @@ class _AnyLease:
 
     @property
     def terms(self) -> Mapping[Name, int]:
-        """The term of each name, for a lease of `Voters.lock_all`."""
+        """The fencing token of each name, for a lease from `Voters.lock_all`."""
         return _Terms(self._native.terms)
 
     @property
     def slot(self) -> int:
-        """Which slot of a lock with a `limit` this is, from 0. No two holders have the same. Each has its own terms."""
+        """The zero-based slot index, for a lock with a `limit`.
+
+        Concurrent holders have different slots. Each slot has its own sequence of terms.
+        """
         return self._native.slot
 
     def __bool__(self) -> bool:
-        """Whether the work may go on.
+        """Return whether the work may continue.
 
-        False early enough to finish what was begun: three tenths of the ttl before anybody else can have the name,
-        unless the process was suspended. Compares the time at each call, so it needs no network and is right after a
-        pause. Once false it stays false. Unless it was released or is handed over, the first false logs a warning.
+        The lease becomes false early enough to finish an operation in progress: by default 30% of
+        the TTL before another process can acquire the name, unless this process was suspended. Each
+        call reads the clock, so it needs no network and is correct even after the process was
+        paused.
+
+        Once false, the lease stays false. The first false result logs a warning, unless the lease
+        was released or is being handed over.
         """
         if self._native.may_work():
             return True
@@ -121,7 +135,7 @@ class _AnyLease:
         return False
 
     def _warn_of_stop(self) -> None:
-        """Work that stops in time ends without an error, and would look complete."""
+        """Warn once that the work must stop early. It raises no error, so it would otherwise look complete."""
         reason = self._native.stop_reason()
         if reason is None or reason == "released" or self._has_warned_of_stop:
             return
@@ -140,7 +154,10 @@ class _AnyLease:
         return is_confirmed
 
     def remaining(self) -> float:
-        """For how many seconds certainly nobody else has the name: a timeout for requests that must not last longer."""
+        """Return the number of seconds for which no other process can hold the name.
+
+        Use it as the timeout of requests that must not outlast the lease.
+        """
         return self._native.remaining()
 
     def _begin_block(self) -> None:
@@ -149,12 +166,12 @@ class _AnyLease:
         if self._has_block or not self._native.is_kept():
             raise NotHeldError("this lease has been released, or has a `with` block already: acquire the next one")
         self._has_block = True
-        # The work ends with the block, also if its event loop is closed inside of it.
+        # The work ends with the block, even if the event loop is closed while the block is open.
         self._native.set_needs_release(False)
         self._note_hold(sys._getframe(1))
 
     def _leave_soon(self, error: BaseException | None) -> None:
-        """Ends its block without waiting."""
+        """End the lease's block without waiting for the release."""
         if self._native.is_ours():
             self._native.leave(error)
 
@@ -169,7 +186,10 @@ class _AnyLease:
 
 
 class Lease(_AnyLease, _native.LeaseBlock):
-    """A lock or a leadership that this process has. True while its work may go on.
+    """A lock or a leadership that this process holds.
+
+    The lease is true while the work may continue, and is renewed in the background. Release it with
+    `release()`, or use it in a `with` statement.
 
     >>> lease = voters.lock("invoice-42").acquire()
     >>> bool(lease), lease.remaining() > 5
@@ -182,50 +202,63 @@ class Lease(_AnyLease, _native.LeaseBlock):
     if not TYPE_CHECKING:
 
         def __await__(self) -> NoReturn:
-            """For what `acquire` has not recognized as an `await`."""
+            """Reject an `await lock.acquire()` that `acquire` did not detect, and release the lock."""
             if self._is_lock and self._native.is_kept() and not self._has_block:
                 self.release()
             raise TypeError(AWAIT_THE_LOCK)
 
     def verify(self) -> bool:
-        """Asks the voters: true only if a majority of them confirmed the lease after the call.
+        """Return whether a majority of the voters confirms the lease after this call has started.
 
-        For acts that no resource can refuse. Costs a round trip. Keep the lease during the act, and finish within
-        `remaining()`: only your own release ends that time early.
+        Use it before an operation that cannot be fenced with `term`. It costs one round trip. Keep
+        the lease during the operation, and finish within `remaining()`. Only your own release can
+        shorten that time.
         """
         return self._verified(finish(self._native.verify()))
 
     def wait(self, timeout: Duration | None = None) -> str | None:
-        """Waits until the work must stop, and says why; `None` once the timeout has passed.
+        """Block until the work must stop, and return the reason.
 
-        "released" (also if it is to be released for a pause or a handover), "lapsed" (no majority of the voters could
-        be reached for too long, or the process was stopped), "lost" (a majority lost its data), "suspended" (the
-        machine or its clock stood still) or "held-too-long" (`hold_at_most` has passed).
+        Args:
+            timeout: Seconds or a `timedelta`. `None` waits indefinitely.
+
+        Returns:
+            `None` if the timeout expired, or else one of these strings.
+            "released": The lease was released, or must be released for a pause or a handover.
+            "lapsed": A majority of the voters was unreachable for too long, or the process was
+                stopped.
+            "lost": A majority of the voters lost its data.
+            "suspended": The machine was suspended, or its clock stopped.
+            "held-too-long": `hold_at_most` has passed.
         """
         reason = finish(self._native.wait(limit("timeout", timeout)))
         self._warn_of_stop()
         return reason
 
     def release(self) -> None:
-        """Lets the next one have it at once. Call this when the work has stopped; a second call does nothing."""
+        """Release the lease, so that the next holder can acquire it immediately.
+
+        Stop your work first. Further calls do nothing.
+        """
         finish(self._native.release())
 
     def __enter__(self) -> Lease:
+        """Return the lease, which is released when the block exits. A lease can be entered only once."""
         self._begin_block()
         return self
 
     def _left(self, releasing: Pending[None], is_lost: bool) -> None:
-        """What is left to do once `__exit__` of the native module has begun the release."""
+        """Wait for the release that the native `__exit__` has started, and raise if a lock was lost."""
         finish(releasing)
         if is_lost and self._is_lock:
             raise LeaseLostError(self.name, self._native.term)
 
 
 class AsyncLease(_AnyLease):
-    """The same for asyncio.
+    """A lock or a leadership that this process holds: the asyncio version of `Lease`.
 
-    `async with lease:` cancels its task when the work must stop. Then the block of a lock ends with a `LeaseLostError`,
-    and that of a leadership without an error.
+    `async with lease:` cancels its task when the work must stop. The block of a lock then raises
+    `LeaseLostError`. The block of a leadership exits without an error.
     """
 
     _task: asyncio.Task[object] | None = None
@@ -237,12 +270,17 @@ class AsyncLease(_AnyLease):
         self._threads = Threads()
 
     async def to_thread(self, function: Callable[P, T], /, *arguments: P.args, **named: P.kwargs) -> T:
-        """As `asyncio.to_thread`, but the lease is not released before the function has returned.
+        """Run `function` like `asyncio.to_thread`, and do not release the lease until it returns.
 
-        If the task is cancelled, a function that has not begun is dropped, and one that runs is waited for. A second
-        cancellation ends that wait, and the lease is released when the function returns. A lease can still be lost
-        meanwhile, so a long function asks `if lease:` between its steps. If it is lost before the function has begun,
-        this raises a `LeaseLostError` and does not call it.
+        If the task is cancelled, a function that has not started is skipped, and a running function
+        is awaited. A second cancellation ends that wait, and the lease is released when the
+        function returns. The lease can still be lost meanwhile, so a long function should check
+        `if lease:` between its steps.
+
+        Raises:
+            LeaseLostError: The lease was lost before the function started. The function was not
+                called.
+            NotHeldError: The lease has been released.
 
         >>> import asyncio
         >>> async def pay():
@@ -258,7 +296,7 @@ class AsyncLease(_AnyLease):
         if self._is_ending or not self._native.is_kept():
             raise NotHeldError("this lease has been released: call to_thread() before its block or its turn ends")
 
-        # By this the thread also refers to the lease, which garbage collection would release.
+        # The closure keeps the lease alive, so garbage collection cannot release it while the thread runs.
         def work() -> T:
             if self._native.is_lost():
                 raise LeaseLostError(self.name, self._native.term)
@@ -267,17 +305,17 @@ class AsyncLease(_AnyLease):
         return await self._threads.run(work)
 
     async def verify(self) -> bool:
-        """As `Lease.verify`."""
+        """Return whether a majority of the voters confirms the lease. See `Lease.verify`."""
         return self._verified(await finish_async(self._native.verify()))
 
     async def wait(self, timeout: Duration | None = None) -> str | None:
-        """As `Lease.wait`."""
+        """Wait until the work must stop, and return the reason. See `Lease.wait`."""
         reason = await finish_async(self._native.wait(limit("timeout", timeout)))
         self._warn_of_stop()
         return reason
 
     async def release(self) -> None:
-        """As `Lease.release`, once the functions of `to_thread` have returned."""
+        """Wait for all `to_thread` calls to return, then release the lease. See `Lease.release`."""
         if self._native.is_ours():
             await self._wait_for_threads(self._release_soon)
         await finish_async(self._native.release())
@@ -303,11 +341,13 @@ class AsyncLease(_AnyLease):
             self._threads.then(release)
 
     async def __aenter__(self) -> AsyncLease:
+        """Return the lease, and cancel the current task if the work must stop during the block."""
         self._begin_block()
         self._task = task = asyncio.current_task()
         if sys.version_info >= (3, 11) and task is not None:
             self._others = task.cancelling()
-        # The native module keeps the callback. That must not keep the lease if the event loop ends inside of the block.
+        # The native module keeps the callback. A strong reference would keep the lease held if the event loop ended
+        # inside the block.
         this = weakref.ref(self)
 
         def cut() -> None:
@@ -319,23 +359,25 @@ class AsyncLease(_AnyLease):
         return self
 
     def _cancel(self) -> None:
-        # The body itself may release it, and go on.
+        # The body may release the lease itself, and then continue.
         if self._task is None or self._task.done() or not self._native.is_kept():
             return
         self._warn_of_stop()
         self._cuts += 1
         self._task.cancel()
-        # `asyncio.wait_for` may have dropped it. The clean-up of others has nine tenths of the remaining time.
+        # Before Python 3.12, `asyncio.wait_for` can swallow a cancellation, so cancel again later. A task that is
+        # already cleaning up gets 90% of the remaining time.
         if sys.version_info < (3, 12) and self._cuts < _MAX_CUTS:
             asyncio.get_running_loop().call_later(max(self.remaining() * 0.9, _AGAIN), self._cancel)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> bool:
+        """Release the lease. Raise `LeaseLostError` if it is a lock that was lost."""
         task, self._task = self._task, None
         self._watch.cancel()
         is_cut = self._cuts > 0 and kind is asyncio.CancelledError
-        # Python 3.11 counts who wants the task to end. If somebody else does, too, the error is theirs.
+        # Since Python 3.11, cancellations are counted. If other code also cancelled the task, propagate the error.
         if sys.version_info >= (3, 11) and task is not None:
             for _ in range(self._cuts):
                 task.uncancel()
@@ -346,7 +388,7 @@ class AsyncLease(_AnyLease):
         return is_cut
 
     async def _leave(self, error: BaseException | None) -> bool:
-        """Releases it at the end of its block. Returns whether it was lost before."""
+        """Release the lease at the end of its block. Return whether it had been lost."""
         is_cancelled = isinstance(error, (asyncio.CancelledError, KeyboardInterrupt))
         if not self._native.is_ours() or this_task() is None or (is_cancelled and self._threads.running()):
             is_lost = self._native.is_lost()

@@ -1,4 +1,4 @@
-"""Short exclusive work on any name."""
+"""Distributed locks, for short exclusive work."""
 
 from __future__ import annotations
 
@@ -18,7 +18,14 @@ from .errors import SettingError
 
 
 class Holder(NamedTuple):
-    """Who has a lock. `identity` and `term` are `None` if it is another kind of Redis lock."""
+    """The holder of a lock, as returned by `Lock.holder`.
+
+    Attributes:
+        identity: The holder's identity, or `None` if another kind of Redis lock holds the name.
+        term: The holder's fencing token, or `None` if another kind of Redis lock holds the name.
+        name: The name of the lock.
+        slot: The zero-based slot index, for a lock with a `limit`. Otherwise 0.
+    """
 
     identity: str | None
     term: int | None
@@ -27,14 +34,18 @@ class Holder(NamedTuple):
 
 
 class Lock(_native.LockBlock):
-    """A lock, for `with`, `async with`, `acquire()`, `await`, and as a decorator. Made by `Voters.lock`.
+    """A distributed lock. Create it with `Voters.lock` or `Voters.lock_all`.
 
-    Threads, tasks and generators may use the same object. Each block has a lease of its own and releases that one, also
-    if it ends in another thread or task than it began in.
+    Acquire it with `with`, `async with`, `acquire()` or `await`, or use it as a decorator.
 
-    If the lease has run out by the end of its block, the block raises a `LeaseLostError`. A block that stops in time,
-    when the lease becomes false, ends without an error, and the logger `quorate` warns that its work may be incomplete.
-    Locks are not re-entrant: waiting for a name inside its own `with` block raises a `DeadlockError`.
+    Threads, tasks and generators may share one object. Each block acquires and releases its own
+    lease, even if it exits in a different thread or task than it was entered in.
+
+    If the lease has expired by the end of its block, the block raises `LeaseLostError`. A block
+    that stops in time, when the lease becomes false, exits without an error. The logger `quorate`
+    then warns that the work may be incomplete.
+
+    Locks are not re-entrant: waiting for a name inside its own `with` block raises `DeadlockError`.
 
     >>> nightly = voters.lock("nightly", wait=0)
     >>> with nightly as lease:
@@ -54,14 +65,15 @@ class Lock(_native.LockBlock):
         self._acquired = Acquired(settings["limit"])
 
     def __bool__(self) -> NoReturn:
-        """Else `if lock:` would do the work without the lock."""
+        """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
         raise TypeError("a lock is neither true nor false: use `with`, or ask the lease that acquire() returns")
 
     def __call__(self, function: Function) -> Function:
-        """As a decorator: each call of the function or coroutine holds the lock, and `current_lease()` is its lease.
+        """Decorate a function or coroutine function, so that each call holds the lock.
 
-        Fields in the name are the function's parameters, as in "invoice-{invoice.id}". In place of the name, a
-        function can make it from the same arguments.
+        Inside the function, `current_lease()` returns the lease. The lock's name is a format string
+        whose fields are the function's parameters, as in "invoice-{invoice.id}". It can also be a
+        callable that computes the name from the same arguments.
 
         >>> @voters.lock(lambda path: path.lower(), wait=5)
         ... def upload(path):
@@ -75,9 +87,13 @@ class Lock(_native.LockBlock):
         return Lock(self._voters, self._scope, distinct(names), self._settings)
 
     def acquire(self) -> Lease:
-        """Waits for the lock and returns its lease. The caller releases either of them. In asyncio: `await lock`.
+        """Block until the lock is acquired, and return its lease. In asyncio, use `await lock`.
 
-        Without a release the name stays locked until the program ends, even if nothing refers to the lease.
+        Call `release()` on either the lock or the lease. Otherwise the name stays locked until the
+        program exits, even if you drop the lease.
+
+        Raises:
+            NotAcquiredError: The lock was not acquired within `wait`. The subclass gives the cause.
 
         >>> lock = voters.lock("nightly")
         >>> lease = lock.acquire()
@@ -99,16 +115,20 @@ class Lock(_native.LockBlock):
             raise
 
     def release(self) -> None:
-        """Releases what the calling generator or coroutine has acquired last, or else what this thread has.
+        """Release the latest lease of the calling generator or coroutine, or else of this thread.
 
-        Raises a `LeaseLostError` if it was lost before.
+        Raises:
+            LeaseLostError: The lease was lost before this call.
+            NotHeldError: The caller does not hold the lock.
         """
         self._acquired.last(sys._getframe().f_back).__exit__(None, None, None)
 
     def locked(self) -> bool:
-        """Asks the voters whether a try would find the lock taken: with a `limit` all its slots, else any of its names.
+        """Query the voters, and return whether the lock is held by any process.
 
-        That may have changed when the call returns, so it permits no work. It takes a round trip.
+        A lock with a `limit` counts as held if all its slots are. A lock on several names counts as
+        held if any name is. The query costs one round trip. Its result may already be stale, so
+        never use it as permission to work.
 
         >>> lock = voters.lock("report", identity="host-1")
         >>> with lock:
@@ -120,29 +140,32 @@ class Lock(_native.LockBlock):
         return any(map(finish, self._ask(self._voters.is_locked)))
 
     def holder(self) -> Holder | None:
-        """Asks the voters who has the lock, in any process. If several do, the first of `holders()`."""
+        """Query the voters, and return the lock's holder in any process, or `None`.
+
+        If there are several holders, this is the first of `holders()`.
+        """
         return next(iter(self.holders()), None)
 
     def holders(self) -> list[Holder]:
-        """The same for a lock with a `limit`, or on several names."""
+        """Query the voters, and return all holders of a lock with a `limit` or several names."""
         return [Holder(*fields) for asking in self._ask(self._voters.holders) for fields in finish(asking)]
 
     async def locked_async(self) -> bool:
-        """As `locked`, for asyncio."""
+        """Return whether the lock is held. This is the asyncio version of `locked`."""
         are_locked = [await finish_async(asking) for asking in self._ask(self._voters.is_locked)]
         return any(are_locked)
 
     async def holder_async(self) -> Holder | None:
-        """As `holder`, for asyncio."""
+        """Return the lock's holder, or `None`. This is the asyncio version of `holder`."""
         return next(iter(await self.holders_async()), None)
 
     async def holders_async(self) -> list[Holder]:
-        """As `holders`, for asyncio."""
+        """Return all holders of the lock. This is the asyncio version of `holders`."""
         found = [await finish_async(asking) for asking in self._ask(self._voters.holders)]
         return [Holder(*fields) for holders in found for fields in holders]
 
     def _ask(self, ask: Callable[[str, _native.LockSettings], T]) -> list[T]:
-        """Begins to ask for all names at once."""
+        """Start one query for each name, concurrently."""
         return [ask(name, self._settings) for name in self._wanted().names]
 
     def _wanted(self) -> _deadlocks.Wanted:
@@ -156,7 +179,7 @@ class Lock(_native.LockBlock):
         return self._voters.lock(self._wanted().names, self._settings, pace, is_holder)
 
     def _check(self, blocks_thread: bool, entered: Blocks | None) -> _deadlocks.Wanted:
-        """One try ends by itself, so it is refused only if it would enter a block of this very object again."""
+        """Raise if waiting would deadlock. A single try cannot, so it is checked only if this object is entered."""
         wanted, wait = self._wanted(), self._settings["wait"]
         if entered or (wait != 0 and not self._settings["only_if_free"]):
             _deadlocks.refuse_endless_wait(wanted, stops_event_loop=blocks_thread and wait is None)
@@ -172,16 +195,17 @@ class Lock(_native.LockBlock):
                 if native.may_work():
                     return Lease(native, wanted, is_lock=True)
             except BaseException:
-                # Such as Ctrl-C. Its traceback refers to both, and may be kept.
+                # For example Ctrl-C. Clean up now, because a stored traceback would keep the request and the lease
+                # alive.
                 pending.cancel()
                 if native is not None:
                     native.release()
                 raise
-            # This process was stopped since the lock was granted, and has lost it.
+            # The process was paused after the grant, and has lost the lock. Try again.
             finish(native.release())
 
     def _take(self) -> Block:
-        """For `__enter__` of the native module."""
+        """Acquire the lock, and return the new block. Called by the native `__enter__`."""
         lease = self._obtain(self._inside)
         try:
             return new_block(lease.__enter__(), sys._getframe().f_back)
@@ -190,10 +214,11 @@ class Lock(_native.LockBlock):
             raise
 
     def _leave(self, error: BaseException | None) -> object:
-        """For `__exit__` of the native module, unless a `with` statement calls that."""
+        """Return the lease to release. Called by the native `__exit__`, unless a `with` statement called that."""
         return self._inside.leave(sys._getframe().f_back, error)
 
     def __await__(self) -> Generator[Any, None, AsyncLease]:
+        """Acquire the lock in asyncio, and return an `AsyncLease` that the caller must release."""
         return self._acquire().__await__()
 
     async def _acquire(self) -> AsyncLease:
@@ -216,6 +241,7 @@ class Lock(_native.LockBlock):
         return lease
 
     async def __aenter__(self) -> AsyncLease:
+        """Acquire the lock. The current task is cancelled if the work must stop during the block."""
         lease = await self._obtain_async(self._tasks)
         await lease.__aenter__()
         self._tasks.append(new_block(lease, sys._getframe().f_back))
@@ -224,12 +250,13 @@ class Lock(_native.LockBlock):
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
+        """Release the block's lease. Raise `LeaseLostError` if it was lost."""
         if (lease := self._tasks.leave(sys._getframe().f_back, error)) is not None:
             await lease.__aexit__(kind, error, traceback)
 
 
 def distinct(names: list[str]) -> tuple[str, ...]:
-    """A transfer from an account to itself needs one lock."""
+    """Remove duplicate names, as in a transfer from an account to itself. Reject an empty list."""
     if not names:
         raise SettingError("names must not be empty: give at least one")
     return tuple(dict.fromkeys(names))

@@ -1,4 +1,4 @@
-"""What a program may give as a name, and the text that the voters get for it."""
+"""Converts the accepted types of lock and election names to the text that the voters store."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from uuid import UUID
 from ._waiting import texts
 from .errors import SettingError
 
-#: 42, "42" and b"42" are one name.
+#: The name of a lock or an election. 42, "42" and b"42" are the same name.
 Name = Union[str, int, UUID, bytes]
 
-#: Not `str.isprintable`, which differs with the version of Python: all programs must make the same text of a name.
+#: `str.isprintable` varies between Python versions, but all programs must convert a name to the same text.
 _NO_TEXT = re.compile(r"[\x00-\x1f\x7f-\x9f]|^ | $")
 
 
 def text_of(name: object) -> str:
-    """The name as the voters have it. Bytes that are not a line of UTF-8, such as a hash, become hexadecimal digits."""
+    """Return the name as the voters store it. Bytes that are not a line of UTF-8, such as a hash, become hex."""
     if isinstance(name, str):
         # Not `str()`, which gives the name of an enum's member.
         text = str.__str__(name)
@@ -46,7 +46,7 @@ def _decoded(name: bytes) -> str:
 
 
 def texts_of(names: Iterable[Name]) -> list[str]:
-    """Refuses one str, whose letters would be the names."""
+    """Normalize each name. Reject a single string, which would be split into its characters."""
     if isinstance(names, (str, bytes, bytearray)) or not isinstance(names, Iterable):
         raise SettingError(f'names must be several, such as ["orders-0", "orders-1"], not {type(names).__name__}')
     return [text_of(name) for name in names]

@@ -1,4 +1,4 @@
-"""The native module, by python/src. Durations are in milliseconds."""
+"""Type stubs for the native module in python/src. Integer durations are in milliseconds."""
 
 from collections.abc import Callable
 from os import PathLike

@@ -13,7 +13,13 @@ if TYPE_CHECKING:
 
 
 class Leader(NamedTuple):
-    """Who leads, as a candidate has seen."""
+    """The leader of an election, as last seen by a candidate.
+
+    Attributes:
+        identity: The leader's `identity`, if known.
+        address: The `address` that the leader advertises, if any.
+        term: The leader's fencing token.
+    """
 
     identity: str | None
     address: str | None
@@ -21,24 +27,34 @@ class Leader(NamedTuple):
 
 
 class Event(NamedTuple):
-    """A change in an election, or its present state. It permits no work: ask the lease."""
+    """A change in an election, or its current state.
+
+    An event is not permission to work: check the lease for that.
+
+    Attributes:
+        election: The name of the election.
+        kind: "elected", "jeopardy", "safe", "lost", "released" or "leader-changed", as on `/watch`
+            (docs/reference/http-api.md).
+        term: The term that the event is about, if any.
+        reason: The cause of the change, if any.
+        leader: The leader, if one is known.
+        missed: How many events of this election the reader missed before this one.
+    """
 
     election: str
-    #: "elected", "jeopardy", "safe", "lost", "released" or "leader-changed", as on `/watch`
-    #: (docs/reference/http-api.md).
     kind: str
     term: int | None
     reason: str | None
     leader: Leader | None
-    #: How many events of this election the reader has missed before this one.
     missed: int
 
 
 class Events(Iterator[Event], AsyncIterator[Event]):
-    """The events of an election or a set, for `for` or `async for`. Made by their method `events`.
+    """A sync and async iterator of events, from `Election.events` or `Elections.events`.
 
-    For each election the first event is its present state. An election keeps 16 events for a reader, and never waits
-    for one. A reader that falls further behind gets the present state instead, with the number that it has `missed`.
+    The first event of each election is its current state. An election buffers 16 events per reader,
+    and never waits for a reader. A reader that falls further behind gets the current state instead,
+    and `Event.missed` counts the skipped events.
 
     >>> election = voters.election("observed", identity="host-1")
     >>> events = election.events()
@@ -49,19 +65,28 @@ class Events(Iterator[Event], AsyncIterator[Event]):
 
     def __init__(self, native: _native.Events | None, owner: object) -> None:
         self._native = native
-        # The election goes on for as long as somebody reads its events.
+        # Keeps the election alive while its events are being read.
         self._owner = owner
 
     def next(self, wait: Duration | None = None) -> Event | None:
-        """Waits for the next event; `None` past `wait`, and after the last event."""
+        """Block until the next event, and return it.
+
+        Args:
+            wait: The timeout, in seconds or as a `timedelta`. `None` waits indefinitely.
+
+        Returns:
+            The event, or `None` if the timeout expired or the stream has ended.
+        """
         return None if self._native is None else _event(finish(self._native.next(limit("wait", wait))))
 
     def __next__(self) -> Event:
+        """Block until the next event, and return it."""
         if (event := self.next()) is None:
             raise StopIteration
         return event
 
     async def __anext__(self) -> Event:
+        """Wait for the next event, and return it."""
         if self._native is None or (event := _event(await finish_async(self._native.next(None)))) is None:
             raise StopAsyncIteration
         return event
@@ -75,10 +100,12 @@ def _event(fields: _native.EventFields | None) -> Event | None:
 
 
 class Metrics:
-    """Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
+    """Prometheus metrics for any number of elections and sets.
 
-    The label `election` has the name of the election or of the set. Candidates with the same name are counted together.
-    An election has series from its first use until nothing refers to it. Each process has only its own series.
+    The series are the same as on the `/metrics` endpoint of the `quorate` program. The label
+    `election` is the name of the election or set, and candidates with the same name are counted
+    together. An election has series from its first use until it is garbage collected. Each process
+    reports only its own series.
 
     >>> metrics = quorate.Metrics()
     >>> with voters.election("counted", metrics=metrics).campaign():
@@ -86,7 +113,7 @@ class Metrics:
     True
     """
 
-    #: The value of the header Content-Type for what `render` returns.
+    #: The Content-Type header to send with the result of `render`.
     CONTENT_TYPE: str = _native.Metrics.CONTENT_TYPE
 
     def __init__(self) -> None:
@@ -94,9 +121,9 @@ class Metrics:
         self._watched: list[_native.Voters] = []
 
     def watch(self, voters: Voters) -> None:
-        """Shows how many requests queue in this process for these voters, and how many it has refused.
+        """Add series that count this process's queued and rejected requests to `voters`.
 
-        That is done anyway for the voters of an election with these metrics.
+        The voters of an election that uses these metrics are watched automatically.
 
         >>> metrics = quorate.Metrics()
         >>> metrics.watch(voters)
@@ -107,8 +134,8 @@ class Metrics:
             self._watched.append(voters._native)
 
     def render(self) -> str:
-        """All series in Prometheus's text format, with the state of the elections at this call. Asks no voter."""
-        # Only now, because the child of a fork has connections and series of its own.
+        """Return the current value of all series in Prometheus text format, without contacting a voter."""
+        # Register the voters only now, because a forked child has its own connections and series.
         for voters in self._watched:
             self._native.watch(voters)
         return self._native.render()

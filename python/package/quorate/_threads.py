@@ -1,4 +1,4 @@
-"""The threads that work under a lease of asyncio. Python cannot stop a thread, so the lease has to outlast them."""
+"""Runs the calls of `AsyncLease.to_thread`. Python cannot stop a thread, so the lease must outlast them."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from ._waiting import T
 
 
 class Threads:
-    """Only the event loop's thread calls the methods."""
+    """The `to_thread` calls of one lease. Use it only from the event loop's thread."""
 
     def __init__(self) -> None:
-        # Each is done when its function has returned or will never begin, even if the event loop is closed by then.
+        # A future completes when its function has returned or will never start, even if the event loop is closed.
         self._calls: list[Future[None]] = []
 
     def running(self) -> list[Future[None]]:
         return [call for call in self._calls if not call.done()]
 
     async def run(self, function: Callable[[], T]) -> T:
-        """Calls the function in the default executor. The first cancellation waits for it, if it has begun."""
+        """Call `function` in the default executor. Once it has started, the first cancellation waits for it."""
         call: Future[None] = Future()
         context = contextvars.copy_context()
 
@@ -37,26 +37,26 @@ class Threads:
         outcome: asyncio.Future[T] = asyncio.get_running_loop().run_in_executor(None, work)
         self._calls = [*self.running(), call]
         try:
-            # Unlike `await outcome`, this does not cancel it.
+            # Unlike `await outcome`, this does not pass a cancellation on to the future.
             await asyncio.wait([outcome])
         except asyncio.CancelledError:
-            # Other blocks around the caller, such as a transaction, must last as well. Frameworks that cancel again
-            # and again would make a loop spin here.
+            # Wait, so that the caller's enclosing blocks, such as a transaction, stay open too. Wait only once, because
+            # a loop would spin under frameworks that cancel repeatedly.
             if not call.cancel():
                 await asyncio.wait([outcome])
             raise
         finally:
-            # Does nothing once it has begun.
+            # Has no effect once the function has started.
             call.cancel()
         return outcome.result()
 
     async def wait(self) -> None:
-        """Until all functions have returned."""
+        """Wait until all functions have returned."""
         if running := self.running():
             await asyncio.wait([asyncio.wrap_future(call) for call in running])
 
     def then(self, callback: Callable[[], object]) -> None:
-        """Calls back once all functions have returned: now, or in their threads, of which two may both be the last."""
+        """Call `callback` once all functions have returned: now, or from their threads, possibly more than once."""
         if not (running := self.running()):
             callback()
 

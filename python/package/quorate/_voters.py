@@ -1,4 +1,4 @@
-"""The Redis servers, and what a program does with them."""
+"""`Voters`, the entry point that creates locks and elections."""
 
 from __future__ import annotations
 
@@ -23,16 +23,14 @@ Path = Union[str, "PathLike[str]"]
 
 
 class Voters:
-    """The Redis servers that grant locks and leaderships: the URL of one, or three, five, seven or nine by name.
+    """The Redis servers that grant locks and leaderships by majority.
+
+    Create one object per process: its locks and elections share one connection to each server.
+    Connections are opened on first use. A forked child, or a process that unpickles the object,
+    opens its own connections.
 
     >>> quorate.Voters({"a": "redis://redis-a:6379", "b": "redis://redis-b:6379", "c": "redis://redis-c:6379"})
     <Voters a, b, c>
-
-    URLs are `redis://host:port`, `rediss://host:port` or `unix:///path`, with `user:password@` and the options of
-    redis-py where needed. A client or a pool of redis-py or valkey-py, or a cache of Django, can stand for a URL. All
-    programs give the same names. Make one object for a process: its locks and elections share one connection to each
-    server. Nothing is connected before it is needed. A child of a fork, and a process that gets the object by pickle,
-    has connections of its own.
     """
 
     def __init__(
@@ -49,18 +47,31 @@ class Voters:
         trust_servers: Literal["none", "data", "all"] = "none",
         former_voters: object = None,
     ) -> None:
-        """`password_file` may change at any time, and `previous_password_file` tried if the first password is
-        refused.
+        """Configure the voters, without connecting to them.
 
-        For `rediss://`: `ca_file` has the only authorities to trust, `client_certificate` is the chain and its key, all
-        PEM, and `server_name` is the name in the servers' certificates, if it is not that of the URL.
+        Args:
+            servers: One server, or a dict of 3, 5, 7 or 9 servers by name. All programs must use
+                the same names. A server is a URL, a redis-py or valkey-py client or pool, or a
+                Django cache. A URL is `redis://host:port`, `rediss://host:port` or `unix:///path`,
+                and may include `user:password@` and redis-py's options.
+            username: The Redis user to log in as.
+            password: The Redis password. It cannot be combined with `password_file`.
+            password_file: A file that contains the password. The file may change at any time.
+            previous_password_file: A file with a password to try if the first one is rejected.
+            ca_file: For `rediss://`, a PEM file with the only certificate authorities to trust.
+            client_certificate: For `rediss://`, the PEM files of the certificate chain and its key.
+            server_name: The name in the servers' certificates, if it differs from the URL's host.
+            trust_servers: Gives up some safety, and must be the same in all programs that share a
+                key prefix. "data" is for services that hide `INFO` from scripts: a lock may have
+                two holders after a failover to a lagging replica. "all" never waits for new
+                servers, and is for tests and for locks that only avoid duplicate work: a lock may
+                have two holders after any data loss.
+            former_voters: The previous value of `servers`, during a change of voters. A single
+                server has the name "a". A lock needs a majority of each list until all programs
+                have both lists and `quorate change-voters` has run.
 
-        `trust_servers` gives up some safety, and must be the same in all programs of a key prefix. `"data"` is for
-        services that hide `INFO` from scripts: two may hold a lock after a failover to a lagging replica. `"all"` never
-        waits for new servers, and is for tests and locks that only save work: two may hold after any loss of data.
-
-        `former_voters` is what `servers` was before a change of voters; a single server has the name `"a"`. A lock
-        needs a majority of each list until all programs have both and `quorate change-voters` has run.
+        Raises:
+            SettingError: An argument is invalid.
         """
         self._servers, self._former = urls_by_name(servers), former_urls_by_name(former_voters)
         optional_texts(username=username, password=password, server_name=server_name)
@@ -103,20 +114,30 @@ class Voters:
         identity: str | None = None,
         key_prefix: str = "quorate",
     ) -> Lock:
-        """A lock on any name: an invoice, a tenant, tonight's job. Nothing has to be set up for it.
+        """Create a lock on any name, such as an invoice, a tenant or a nightly job.
 
-        `wait` is a hard limit, after which a `NotAcquiredError` says why there is no lock. 0 is one try; without it the
-        lock is waited for. While the lock is held it is extended by itself. `ttl`, 1 s to 10 min, is for how long the
-        name stays locked after a crash. `identity` is shown to others who want the lock; the host name unless given.
+        This call does not acquire the lock: see `Lock`. A name needs no setup, and a held lock is
+        renewed automatically. Durations are seconds or a `timedelta`.
 
-        `only_if_free` gives up as soon as somebody is seen to have the lock. Then `wait` is only for servers that have
-        just been started, and for a holder that crashed on another host. If only one host has to do a job, the others
-        have to find the lock taken, however short the job is: a `with` block that ends without an error keeps it until
-        `hold_at_least` has passed since it was taken. The end of the block waits for that. With `hold_in_background`
-        the caller goes on at once, and the end of the program waits instead.
-
-        `hold_at_most` is for work that hangs: so long after the lock was taken its lease becomes false, and about a
-        third of the ttl later it is released. With a `limit`, up to 64, so many have the lock at a time.
+        Args:
+            name: A str, int, UUID or bytes. For a decorator, it can also be a template or a
+                callable.
+            wait: A hard timeout for acquiring the lock, after which a `NotAcquiredError` gives the
+                cause. 0 tries once, and `None` waits indefinitely.
+            only_if_free: Give up as soon as a live holder is seen. `wait` then only applies to
+                servers that have just started, and to a holder that crashed on another host.
+            hold_at_least: If a `with` block exits without an error, keep the lock until this long
+                after it was acquired. The end of the block waits for that. Use it for a job that
+                only one host should run, so that the other hosts find the lock held however short
+                the job is.
+            hold_in_background: Wait for `hold_at_least` when the program exits, instead of at the
+                end of the block.
+            hold_at_most: A limit for work that hangs. The lease becomes false this long after it
+                was acquired, and is released about a third of the TTL later.
+            limit: The maximum number of concurrent holders, up to 64.
+            ttl: How long the name stays locked after a crash, from 1 s to 10 min.
+            identity: The holder's name, as other processes see it. Defaults to the hostname.
+            key_prefix: The prefix of the keys in Redis.
 
         >>> with voters.lock("invoice-42", wait=5) as lease:
         ...     charge("invoice 42", token=lease.term)
@@ -141,9 +162,11 @@ class Voters:
         identity: str | None = None,
         key_prefix: str = "quorate",
     ) -> Lock:
-        """One lock on up to 1000 names: all of them or none, and without a deadlock, in whichever order they are given.
+        """Create one lock on up to 1000 names, which acquires either all of them or none.
 
-        `wait` is for all names together. The lease is false as soon as one is lost. The rest is as for `lock`.
+        The order of the names does not matter, and cannot cause a deadlock. `wait` is the timeout
+        for all names together. The lease becomes false as soon as any name is lost. See `lock` for
+        the other arguments.
 
         >>> with voters.lock_all(["account-7", "account-3"], wait=5) as lease:
         ...     charge("account 7", token=lease.terms["account-7"])
@@ -158,7 +181,7 @@ class Voters:
         return Lock(self._native, self._scope(settings["key_prefix"]), names, settings)
 
     def _scope(self, key_prefix: str) -> Hashable:
-        """Where a name means the same. By the URLs, because a program may make its `Voters` anew for each lock."""
+        """Identify the namespace of lock names. It uses the URLs, because a program may create `Voters` per lock."""
         return frozenset(self._servers.values()), key_prefix
 
     def election(
@@ -174,14 +197,24 @@ class Voters:
         failback_after: Duration | None = None,
         metrics: Metrics | None = None,
     ) -> Election:
-        """An election of one leader among all processes that give this name.
+        """Create an election of one leader among all processes that use the same name.
 
-        After a crash of the leader the next one takes over about one `ttl` later. `stop_grace` is how long the work may
-        take to stop, three tenths of the ttl unless given: so much earlier a leadership becomes false. `identity` and
-        `address` are shown to others.
+        This call does not campaign: see `Election`. Durations are seconds or a `timedelta`.
 
-        A candidate with a higher `priority`, 0 to 1000, gets a free election first. With `failback_after` it also takes
-        the leadership from a lower priority, once it has been able to lead for so long.
+        Args:
+            name: A str, int, UUID or bytes.
+            ttl: How long a lease lasts without renewal. If the leader crashes, a standby takes over
+                about one TTL later.
+            stop_grace: How long the work may take to stop. A leadership becomes false this long
+                before it ends. Defaults to 30% of the TTL.
+            identity: This candidate's name, as other processes see it. Defaults to the hostname.
+            address: An address that other processes see while this candidate leads.
+            key_prefix: The prefix of the keys in Redis.
+            priority: From 0 to 1000. If there is no leader, a candidate with a higher priority is
+                elected first.
+            failback_after: Take over from a leader with a lower priority, once this candidate has
+                been able to lead for this long.
+            metrics: The `Metrics` that report this election.
         """
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
         text = text_of(name)
@@ -203,13 +236,18 @@ class Voters:
         failback_after: Duration | None = None,
         metrics: Metrics | None = None,
     ) -> Elections:
-        """One election for each name, spread over all processes that give the same names. Takes part from now on.
+        """Join one election per name, and start campaigning immediately.
 
-        A process of `weight` 2 leads twice as many as one of weight 1; the largest is 1000. With `balance="none"`
-        nothing is handed over: first come, first served. The processes of the highest `priority` share the elections.
-        `name` is the label of the metrics that the elections share. The other arguments are those of `election`.
+        The leaderships are spread over the processes that use the same names and have the highest
+        `priority`. See `election` for the arguments that are not listed here.
 
-        Names are taken literally, so "orders-{0..15}" is not a range here.
+        Args:
+            names: The names of the elections. They are literal: "orders-{0..15}" is not expanded.
+            weight: This process's relative share, up to 1000. A process with weight 2 leads twice
+                as many elections as one with weight 1.
+            balance: "share" hands elections over to even out the shares. "none" does not: first
+                come, first served.
+            name: The label under which the set appears in metrics.
         """
         texts(name=name)
         if balance not in ("share", "none"):
@@ -238,7 +276,7 @@ def _lock_settings(
     identity: str | None,
     key_prefix: str,
 ) -> _native.LockSettings:
-    """As the native module takes them."""
+    """Validate the settings of a lock, and convert them for the native module."""
     texts(key_prefix=key_prefix)
     optional_texts(identity=identity)
     least, most = milliseconds("hold_at_least", hold_at_least), limit("hold_at_most", hold_at_most)
@@ -267,7 +305,7 @@ def _settings(
     failback_after: Duration | None,
     metrics: Metrics | None,
 ) -> _native.Settings:
-    """What an election and a set have in common, as the native module takes it."""
+    """Validate the settings that elections and sets share, and convert them for the native module."""
     texts(key_prefix=key_prefix)
     optional_texts(identity=identity, address=address)
     if metrics is not None and not isinstance(metrics, Metrics):

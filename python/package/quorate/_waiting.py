@@ -23,14 +23,14 @@ T = TypeVar("T")
 Duration = Union[float, timedelta]
 
 LOGGER = logging.getLogger("quorate")
-#: Ten years: more than that is a mistake, or means for ever.
+#: Ten years. A longer duration is a mistake, or is meant as "no limit".
 _MAX_SECONDS = 10 * 365 * 24 * 3600
 
 os.register_at_fork(before=_native.before_fork, after_in_parent=_native.after_fork, after_in_child=_native.forked)
 
 
 def milliseconds(setting: str, duration: Duration) -> int:
-    """Rounds up, so that only zero is zero."""
+    """Validate a duration, and convert it to milliseconds. Round up, so that a short duration does not become 0."""
     seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
         raise SettingError(f"{setting} = {duration!r} must be a duration: give seconds, such as 2.5, or a timedelta")
@@ -40,12 +40,12 @@ def milliseconds(setting: str, duration: Duration) -> int:
 
 
 def limit(setting: str, duration: Duration | None) -> int | None:
-    """The same for a limit, which there need not be."""
+    """Like `milliseconds`, but return `None` for `None` and for infinity."""
     return None if duration is None or duration == math.inf else milliseconds(setting, duration)
 
 
 def texts(**settings: object) -> None:
-    """Refuses what is not text. It may be a password, so it is not shown."""
+    """Raise `SettingError` unless each value is a valid str. The message omits the value, which may be a password."""
     for setting, given in settings.items():
         if not isinstance(given, str):
             raise SettingError(f"{setting} must be a str, not {type(given).__name__}")
@@ -54,24 +54,24 @@ def texts(**settings: object) -> None:
 
 
 def optional_texts(**settings: object) -> None:
-    """The same, for what may be left out."""
+    """Like `require_strings`, but also accept `None`."""
     texts(**{setting: given for setting, given in settings.items() if given is not None})
 
 
 def finish(pending: Pending[T]) -> T:
-    """Waits in this thread or greenlet; the others run meanwhile."""
+    """Block this thread or greenlet until the operation ends, and return its result."""
     try:
         if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
             wait(pending)
             return pending.result()
         return pending.wait(threading.current_thread() is threading.main_thread())
     finally:
-        # Does nothing once there was a result.
+        # Has no effect once the result has been taken.
         pending.cancel()
 
 
 async def finish_async(pending: Pending[T]) -> T:
-    """Waits in this task. If the task is cancelled, the operation is, too."""
+    """Await the operation's result. Cancelling the task cancels the operation."""
     ended = asyncio.Event()
     watch = Watch(pending, ended.set)
     try:
@@ -83,7 +83,7 @@ async def finish_async(pending: Pending[T]) -> T:
 
 
 def this_task() -> asyncio.Task[object] | None:
-    """`None` if there is none: Python closes the coroutines that an event loop has left when it ended."""
+    """Return the current task, or `None`, as when Python closes a coroutine after its event loop has ended."""
     try:
         return asyncio.current_task()
     except RuntimeError:
@@ -104,11 +104,11 @@ class Watch:
     def start(self) -> None:
         self._loop = asyncio.get_running_loop()
         self._pending.then(self._from_thread)
-        # Also if it has ended, because the caller does not expect the callback yet.
+        # Use a timer even if the operation has ended, because the caller does not expect the callback yet.
         self._set_timer(self._pending.check_deadline())
 
     def cancel(self) -> None:
-        """Also cancels the operation, unless its result was taken."""
+        """Cancel the callback, and also the operation unless its result has been taken."""
         self._pending.cancel()
         self._disarm()
 
@@ -125,7 +125,7 @@ class Watch:
         try:
             self._loop.call_soon_threadsafe(self._call_back)
         except RuntimeError:
-            # The loop is closed. Nobody takes what this has won, so it is released.
+            # The event loop is closed. Cancelling releases any lease that the operation has acquired.
             self._pending.cancel()
 
     def _call_back(self) -> None:

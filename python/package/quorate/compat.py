@@ -1,7 +1,7 @@
-"""`Redlock` with the arguments of redlock-py, over Quorate's locks.
+"""A replacement for redlock-py's `Redlock`, built on Quorate's locks.
 
-A program changes one line, from `from redlock import Redlock` to `from quorate.compat import Redlock`.
-docs/libraries/migrating.md lists what differs.
+Change `from redlock import Redlock` to `from quorate.compat import Redlock`.
+docs/libraries/migrating.md lists the differences.
 """
 
 from __future__ import annotations
@@ -28,34 +28,41 @@ from .errors import (
 
 __all__ = ["CannotObtainLock", "Lock", "MultipleRedlockException", "Redlock"]
 
-#: What redlock-py raises, for programs that catch it.
+#: The names of redlock-py's exceptions, for programs that catch them.
 CannotObtainLock = MultipleRedlockException = QuorateError
 
-#: The key of Quorate's lease: a program that names it shares its lock with Quorate already.
+#: Matches Quorate's lease key. A program that uses it as the resource already shares its lock with Quorate.
 _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _NAMES = "abcdefghi"
-#: Of the cause that a voter is missing: other programs know that server by another name.
+#: Part of a voter's error message if other programs know that server by another name.
 _OTHER_VOTERS = "its data belongs to another configuration"
-#: Options of a URL that would switch the check of certificates off.
+#: Matches URL options that would disable certificate verification.
 _WITHOUT_CHECK = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
-#: What a URL has around its address and path.
+#: Matches everything in a URL except its address and path.
 _AROUND_ADDRESS = re.compile(r"^[^/]*//([^/?#]*@)?|[?#].*")
 
 
 class Lock(NamedTuple):
-    """What `Redlock.lock` returns."""
+    """A held lock, as returned by `Redlock.lock`.
 
-    #: For how many milliseconds the lock is held, unless it is unlocked.
+    Attributes:
+        validity: How many milliseconds the lock stays held, unless it is unlocked.
+        resource: The name of the lock.
+        key: A random value that identifies this acquisition to `Redlock.unlock`.
+    """
+
     validity: int
     resource: str
     key: bytes
 
 
 class Redlock:
-    """Locks that end after their ttl, or by `unlock`, whatever becomes of this object.
+    """A lock manager with the interface of redlock-py.
+
+    A lock is held until its TTL expires or `unlock` is called, even if this object is dropped.
 
     >>> manager = Redlock([url])
-    >>> lock = manager.lock("invoice-42", 1000)       # for 1000 ms; False if somebody else has it
+    >>> lock = manager.lock("invoice-42", 1000)       # for 1000 ms; False if it is already held
     >>> manager.lock("invoice-42", 1000)
     False
     >>> manager.unlock(lock)
@@ -70,17 +77,30 @@ class Redlock:
         retry_count: int | None = None,
         retry_delay: float | None = None,
     ) -> None:
-        """A list of URLs, of dictionaries of redis-py's arguments, or of clients; one of them; or `Voters`."""
+        """Configure the servers, without connecting to them.
+
+        Args:
+            connection_list: A list of servers, one server, or a `Voters`. A server is a URL, a dict
+                of redis-py arguments, or a client.
+            retry_count: `lock` waits `retry_count * retry_delay` seconds for a held lock. Defaults
+                to 3.
+            retry_delay: In seconds. Defaults to 0.2.
+        """
         self._voters = connection_list if isinstance(connection_list, Voters) else _voters(connection_list)
         self.retry_count = retry_count or self.default_retry_count
         self.retry_delay = retry_delay or self.default_retry_delay
-        # By the keys of their locks. No lock of Python's guards it: the child of a fork could find that one locked.
+        # Indexed by `Lock.key`. No mutex guards the dict, because a forked child could inherit it locked.
         self._leases: dict[bytes, _native.Lease] = {}
-        # In the keys, so that another object's lock can be distinguished from one that has ended.
+        # The prefix of each key, which distinguishes another manager's lock from an expired lock.
         self._id = os.urandom(8).hex().encode()
 
     def lock(self, resource: str | bytes, ttl: int) -> Lock | Literal[False]:
-        """Takes the lock for `ttl` milliseconds. False if somebody has it for as long as redlock-py would try."""
+        """Acquire the lock on `resource` for `ttl` milliseconds.
+
+        Returns:
+            The lock, or False if it stays held for as long as redlock-py would retry.
+            Also False, with a logged warning, if too few voters respond.
+        """
         if not isinstance(ttl, int):
             raise ValueError(f"ttl {ttl} is not an integer: give milliseconds")
         text = resource.decode() if isinstance(resource, bytes) else str(resource)
@@ -89,7 +109,7 @@ class Redlock:
         try:
             lease = self._take(name, ttl / 1000)
         except (VotersStartedError, OverloadedError):
-            # False would say that somebody else does the work.
+            # Returning False would imply that another process does the work.
             raise
         except NotAcquiredError as error:
             if isinstance(error, VotersMissingError):
@@ -103,7 +123,7 @@ class Redlock:
         key = self._id + os.urandom(8).hex().encode()
         self._leases[key] = lease
         validity = min(ttl, int(lease.remaining() * 1000))
-        # Not earlier, so that it is released after all that was promised.
+        # Start the timer after computing `validity`, so that the lock is held at least that long.
         lease.release_after(ttl)
         return Lock(validity, text, key)
 
@@ -116,11 +136,16 @@ class Redlock:
         except VotersMissingError:
             raise
         except NotAcquiredError:
-            # If nobody has it, a program has ended with it, or the servers are new. That is over after about one ttl.
+            # If there is no live holder, the last one exited without unlocking, or the servers are new. Either resolves
+            # after about one TTL.
             return attempt(1.5 * ttl, True)
 
     def unlock(self, lock: Lock) -> None:
-        """Lets the next one have it. Does nothing if the lock has ended."""
+        """Release the lock. Do nothing if it has already expired or been released.
+
+        Raises:
+            SettingError: Another `Redlock` object acquired the lock.
+        """
         if not lock.key.startswith(self._id):
             raise SettingError("another Redlock object has taken this lock: unlock it with that one")
         lease = self._leases.pop(lock.key, None)
@@ -129,7 +154,7 @@ class Redlock:
 
 
 def _checked_url(connection: object) -> str:
-    """Arguments that switch the check of certificates off are ignored: certificates are checked."""
+    """Return the server's URL, dropping client arguments that would disable certificate verification."""
     url = url_of(connection)
     return url if isinstance(connection, (str, bytes)) else _WITHOUT_CHECK.sub("", url).rstrip("?&")
 
@@ -137,7 +162,7 @@ def _checked_url(connection: object) -> str:
 def _voters(connections: object) -> Voters:
     if isinstance(connections, (str, bytes, Mapping)) or not isinstance(connections, Iterable):
         return Voters(_checked_url(connections))
-    # By address, because redlock-py does not mind the order, and a server keeps its name for good.
+    # Sort by address: redlock-py ignores the order, but each server must always get the same voter name.
     urls = sorted(map(_checked_url, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
     if len(urls) == 1:
         return Voters(urls[0])

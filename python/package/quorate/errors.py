@@ -1,4 +1,4 @@
-"""Everything that this package raises. Each text ends with what to do."""
+"""The exceptions of this package. Each message suggests a remedy."""
 
 from __future__ import annotations
 
@@ -6,27 +6,31 @@ import math
 
 
 def _quoted(name: str) -> str:
-    """`repr` would show the no-break space in the name of a slot as an escape."""
+    """Quote a name. A slot's name contains a no-break space, which plain `repr` would escape."""
     return repr(name.replace("\N{NO-BREAK SPACE}", " "))
 
 
 class QuorateError(Exception):
-    """Any error of this package."""
+    """The base class of this package's exceptions."""
 
 
 class SettingError(QuorateError, ValueError):
-    """An argument is not what it must be."""
+    """An argument is invalid."""
 
 
 class OtherVotersError(QuorateError):
-    """The servers serve other programs with another list of voters, or another version of Quorate.
+    """The servers are in use with a different list of voters, or by an incompatible version of Quorate.
 
-    The same objects work again once that is repaired.
+    Existing objects work again once the mismatch is fixed.
     """
 
 
 class StillHeldError(QuorateError, RuntimeError):
-    """This thread or task has the lease already, and would wait for itself."""
+    """This thread or task already holds the lease, and would wait for itself.
+
+    Attributes:
+        term: The term of the lease that is still held.
+    """
 
     def __init__(self, term: int) -> None:
         super().__init__(f"the lease of term {term} is still held here: release it before you ask for the next one")
@@ -37,7 +41,7 @@ class StillHeldError(QuorateError, RuntimeError):
 
 
 class NotHeldError(QuorateError, RuntimeError):
-    """A lock was released, or its block left, by somebody who does not have it; or a lease was used again."""
+    """The caller released or exited a lock that it does not hold, or reused a lease."""
 
     def __init__(
         self,
@@ -48,7 +52,7 @@ class NotHeldError(QuorateError, RuntimeError):
 
 
 class ForkedError(QuorateError, RuntimeError):
-    """A lease, a loop, a set or a reader of events of the parent process was used in a child of a fork."""
+    """A forked child used a lease, election loop, set or event iterator of its parent process."""
 
     def __init__(
         self,
@@ -59,7 +63,12 @@ class ForkedError(QuorateError, RuntimeError):
 
 
 class LeaseLostError(QuorateError):
-    """A lock was lost before its `with` block had ended."""
+    """A lock was lost before its `with` block ended, or before `Lock.release` was called.
+
+    Attributes:
+        name: The name of the lock.
+        term: The term of the lost lease.
+    """
 
     def __init__(self, name: str, term: int) -> None:
         super().__init__(
@@ -74,15 +83,17 @@ class LeaseLostError(QuorateError):
 
 
 def _seconds(duration: float) -> str:
-    """Rounds up to a tenth."""
+    """Format a duration, rounded up to a tenth of a second."""
     return f"{math.ceil(duration * 10) / 10:.1f} s"
 
 
 class NotAcquiredError(QuorateError, TimeoutError):
-    """The time to `wait` has passed. The subclasses say why.
+    """The lock or leadership was not acquired within `wait`. The subclass gives the cause.
 
-    `retry_in` is the number of seconds after which a try on this host can succeed, unless a holder renews or releases
-    its lease before. It is `None` if the servers do not show that.
+    Attributes:
+        name: The name of the lock or the election.
+        retry_in: The seconds after which a retry on this host can succeed, unless a holder renews
+            or releases its lease first. `None` if the servers do not show it.
     """
 
     def __init__(self, name: str, text: str, retry_in: float | None = None) -> None:
@@ -92,12 +103,18 @@ class NotAcquiredError(QuorateError, TimeoutError):
 
 
 class TakenError(NotAcquiredError):
-    """Somebody else has the lock, or leads; or has crashed with it.
+    """The lock or leadership has another holder, or its holder crashed and the lease has not expired.
 
-    `holder` is the identity that it gave, `term` its term, and `renewed_ago` the seconds since it last renewed its
-    lease. They are `None` while the lock passes to an earlier waiter, and if another kind of Redis lock has the name;
-    `renewed_ago` also if the servers do not know it. If the lock has a `limit`, all its slots are held, and these are
-    of the first.
+    `holder`, `term` and `renewed_ago` are `None` while the lock passes to an earlier waiter, or if
+    another kind of Redis lock holds the name. If the lock has a `limit`, all slots are held, and
+    these attributes describe the first slot.
+
+    Attributes:
+        holder: The holder's identity.
+        term: The holder's fencing token.
+        renewed_ago: The seconds since the holder's last renewal, or `None` if the servers do not
+            know.
+        limit: The number of slots.
     """
 
     def __init__(
@@ -125,9 +142,13 @@ class TakenError(NotAcquiredError):
 
 
 class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its term may be None
-    """The wait could never end, because the one who waits keeps the holder from going on.
+    """Waiting would deadlock, because the caller blocks the lock's holder.
 
-    It is a `TakenError`, too, which a wait with a limit would have ended with.
+    This is a subclass of `TakenError`, which the wait would have raised at its timeout.
+
+    Attributes:
+        blocks_event_loop: True if the call would block an event loop whose task holds or awaits the
+            lock. False if the caller is inside its own `with` block.
     """
 
     def __init__(self, name: str, holder: str | None, term: int | None, blocks_event_loop: bool = False) -> None:
@@ -151,7 +172,11 @@ class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its te
 
 
 class VotersMissingError(NotAcquiredError):
-    """Fewer than a majority of the voters answer. `missing` has the reason for each of the others."""
+    """Fewer than a majority of the voters respond.
+
+    Attributes:
+        missing: The cause for each unavailable voter, by voter name.
+    """
 
     def __init__(self, name: str, missing: dict[str, str]) -> None:
         causes = ", ".join(f"{voter} ({cause})" for voter, cause in missing.items())
@@ -164,7 +189,7 @@ class VotersMissingError(NotAcquiredError):
 
 
 class VotersStartedError(NotAcquiredError):
-    """A majority of the voters have just been started or have lost their data."""
+    """A majority of the voters have just started or lost their data, and cannot grant a lease yet."""
 
     def __init__(self, name: str, retry_in: float | None = None) -> None:
         wait = "about one TTL (10 s unless given)" if retry_in is None else _seconds(retry_in)
@@ -180,7 +205,11 @@ class VotersStartedError(NotAcquiredError):
 
 
 class PausedError(NotAcquiredError):
-    """An operator has paused the election. Locks are never paused."""
+    """The election was paused with `quorate pause`. Locks are never paused.
+
+    Attributes:
+        details: A description of the pause.
+    """
 
     def __init__(self, name: str, details: str) -> None:
         super().__init__(name, f"{_quoted(name)} is paused {details}; wait until then, or run `quorate resume`")
@@ -191,7 +220,11 @@ class PausedError(NotAcquiredError):
 
 
 class UndecidedError(NotAcquiredError):
-    """Nobody is seen to have it, but the time was too short."""
+    """No holder was seen, but `wait` was too short to acquire the lease.
+
+    Attributes:
+        waited: How long the call waited, in seconds.
+    """
 
     def __init__(self, name: str, waited: float, retry_in: float | None = None) -> None:
         text = f"{_quoted(name)} was not free within {waited:g} s, and nobody is seen to have it: wait longer"
@@ -204,9 +237,10 @@ class UndecidedError(NotAcquiredError):
 
 
 class OverloadedError(UndecidedError):
-    """This process asks for more locks than it can handle. That says nothing about the name or the servers.
+    """This process requests more locks than it can handle.
 
-    `waited` is 0 if the request was refused at once, because too many are open.
+    The error does not mean that the name is held or that the servers have a problem. `waited` is 0
+    if the request was rejected immediately, because too many requests were pending.
     """
 
     def __init__(self, name: str, waited: float, text: str) -> None:

@@ -1,4 +1,4 @@
-"""Voters in memory, for tests of programs that use locks and elections. They need no Redis.
+"""In-memory voters, for testing code that uses locks and elections without Redis.
 
 >>> from quorate.testing import Voters
 >>> voters = Voters()
@@ -23,14 +23,17 @@ __all__ = ["Voters"]
 
 
 class Voters(_voters.Voters):
-    """`quorate.Voters` for the threads, tasks and greenlets of one process. Each object has names of its own.
+    """An in-memory `quorate.Voters` for the threads, tasks and greenlets of one process.
 
-    It takes the arguments of the real class, and ignores them. Locks and elections are the real classes, and refuse the
-    same names and settings. A lease never lapses by itself. The first to ask is the first to get a name: priorities,
-    weights and balance have no effect, and metrics have no series.
+    Each object is a separate namespace. The constructor accepts and ignores the arguments of the
+    real class. Locks and elections are the real classes, and reject the same names and settings.
+
+    A lease never lapses by itself: call `lose` to simulate that. Names are granted in request
+    order. Priorities, weights and balance have no effect, and metrics have no series.
     """
 
     def __init__(self, servers: object = None, **settings: object) -> None:
+        """Create empty in-memory voters. All arguments are ignored."""
         self._servers = {"memory": uuid.uuid4().hex}
         self._memory = MemoryVoters()
         self._native = cast(_native.Voters, self._memory)
@@ -38,11 +41,19 @@ class Voters(_voters.Voters):
     def lose(
         self, name: Name, *, reason: Literal["lapsed", "lost", "suspended"] = "lapsed", slot: int | None = None
     ) -> None:
-        """Makes the lease of this name get lost, as after a long pause of the process. Others can have it at once.
+        """Simulate the loss of a lease, as after a long pause of the process.
 
-        The lease is false, and its `wait()` returns `reason`. The `with` block of a lock ends with `LeaseLostError`,
-        the task in an `async with` block is cancelled, and a candidate campaigns again, after all who wait. Of a lock
-        with a `limit` all slots are lost, unless one is given. Raises a `NotHeldError` if nobody has the name.
+        The lease becomes false, and the name is free immediately. The `with` block of a lock raises
+        `LeaseLostError`, and the task in an `async with` block is cancelled. A candidate campaigns
+        again, behind those already waiting.
+
+        Args:
+            name: The name of the lock or the election.
+            reason: The value that the lease's `wait()` returns.
+            slot: The slot to lose, for a lock with a `limit`. Defaults to all slots.
+
+        Raises:
+            NotHeldError: The name is not held.
         """
         if reason not in ("lapsed", "lost", "suspended"):
             raise SettingError(f'reason = {reason!r} must be "lapsed", "lost" or "suspended"')

@@ -1,4 +1,4 @@
-"""What stands in for the native module behind `quorate.testing`, with the methods that _native.pyi describes.
+"""An in-memory replacement for the native module (see _native.pyi), used by `quorate.testing`.
 
-There is no protocol here, only a table of who has which name.
+It runs no protocol, and only keeps a table of each name's holder.
 """

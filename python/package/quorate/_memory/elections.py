@@ -19,12 +19,12 @@ class Election:
     def __init__(self, state: State, name: str, settings: Settings) -> None:
         self._state, self._settings = state, settings
         self.key = Key(settings["key_prefix"], name)
-        #: The latest that it has won.
+        #: The latest lease that this candidate has won.
         self.lease: Lease | None = None
         self._background: Pending[Lease] | None = None
 
     def win(self) -> Lease:
-        """During a change. `NOT_YET` while the name is held."""
+        """Take the lease, or return `NOT_YET` if the name is held. Call this inside `State.change`."""
         lease: Lease = NOT_YET
         if self.key not in self._state.holders:
             ttl, identity, address = self._settings["ttl"], self._settings["identity"], self._settings["address"]
@@ -32,7 +32,7 @@ class Election:
         return lease
 
     def has_lease(self) -> bool:
-        """Whether the program has not released its leadership, lost or not."""
+        """Return whether this candidate has an unreleased leadership, even a lost one."""
         return self.lease is not None and self.lease.is_kept()
 
     def campaign(self, wait: int | None) -> Pending[Lease]:
@@ -73,7 +73,7 @@ class Election:
         return None if lease is None else lease.leader
 
     def status(self) -> str:
-        """The fields that have a meaning without servers; the lists are empty."""
+        """Return the status as JSON, with only the fields that apply without servers. Its lists are empty."""
         lease = self._state.holders.get(self.key)
         own = lease if lease is not None and lease.owner is self else None
         return json.dumps(
@@ -98,7 +98,7 @@ class Election:
         return Events(self._state, {self.key.name: self}, lambda: False)
 
     def event(self, lease: Lease | None) -> EventFields:
-        """For a lease of its name that has begun or ended."""
+        """Return the event for a lease of this election that has started or ended."""
         leader = self.leader()
         if lease is None or lease.owner is not self:
             return self.key.name, "leader-changed", leader and leader[2], None, leader, 0
@@ -111,7 +111,7 @@ class Election:
 
 
 class Elections:
-    """Wins an election when the program asks for the next leadership."""
+    """An in-memory set, which wins an election only when the program requests the next leadership."""
 
     def __init__(self, state: State, names: list[str], settings: Settings, make: Callable[[str], Election]) -> None:
         self._state, self._ttl, self._make = state, settings["ttl"], make
@@ -134,7 +134,7 @@ class Elections:
             for name, election in self._elections.items():
                 if name not in wanted and election.lease is not None:
                     election.lease.stop_work("released")
-            # The same dictionary, because the readers of events have it.
+            # Update the dict in place, because event readers share it.
             self._elections.clear()
             if not self._is_stopped:
                 self._elections.update(wanted)
@@ -164,7 +164,7 @@ class Elections:
 
 
 class Events:
-    """One reader's events. It misses none."""
+    """One reader's event queue. It is unbounded, so no event is missed."""
 
     def __init__(self, state: State, elections: dict[str, Election], has_ended: Callable[[], bool]) -> None:
         self._state, self._elections, self._has_ended = state, elections, has_ended

@@ -1,4 +1,4 @@
-"""Who has which name, and the operations that wait for a change of that."""
+"""The table of holders, and the operations that wait for it to change."""
 
 from __future__ import annotations
 
@@ -23,26 +23,26 @@ NOT_YET: Any = object()
 
 
 class Key(NamedTuple):
-    """What has one holder at a time."""
+    """One slot of a name, which has at most one holder."""
 
     prefix: str
     name: str
     slot: int = 0
 
     def slot_name(self) -> str:
-        """As on real voters, with a no-break space."""
+        """Return the slot's name as real voters spell it, with a no-break space."""
         return f"{self.name}\xa0#{self.slot}" if self.slot else self.name
 
 
 class State:
-    """All that one `quorate.testing.Voters` knows."""
+    """The state of one `quorate.testing.Voters`."""
 
     def __init__(self) -> None:
         self.holders: dict[Key, Lease] = {}
         self.terms = itertools.count(1)
         #: Called with each lease that begins or ends.
         self.observers: list[Callable[[Lease], None]] = []
-        #: In the order of their beginnings.
+        #: The pending operations, oldest first.
         self.waiting: list[Pending[Any]] = []
         # Re-entrant, because changes cause changes, and garbage collection may release a lease at any moment.
         self._guard = threading.RLock()
@@ -50,7 +50,7 @@ class State:
 
     @contextmanager
     def change(self) -> Iterator[None]:
-        """Excludes other threads. Afterwards each operation that waits is attempted again."""
+        """Lock the state for a change, and then retry each pending operation."""
         with self._guard:
             self._depth += 1
             self._changes += 1
@@ -65,7 +65,7 @@ class State:
                 self._depth -= 1
 
     def later(self, milliseconds: int, change: Callable[[], object]) -> threading.Timer:
-        """Makes a change after some time, unless the timer is cancelled."""
+        """Apply `change` after a delay, unless the returned timer is cancelled."""
 
         def make() -> None:
             with self.change():
@@ -91,7 +91,11 @@ class State:
 
 
 class Pending(Generic[T]):
-    """An operation. `attempt` returns its result or `NOT_YET`; after `limit` milliseconds `give_up` does, or raises."""
+    """A pending operation.
+
+    `attempt` returns the result or `NOT_YET`. After `limit` milliseconds, `give_up` returns the
+    result or raises.
+    """
 
     def __init__(
         self,
@@ -147,7 +151,7 @@ class Pending(Generic[T]):
                 callback()
 
     def check_deadline(self) -> None:
-        """No lease lapses in memory."""
+        """Do nothing, because in-memory leases never lapse."""
 
     def result(self) -> T:
         outcome: T = self._outcome.pop()
@@ -164,7 +168,7 @@ class Pending(Generic[T]):
 
 
 class Lease:
-    """Takes its keys when it is made, during a change. Durations are in milliseconds."""
+    """An in-memory lease, which takes its keys when created inside `State.change`. Durations are in milliseconds."""
 
     def __init__(
         self,
@@ -195,7 +199,7 @@ class Lease:
         self._at_least = at_least
         self._is_in_background = is_in_background
         if at_most is not None:
-            # The time to stop is that of real locks.
+            # The work gets as long to stop as with a real lock.
             end = at_most + self._ttl * 35 // 100
             self._until = self._begun + end / 1000
             self._timers.append(self._state.later(at_most, lambda: self.stop_work("held-too-long")))
@@ -205,7 +209,7 @@ class Lease:
         self.reason = self.reason or reason
 
     def end(self, reason: str) -> None:
-        """Frees the keys."""
+        """Stop the work, and free the lease's keys."""
         with self._state.change():
             self.stop_work(reason)
             if self._is_held:
@@ -224,7 +228,7 @@ class Lease:
         return self
 
     def set_needs_release(self, needs_release: bool) -> None:
-        """Only `release` and `leave` release it."""
+        """Do nothing, because garbage collection never releases an in-memory lease."""
 
     def is_ours(self) -> bool:
         return True
@@ -257,7 +261,7 @@ class Lease:
 
     def release(self) -> Pending[None]:
         with self._state.change():
-            # Else it is released, or kept for `hold_at_least`.
+            # Otherwise the lease is already released, or is being kept for `hold_at_least`.
             if self._is_kept:
                 self._free()
         return self._state.done(None)

@@ -1,4 +1,4 @@
-"""Locks in memory, and the beginnings of elections."""
+"""In-memory voters, which grant locks and create elections."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 class MemoryVoters:
     def __init__(self) -> None:
         self.state = State()
-        # Never connected: it only says which names and settings the real voters would refuse.
+        # Never connects. It only validates names and settings as real voters do.
         self._real = _native.Voters([("a", "unix:///dev/null")], None, None, None, None, None, None, None, None, [])
 
     def lock(self, names: tuple[str, ...], settings: LockSettings, *_admission: object) -> Pending[Lease]:

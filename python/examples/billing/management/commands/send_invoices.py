@@ -14,8 +14,8 @@ class Command(BaseCommand):
     help = "Sends the invoices of the night, on one host."
 
     def handle(self, *args, **options):
-        # Waits only if a host has crashed with the lock: for its ttl of 10 s. Holds it so long that the slowest clock's
-        # cron has come and found it taken.
+        # `wait` covers the 10 s TTL of a host that crashed with the lock. `hold_at_least` keeps the lock until cron has
+        # also fired on the host with the slowest clock.
         hold = settings.HOLD_AT_LEAST
         lock = quorate.Voters(settings.REDIS_URL).lock("send-invoices", wait=15, only_if_free=True, hold_at_least=hold)
         try:
