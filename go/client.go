@@ -62,7 +62,7 @@ func New(config Config) (*Client, error) {
 	network, address, host := "unix", cmp.Or(config.Socket, os.Getenv("QUORATE_SOCKET")), "localhost"
 	switch {
 	case config.Socket != "" && config.Address != "":
-		return nil, errors.New("quorate: Config has both Socket and Address: give one of them")
+		return nil, errors.New("quorate: Config has both Socket and Address: set only one of them")
 	case config.Address != "":
 		parsed, err := url.Parse("http://" + config.Address)
 		if err != nil || parsed.Host != config.Address || parsed.Port() == "" {
@@ -70,7 +70,7 @@ func New(config Config) (*Client, error) {
 		}
 		network, address, host = "tcp", config.Address, config.Address
 	case address == "":
-		return nil, errors.New("quorate: no agent is named: set QUORATE_SOCKET to the path of `quorate agent --socket`")
+		return nil, errors.New("quorate: no agent is configured: set QUORATE_SOCKET to the path of `quorate agent --socket`")
 	}
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -119,7 +119,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any,
 	}
 	refusal := &Error{Status: response.StatusCode}
 	if json.Unmarshal(received, refusal) != nil || refusal.Message == "" {
-		refusal.Message = "this is not a response of `quorate agent`; `quorate run` and `quorate exec` hold no leases"
+		refusal.Message = "unexpected response: connect to `quorate agent`, because `quorate run` and `quorate exec` do not serve the lease API"
 	}
 	return refusal
 }

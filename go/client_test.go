@@ -34,7 +34,7 @@ func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
 					return
 				}
 				if holders.Add(1) != 1 || last.Swap(lease.Term()) >= lease.Term() {
-					t.Errorf("%v has company, or no larger term", lease)
+					t.Errorf("%v overlaps with another holder, or its term did not increase", lease)
 				}
 				time.Sleep(30 * time.Millisecond)
 				holders.Store(0)
@@ -273,7 +273,7 @@ func TestExitAtEnd(t *testing.T) {
 		agent.Signal(syscall.SIGSTOP)
 		held(t)(clientOf(t, shared).Campaign(ctx, name))
 		if _, hasExited := process.Exited(); !hasExited {
-			t.Fatal("it still runs")
+			t.Fatal("the old holder is still running")
 		}
 		// On a busy machine, the kernel's SIGKILL may come first.
 		if end := process.Wait(t); end != "exit status 75" && end != "signal: killed" {

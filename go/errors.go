@@ -7,9 +7,9 @@ import (
 
 var (
 	// ErrLocked means that the name already has a holder. [Error.Holder] identifies the holder.
-	ErrLocked = errors.New("quorate: the name is held by somebody else")
+	ErrLocked = errors.New("quorate: the name already has a holder")
 	// ErrUnreachable means that the agent did not respond to a request.
-	ErrUnreachable = errors.New("quorate: the agent does not respond")
+	ErrUnreachable = errors.New("quorate: the agent is unreachable")
 	// ErrStopped means that the work must stop, because the agent requested it or the lease was not renewed in time.
 	// [Lease.Err] and the cause of the lease's context wrap it.
 	ErrStopped = errors.New("quorate: the work must stop")

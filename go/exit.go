@@ -22,7 +22,7 @@ type exit struct {
 func newExit(lease string, end instant) (*exit, error) {
 	timer, err := newKillTimer()
 	if err != nil {
-		return nil, fmt.Errorf("quorate: the kernel gives no timer for ExitAtEnd: %w", err)
+		return nil, fmt.Errorf("quorate: cannot create the kernel timer for ExitAtEnd: %w", err)
 	}
 	timer.set(end)
 	return &exit{lease: lease, timer: timer}, nil

@@ -43,9 +43,9 @@ func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([
 	err := c.call(ctx, http.MethodGet, "/holder?"+query.Encode(), nil, &reply)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return nil, fmt.Errorf("quorate: asking who holds %q: %w", name, ctx.Err())
+		return nil, fmt.Errorf("quorate: querying the holder of %q: %w", name, ctx.Err())
 	case status(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
-		return nil, fmt.Errorf("quorate: this is not a `quorate agent` that has GET /holder: upgrade the agent: %w", errors.ErrUnsupported)
+		return nil, fmt.Errorf("quorate: the server does not support GET /holder: check that it is a `quorate agent`, and upgrade it: %w", errors.ErrUnsupported)
 	case err != nil:
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func receive[V any](t *testing.T, channel <-chan V) V {
 	case value := <-channel:
 		return value
 	case <-time.After(testbed.WaitTimeout):
-		t.Fatal("waited in vain")
+		t.Fatal("timed out waiting for a value")
 		panic("not reached")
 	}
 }
@@ -137,7 +137,7 @@ func TestAfterTheGracePeriodTheLeaseIsStillHeld(t *testing.T) {
 	// Otherwise ExitAtEnd would terminate the test binary.
 	defer lease.Release()
 	end <- errors.New("broken")
-	if err := receive(t, s.result); err == nil || !strings.Contains(err.Error(), "have not ended") || lease.Err() != nil {
+	if err := receive(t, s.result); err == nil || !strings.Contains(err.Error(), "did not stop") || lease.Err() != nil {
 		t.Fatal(err, lease.Err())
 	}
 }

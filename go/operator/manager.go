@@ -255,7 +255,7 @@ func (m *elected) Start(ctx context.Context) error {
 		select {
 		case err = <-returned:
 		case <-after(m.grace):
-			return fmt.Errorf("quorate: runnables have not ended within %s; the lease is held until the process exits", m.grace)
+			return fmt.Errorf("quorate: runnables did not stop within %s; the lease is held until the process exits", m.grace)
 		case <-m.old.expires():
 			return errOldLeaseLost
 		}

@@ -29,10 +29,10 @@ func TestWrongOptionsSayWhatToChange(t *testing.T) {
 func TestOnlyAPlainRequestOutsideOfAPodDoesWithoutAnAgent(t *testing.T) {
 	for _, c := range []struct{ asked, pod, socket, words string }{
 		{"", "", "", "QUORATE_NO_AGENT=true"},
-		{"false", "", "", "no agent is named"},
+		{"false", "", "", "no agent is configured"},
 		{"", "10.96.0.1", "", "inject --agent"},
-		{"true", "10.96.0.1", "", "refused in a pod"},
-		{"true", "10.96.0.1", "agent.sock", "refused in a pod"},
+		{"true", "10.96.0.1", "", "not allowed in a pod"},
+		{"true", "10.96.0.1", "agent.sock", "not allowed in a pod"},
 		{"true", "", "agent.sock", "unset one"},
 		{"perhaps", "", "agent.sock", "true or false"},
 		{"0", "10.96.0.1", "agent.sock", ""},
@@ -55,7 +55,7 @@ func TestAnAgentThatTheProgramNamesIsNotOverridden(t *testing.T) {
 	t.Setenv("QUORATE_SOCKET", "")
 	for _, agent := range []quorate.Config{{Socket: "agent.sock"}, {Address: "127.0.0.1:1"}} {
 		_, err := operator.NewManager(&rest.Config{}, ctrl.Options{LeaderElectionID: "ledger"}, operator.Agent(agent))
-		if err == nil || !strings.Contains(err.Error(), "the program names an agent") {
+		if err == nil || !strings.Contains(err.Error(), "the program configures an agent") {
 			t.Errorf("%+v: %v", agent, err)
 		}
 	}

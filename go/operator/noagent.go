@@ -27,20 +27,20 @@ func runsWithoutAgent(agent quorate.Config) (bool, error) {
 	case err != nil:
 		return false, err
 	case isAsked && isPod:
-		return false, fmt.Errorf("quorate: %s is refused in a pod (%s is set), where every replica would work: "+
+		return false, fmt.Errorf("quorate: %s is not allowed in a pod (%s is set), because every replica would act as the leader: "+
 			"remove it, and add an agent with `quorate inject --agent`", noAgentVariable, podVariable)
 	case isAsked && hasSocket:
 		return false, fmt.Errorf("quorate: both %s and %s are set: unset one of them", noAgentVariable, socketVariable)
 	case isAsked && isNamed:
-		return false, fmt.Errorf("quorate: %s is set, but the program names an agent (Socket or Address of its Config): "+
+		return false, fmt.Errorf("quorate: %s is set, but the program configures an agent (Socket or Address of its Config): "+
 			"unset the variable, or leave those empty", noAgentVariable)
 	case isAsked || hasSocket || isNamed:
 		return isAsked, nil
 	case isPod:
-		return false, errors.New("quorate: no agent is named: add one to the pod with `quorate inject --agent`, " +
+		return false, errors.New("quorate: no agent is configured: add one to the pod with `quorate inject --agent`, " +
 			"or set QUORATE_SOCKET to the path of `quorate agent --socket`")
 	}
-	return false, errors.New("quorate: no agent is named: set QUORATE_SOCKET to the path of `quorate agent --socket`, " +
+	return false, errors.New("quorate: no agent is configured: set QUORATE_SOCKET to the path of `quorate agent --socket`, " +
 		"or set QUORATE_NO_AGENT=true to develop without an election")
 }
 

@@ -53,7 +53,7 @@ pub fn forked(py: Python<'_>) -> PyErr {
 
 /// The exception for an asyncio call during interpreter shutdown, when no thread would wake the event loop.
 pub fn closed(py: Python<'_>) -> PyErr {
-    let text = "the program ends, so nothing wakes its event loops any more: use a lock without asyncio here, or \
+    let text = "the program is exiting, so asyncio calls cannot complete: use a lock without asyncio here, or \
                 register this function with atexit after the import of quorate";
     exception(py, "QuorateError", (text,))
 }

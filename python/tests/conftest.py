@@ -43,7 +43,7 @@ def eventually(what: str, condition: Callable[[], Any]) -> Any:
     """Poll `condition` until its result is true, and return that result."""
     end = time.monotonic() + WAIT_TIMEOUT
     while not (found := condition()):
-        assert time.monotonic() < end, f"never: {what}"
+        assert time.monotonic() < end, f"timed out waiting until: {what}"
         time.sleep(0.005)
     return found
 

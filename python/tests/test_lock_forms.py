@@ -154,7 +154,7 @@ def test_several_names_are_taken_all_or_none(voters: quorate.Voters) -> None:
         with pytest.raises(TypeError, match=r"lease\.terms"):
             _ = lease.term
     assert not voters.lock_all(["all-1", "all-2"]).locked()
-    for names, text in [("ab", "must be several"), ([], "at least one"), (["a", ""], "must not be empty")]:
+    for names, text in [("ab", "must be a collection"), ([], "at least one"), (["a", ""], "must not be empty")]:
         with pytest.raises(quorate.SettingError, match=text):
             voters.lock_all(names).acquire()
 

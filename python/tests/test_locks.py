@@ -52,7 +52,7 @@ def test_a_limit_is_one_whatever_the_servers_do(new_servers: Callable[..., Serve
     for server in servers[:2]:
         server.process.send_signal(signal.SIGSTOP)
     begun = time.monotonic()
-    with pytest.raises(quorate.VotersMissingError, match=r"too few voters answer.*a \(") as missing:
+    with pytest.raises(quorate.VotersMissingError, match=r"too few voters respond.*a \(") as missing:
         voters.lock("silent", wait=1.5).acquire()
     assert 1.5 <= time.monotonic() - begun < 6
     assert set(missing.value.missing) == {"a", "b"}
@@ -136,15 +136,15 @@ def test_acquire_and_release_hold_the_lock_in_between(voters: quorate.Voters) ->
 
 
 def test_only_a_lease_says_whether_work_may_go_on(voters: quorate.Voters) -> None:
-    with pytest.raises(TypeError, match="ask the lease"):
+    with pytest.raises(TypeError, match="check the lease"):
         bool(voters.lock("asked"))
-    with pytest.raises(TypeError, match="ask its `leadership`"):
+    with pytest.raises(TypeError, match="check its `leadership`"):
         bool(voters.election("asked"))
 
 
 def test_a_lease_has_one_block(voters: quorate.Voters) -> None:
     with voters.lock("one block").acquire() as lease:
-        with pytest.raises(quorate.NotHeldError, match="acquire the next one"), lease:
+        with pytest.raises(quorate.NotHeldError, match="acquire a new one"), lease:
             pass
         assert lease
     with pytest.raises(quorate.NotHeldError), lease:
@@ -197,7 +197,7 @@ def test_a_short_job_keeps_its_lock_until_the_others_have_come(voters: quorate.V
 
 
 def test_a_lease_cannot_be_passed_to_another_process(one: Servers) -> None:
-    with one.voters().lock("pickled lease") as lease, pytest.raises(TypeError, match="pass on its term"):
+    with one.voters().lock("pickled lease") as lease, pytest.raises(TypeError, match="pass its term instead"):
         pickle.dumps(lease)
 
 

@@ -134,7 +134,7 @@ with lock as lease:
             try:
                 use()
             except quorate.ForkedError as error:
-                print("begin a lock or an election of the child's own" in str(error))
+                print("create a new lock or election in the child" in str(error))
         try:
             voters.lock("inherited", wait=0).acquire()
         except quorate.TakenError:

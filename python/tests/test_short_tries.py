@@ -110,7 +110,7 @@ def test_on_another_host_the_first_try_says_when_the_next_one_succeeds(three: Se
     first = try_once(run, three, "crashed elsewhere", 3)
     assert (first["error"], first["holder"], first["log"]) == ("TakenError", "job", "")
     assert first["renewed_ago"] >= 3 and 1.5 < first["retry_in"] < 3.1
-    assert "last renewed" in first["text"] and "a try can succeed in" in first["text"]
+    assert "last renewed" in first["text"] and "a retry can succeed in" in first["text"]
     time.sleep(first["retry_in"] + 0.3)
     assert try_once(run, three, "crashed elsewhere", 3)["error"] is None
 

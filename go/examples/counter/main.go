@@ -27,9 +27,9 @@ import (
 )
 
 var (
-	namespace = flag.String("namespace", "default", "where the ConfigMaps are")
+	namespace = flag.String("namespace", "default", "the namespace of the ConfigMaps")
 	election  = flag.String("election", "counter", "the name of the election")
-	electBy   = flag.String("elect-by", "quorate", "quorate; lease, as before the move to Quorate; or both, during it")
+	electBy   = flag.String("elect-by", "quorate", "how to elect the leader: quorate, lease (a Kubernetes Lease), or both (while migrating)")
 	job       = flag.Duration("job", 200*time.Millisecond, "how long a job takes")
 	every     = flag.Duration("every", time.Second, "the pause between two jobs")
 )
@@ -83,5 +83,5 @@ func newManager() (ctrl.Manager, error) {
 		options.Controller.EnableWarmup = new(true)
 		return ctrl.NewManager(config, options)
 	}
-	return nil, fmt.Errorf("--elect-by=%s: say quorate, lease or both", *electBy)
+	return nil, fmt.Errorf("--elect-by=%s: must be quorate, lease or both", *electBy)
 }

@@ -52,12 +52,12 @@ def urls_by_name(servers: object) -> dict[str, str]:
         servers = servers[0]
     if isinstance(servers, (list, tuple, set, frozenset)):
         remedy = f'give "redis://localhost:6379", or {_BY_NAME}. {_PRIMARY}'
-        raise SettingError(f"the servers must be one, or several by name, not {type(servers).__name__}: {remedy}")
+        raise SettingError(f"expected one server or a dictionary of named servers, not {type(servers).__name__}: {remedy}")
     if not isinstance(servers, Mapping) or _is_one_server(servers):
         return {_ONLY: url_of(servers)}
     if isinstance(default := servers.get("default"), Mapping) and "BACKEND" in default:
         # Otherwise each cache would become a voter, and the servers would store that list.
-        raise SettingError('these are all of the CACHES of Django: give one of them, such as CACHES["default"]')
+        raise SettingError('got the whole CACHES setting: pass one entry, such as CACHES["default"]')
     for name in servers:
         texts(name=name)
     return {name: url_of(server) for name, server in servers.items()}
@@ -93,7 +93,7 @@ def url_of(server: object) -> str:
     unknown = [key for key in server if key not in _ARGUMENTS and not str(key).startswith("ssl_")]
     if unknown:
         names = ", ".join(repr(key) if str(key).isidentifier() else "'…'" for key in unknown)
-        remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL in its place'
+        remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL instead'
         raise SettingError(f"redis-py has no argument {names}: {remedy}")
     # As in redis-py: a pool overrides the other arguments.
     if server.get("connection_pool") is not None:
@@ -118,7 +118,7 @@ def _class_names(*things: object) -> list[str]:
 def _refuse_without_server(*things: object) -> None:
     for part, (what, remedy) in _WITHOUT_SERVER.items():
         if any(part in name for name in _class_names(*things)):
-            raise SettingError(f"a client of {what} cannot be taken over: {remedy}")
+            raise SettingError(f"a client of {what} is not supported: {remedy}")
 
 
 def _pool(server: Any) -> Any:
@@ -162,7 +162,7 @@ def _settings_of_server(pool: Any) -> dict[str, Any]:
     _refuse_without_server(pool, pool.connection_class)
     settings, name = _settings(pool.connection_kwargs, pool.connection_class), _class_names(pool.connection_class)[0]
     if name not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
-        raise SettingError(f"a client with {name} names no host: give the URL of its server in its place")
+        raise SettingError(f"a client with {name} has no host: give the URL of its server instead")
     return settings
 
 
@@ -179,18 +179,18 @@ def _url_of_sentinels(pool: Any) -> str:
     """Return the URL for a `master_for` pool. A `slave_for` pool also resolves to the primary."""
     manager, service = pool.sentinel_manager, pool.service_name
     if getattr(manager, "_force_master_ip", None):
-        raise SettingError(f"a client with force_master_ip cannot be taken over: {_ANNOUNCED} (replica-announce-ip)")
+        raise SettingError(f"a client with force_master_ip is not supported: {_ANNOUNCED} (replica-announce-ip)")
     sentinels = [_settings_of_server(_pool(client)) for client in list(manager.sentinels)]
     if not sentinels:
-        raise SettingError("the client names no Sentinel: give the addresses of all of them")
+        raise SettingError("the client has no Sentinel addresses: list all Sentinels")
     settings, own = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
     if len({(_login(one), one["ssl"], *sorted(_options(one).items())) for one in sentinels}) > 1:
-        raise SettingError("the Sentinels of the client differ in their logins or in TLS: give all the same")
+        raise SettingError("the client's Sentinels differ in credentials or TLS settings: use the same for all")
     options = _options(settings)
     for name, value in _options(own).items():
         if options.setdefault(name, value) != value:
-            remedy = "give both the same. One file in ssl_ca_certs may have several authorities"
-            raise SettingError(f"the client has another {name} for the Sentinels than for the servers: {remedy}")
+            remedy = "use the same value for both. The ssl_ca_certs file may contain several certificate authorities"
+            raise SettingError(f"the client has a different {name} for the Sentinels than for the servers: {remedy}")
     options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(own)) if text)
     if own["ssl"] != settings["ssl"]:
         options["sentinel_tls"] = "true" if own["ssl"] else "false"
@@ -202,7 +202,7 @@ def _url_of_cluster(client: Any) -> str:
     """Return the URL for a cluster client. Its startup nodes are the witnesses: discovered nodes vary by process."""
     manager = client.nodes_manager
     if getattr(manager, "address_remap", None):
-        raise SettingError(f"a client with address_remap cannot be taken over: {_ANNOUNCED} (cluster-announce-ip)")
+        raise SettingError(f"a client with address_remap is not supported: {_ANNOUNCED} (cluster-announce-ip)")
     nodes = getattr(client, "startup_nodes", None)
     if not nodes:
         remedy = 'give them as "redis+cluster://n1:6379,n2:6379,n3:6379", or use redis-py 7 or later'

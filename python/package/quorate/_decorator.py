@@ -41,7 +41,7 @@ def current_lease() -> Lease | AsyncLease:
         return _LEASE.get()
     except LookupError:
         raise NotHeldError(
-            "no function with a lock as its decorator runs in this thread or task: call current_lease() in one, "
+            "no lock-decorated function is running in this thread or task: call current_lease() inside one, "
             "and pass the lease on"
         ) from None
 

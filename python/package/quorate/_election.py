@@ -45,7 +45,7 @@ class Election(_native.CandidateBlock):
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if election:` would otherwise do the work on every host."""
-        raise TypeError("an election is neither true nor false: ask its `leadership`")
+        raise TypeError("an election has no truth value: check its `leadership` instead")
 
     def campaign(self, wait: Duration | None = None) -> Lease:
         """Block until this process is elected, and return the leadership.

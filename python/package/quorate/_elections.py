@@ -43,7 +43,7 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if elections:` would otherwise do the work on every host."""
-        raise TypeError("a set of elections is neither true nor false: ask its leaderships")
+        raise TypeError("a set of elections has no truth value: check each leadership instead")
 
     def next(self, wait: Duration | None = None) -> Lease | None:
         """Block until this process wins another election, and return the leadership.

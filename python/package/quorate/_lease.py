@@ -94,7 +94,7 @@ class _AnyLease:
             TypeError: The lease covers several names. Use `terms` instead.
         """
         if len(self._wanted.names) > 1:
-            raise TypeError("each of several names has a term of its own: use `lease.terms[name]`")
+            raise TypeError("a lease on several names has one term per name: use `lease.terms[name]`")
         return self._native.term
 
     @property
@@ -164,7 +164,7 @@ class _AnyLease:
         if not self._native.is_ours():
             raise ForkedError
         if self._has_block or not self._native.is_kept():
-            raise NotHeldError("this lease has been released, or has a `with` block already: acquire the next one")
+            raise NotHeldError("this lease has been released, or is already in a `with` block: acquire a new one")
         self._has_block = True
         # The work ends with the block, even if the event loop is closed while the block is open.
         self._native.set_needs_release(False)
@@ -179,7 +179,7 @@ class _AnyLease:
         self._noted = _deadlocks.note_hold(self, self._wanted, entering)
 
     def __reduce__(self) -> tuple[object, ...]:
-        raise TypeError("a lease belongs to the process that has it: pass on its term")
+        raise TypeError("a lease cannot be pickled or copied: pass its term instead")
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}, term {self._native.term}, {self.remaining():.1f} s remaining>"
@@ -294,7 +294,7 @@ class AsyncLease(_AnyLease):
         if not self._native.is_ours():
             raise ForkedError
         if self._is_ending or not self._native.is_kept():
-            raise NotHeldError("this lease has been released: call to_thread() before its block or its turn ends")
+            raise NotHeldError("this lease has been released: call to_thread() before its block or loop iteration ends")
 
         # The closure keeps the lease alive, so garbage collection cannot release it while the thread runs.
         def work() -> T:

@@ -66,7 +66,7 @@ class Lock(_native.LockBlock):
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
-        raise TypeError("a lock is neither true nor false: use `with`, or ask the lease that acquire() returns")
+        raise TypeError("a lock has no truth value: use `with`, or check the lease that acquire() returns")
 
     def __call__(self, function: Function) -> Function:
         """Decorate a function or coroutine function, so that each call holds the lock.
@@ -170,7 +170,7 @@ class Lock(_native.LockBlock):
 
     def _wanted(self) -> _deadlocks.Wanted:
         if callable(self._names):
-            raise SettingError("a function makes the name of this lock, so it is a decorator only: give a name")
+            raise SettingError("a lock with a callable name works as a decorator only: pass a fixed name")
         return _deadlocks.Wanted(self._scope, self._names, self._settings["limit"], self._settings["identity"])
 
     def _begin(self, pace: _native.Pace | None = None, is_holder: bool = False) -> _native.Pending[_native.Lease]:

@@ -48,5 +48,5 @@ def _decoded(name: bytes) -> str:
 def texts_of(names: Iterable[Name]) -> list[str]:
     """Normalize each name. Reject a single string, which would be split into its characters."""
     if isinstance(names, (str, bytes, bytearray)) or not isinstance(names, Iterable):
-        raise SettingError(f'names must be several, such as ["orders-0", "orders-1"], not {type(names).__name__}')
+        raise SettingError(f'names must be a collection, such as ["orders-0", "orders-1"], not {type(names).__name__}')
     return [text_of(name) for name in names]

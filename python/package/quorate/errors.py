@@ -33,7 +33,7 @@ class StillHeldError(QuorateError, RuntimeError):
     """
 
     def __init__(self, term: int) -> None:
-        super().__init__(f"the lease of term {term} is still held here: release it before you ask for the next one")
+        super().__init__(f"the lease of term {term} is still held by the caller: release it before acquiring another")
         self.term = term
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -45,7 +45,7 @@ class NotHeldError(QuorateError, RuntimeError):
 
     def __init__(
         self,
-        text: str = "this thread or task does not have the lock: release it where it was acquired, "
+        text: str = "this thread or task does not hold the lock: release it where it was acquired, "
         "or call release() of the lease that acquire() or `await lock` has returned",
     ) -> None:
         super().__init__(text)
@@ -56,8 +56,8 @@ class ForkedError(QuorateError, RuntimeError):
 
     def __init__(
         self,
-        text: str = "this lease, loop, set or reader of events was begun before a fork, and belongs to the parent "
-        "process: begin a lock or an election of the child's own, for which it can use the same Voters",
+        text: str = "this lease, election loop, set or event iterator was created before a fork, and belongs to the "
+        "parent process: create a new lock or election in the child, which can use the same Voters",
     ) -> None:
         super().__init__(text)
 
@@ -73,7 +73,7 @@ class LeaseLostError(QuorateError):
     def __init__(self, name: str, term: int) -> None:
         super().__init__(
             f"the lock {_quoted(name)} (term {term}) was lost before the work had ended: check what the work has "
-            "done, because somebody else may have the lock since"
+            "done, because another process may have acquired the lock meanwhile"
         )
         self.name = name
         self.term = term
@@ -128,10 +128,10 @@ class TakenError(NotAcquiredError):
     ) -> None:
         held = f"{_quoted(name)} is held" if limit == 1 else f"all {limit} slots of {_quoted(name)} are held, the first"
         unseen = "an earlier waiter, or by another kind of Redis lock"
-        who = unseen if term is None else f"{holder or 'somebody without a name'} (term {term})"
+        who = unseen if term is None else f"{holder or 'an unnamed holder'} (term {term})"
         renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
-        retry = "" if retry_in is None else f". Unless it is renewed, a try can succeed in {_seconds(retry_in)}"
-        super().__init__(name, f"{held} by {who}{renewed}: wait longer, or leave the work to it{retry}", retry_in)
+        retry = "" if retry_in is None else f". Unless it is renewed, a retry can succeed in {_seconds(retry_in)}"
+        super().__init__(name, f"{held} by {who}{renewed}: wait longer, or let the holder do the work{retry}", retry_in)
         self.limit = limit
         self.holder = holder
         self.term = term
@@ -154,13 +154,13 @@ class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its te
     def __init__(self, name: str, holder: str | None, term: int | None, blocks_event_loop: bool = False) -> None:
         if blocks_event_loop:
             text = (
-                f"a task of this event loop has {_quoted(name)} or waits for it, and this call would block the loop "
+                f"a task of this event loop holds or awaits {_quoted(name)}, and this call would block the loop "
                 "for ever: write `await lock`, or `async with lock:`"
             )
         else:
             text = (
                 f"{_quoted(name)} is held by {holder} (term {term}), and this thread or task waits for it inside "
-                "its own `with` block. Locks are not re-entrant: release it before you ask again, or pass the lease on"
+                "its own `with` block. Locks are not re-entrant: release it before acquiring it again, or reuse the lease"
             )
         OSError.__init__(self, text)
         self.name, self.holder, self.term, self.blocks_event_loop = name, holder, term, blocks_event_loop
@@ -181,7 +181,7 @@ class VotersMissingError(NotAcquiredError):
     def __init__(self, name: str, missing: dict[str, str]) -> None:
         causes = ", ".join(f"{voter} ({cause})" for voter, cause in missing.items())
         remedy = "start them or correct their URLs"
-        super().__init__(name, f"nobody can have {_quoted(name)}, because too few voters answer: {remedy}: {causes}")
+        super().__init__(name, f"cannot acquire {_quoted(name)}, because too few voters respond: {remedy}: {causes}")
         self.missing = missing
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -195,8 +195,9 @@ class VotersStartedError(NotAcquiredError):
         wait = "about one TTL (10 s unless given)" if retry_in is None else _seconds(retry_in)
         super().__init__(
             name,
-            f"nobody can have {_quoted(name)} yet, because the Redis servers have just been started or have lost "
-            f"their data: try again in {wait}, or wait that long. A longer TTL than any before has to wait once, too",
+            f"cannot acquire {_quoted(name)} yet, because the Redis servers have just been started or have lost "
+            f"their data: try again in {wait}, or wait that long. This also happens once for a TTL that is longer "
+            "than any used before",
             retry_in,
         )
 
@@ -227,8 +228,8 @@ class UndecidedError(NotAcquiredError):
     """
 
     def __init__(self, name: str, waited: float, retry_in: float | None = None) -> None:
-        text = f"{_quoted(name)} was not free within {waited:g} s, and nobody is seen to have it: wait longer"
-        retry = "" if retry_in is None else f". A try can succeed in {_seconds(retry_in)}"
+        text = f"{_quoted(name)} was not acquired within {waited:g} s, although no holder was seen: wait longer"
+        retry = "" if retry_in is None else f". A retry can succeed in {_seconds(retry_in)}"
         super().__init__(name, text + retry, retry_in)
         self.waited = waited
 

@@ -63,4 +63,4 @@ class Voters(_voters.Voters):
         return "<Voters in memory>"
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("voters in memory exclude nobody in another process: test several processes with a Redis")
+        raise TypeError("in-memory voters cannot be shared with another process: use a real Redis server")

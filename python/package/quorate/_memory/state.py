@@ -85,7 +85,7 @@ class State:
             leases = [self.holders[key] for key in keys]
             if not leases:
                 held = ", ".join(sorted({repr(key.name) for key in self.holders})) or "none"
-                raise NotHeldError(f"nobody has {name!r}, so it cannot get lost: take it first. Names held: {held}")
+                raise NotHeldError(f"cannot lose {name!r}, which is not held: acquire it first. Names held: {held}")
             for lease in leases:
                 lease.end(reason)
 
