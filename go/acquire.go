@@ -13,9 +13,9 @@ const (
 	// The largest waitMs that the agent accepts.
 	maxWait = 24 * time.Hour
 	// The agent's wait ends this long before the context's deadline, so that its error response arrives in time.
-	timeForRefusal = 100 * time.Millisecond
+	responseMargin = 100 * time.Millisecond
 	// The delay before a campaign retries after a temporary error.
-	campaignPause = 250 * time.Millisecond
+	campaignRetryDelay = 250 * time.Millisecond
 )
 
 // An Option configures a lease request.
@@ -71,7 +71,7 @@ type grant struct {
 	Name string `json:"name"`
 	Slot int    `json:"slot"`
 	Term uint64 `json:"term"`
-	promise
+	validity
 }
 
 func newRequest(name string, options []Option) request {
@@ -83,11 +83,11 @@ func newRequest(name string, options []Option) request {
 }
 
 // withWait returns r with a wait that ends just before ctx's deadline. If ctx has none, the wait is defaultWait.
-func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) request {
-	wait := withoutDeadline
+func (r request) withWait(ctx context.Context, defaultWait time.Duration) request {
+	wait := defaultWait
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
-		wait = max(0, min(left-min(left/10, timeForRefusal), maxWait))
+		wait = max(0, min(left-min(left/10, responseMargin), maxWait))
 	}
 	ms := wait.Milliseconds()
 	r.WaitMs = &ms
@@ -105,14 +105,14 @@ func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) req
 // [Client.Campaign].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	for {
-		r := newRequest(name, options).waiting(ctx, maxWait)
+		r := newRequest(name, options).withWait(ctx, maxWait)
 		began := time.Now()
 		lease, err := c.acquire(ctx, r)
 		hasWaited := time.Since(began).Milliseconds() >= *r.WaitMs*99/100
 		switch {
 		case errors.Is(err, ErrStopped):
 			// The lease ended before the work could start. Try again.
-		case status(err) != http.StatusConflict || !hasWaited:
+		case httpStatus(err) != http.StatusConflict || !hasWaited:
 			return lease, err
 		case *r.WaitMs < maxWait.Milliseconds():
 			<-ctx.Done()
@@ -127,7 +127,7 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 // holder to expire. Otherwise it tries once, and waits indefinitely for the response. Set a deadline to guard against a
 // hung agent.
 func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*Lease, error) {
-	r := newRequest(name, options).waiting(ctx, 0)
+	r := newRequest(name, options).withWait(ctx, 0)
 	r.OnlyIfFree = true
 	return c.acquire(ctx, r)
 }
@@ -143,28 +143,28 @@ func (c *Client) Campaign(ctx context.Context, name string, options ...Option) (
 	}
 	// The agent treats any request with a limit as a lock.
 	r.Limit = nil
-	logged := -1
+	loggedStatus := -1
 	for {
 		lease, err := c.acquire(ctx, r)
 		if err == nil || ctx.Err() != nil || !isTemporary(err) {
 			return lease, err
 		}
-		if logged != status(err) {
-			logged = status(err)
+		if loggedStatus != httpStatus(err) {
+			loggedStatus = httpStatus(err)
 			c.logger.WarnContext(ctx, "cannot campaign; trying again", "election", name, "error", err)
 		}
-		if !sleep(ctx, campaignPause) {
+		if !sleep(ctx, campaignRetryDelay) {
 			return nil, fmt.Errorf("%w: %w", err, ctx.Err())
 		}
 	}
 }
 
 func isTemporary(err error) bool {
-	switch status(err) {
+	switch httpStatus(err) {
 	case http.StatusConflict, http.StatusTooManyRequests, http.StatusRequestTimeout:
 		return true
 	}
-	return status(err) >= 500 || errors.Is(err, ErrUnreachable) || errors.Is(err, ErrStopped)
+	return httpStatus(err) >= 500 || errors.Is(err, ErrUnreachable) || errors.Is(err, ErrStopped)
 }
 
 // Lead calls work each time this process is elected, and releases the lease after work returns.
@@ -185,14 +185,14 @@ func (c *Client) Lead(ctx context.Context, name string, work func(context.Contex
 }
 
 func (l *Lease) run(ctx context.Context, work func(context.Context) error) (wasStopped bool, err error) {
-	working, cancel := context.WithCancelCause(l.Context())
+	workCtx, cancel := context.WithCancelCause(l.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 	// If work panics, its goroutines may still be running. So let the lease expire instead of releasing it.
-	defer l.stopKeeping()
-	err = work(leaseContext{working, l})
+	defer l.stopRenewing()
+	err = work(leaseContext{workCtx, l})
 	wasStopped = errors.Is(l.Err(), ErrStopped)
-	l.endsHold.Store(err != nil)
+	l.skipHold.Store(err != nil)
 	if err := l.Release(); err != nil {
 		l.client.logger.WarnContext(ctx, "cannot release the lease; it will expire", "election", l.Name(), "error", err)
 	}
@@ -205,7 +205,7 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 		return nil, err
 	}
 	sent := c.now()
-	granted, err := c.take(ctx, r)
+	granted, err := c.requestLease(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -213,7 +213,7 @@ func (c *Client) acquire(ctx context.Context, r request) (*Lease, error) {
 		return nil, &Error{Status: http.StatusOK, Message: "the response has no lease: is this `quorate agent`?"}
 	}
 	lease := newLease(ctx, c, granted)
-	if err := lease.begin(ctx, sent, r.exitAtEnd); err != nil {
+	if err := lease.start(ctx, sent, r.exitAtEnd); err != nil {
 		// If this fails too, the lease expires.
 		cleanUp(ctx, func() { _ = lease.ReleaseNow() })
 		return nil, errors.Join(err, ctx.Err())

@@ -22,13 +22,13 @@ const (
 	// Older agents close a connection after 10 s of idleness. Close it first, so that no request races with that.
 	idleTimeout = 5 * time.Second
 	// Each concurrent lease needs its own connection.
-	idleConnections = 64
+	maxIdleConnections = 64
 	// The largest response, an error that lists 64 holders, is about 50 KiB.
-	responseLimit = 1 << 20
+	maxResponseBytes = 1 << 20
 	// The agent responds to DELETE within a few voter timeouts, unless it must wait out validity that /verify promised.
 	releaseTimeout = 5 * time.Second
 	// How often a DELETE is sent if its connection breaks. Only the first attempt can get a stale idle connection.
-	releaseTries = 3
+	maxReleaseAttempts = 3
 )
 
 // Config configures the connection to the agent. The zero value uses the Unix socket at $QUORATE_SOCKET.
@@ -77,7 +77,7 @@ func New(config Config) (*Client, error) {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		},
 		IdleConnTimeout:     idleTimeout,
-		MaxIdleConnsPerHost: idleConnections,
+		MaxIdleConnsPerHost: maxIdleConnections,
 	}
 	logger := cmp.Or(config.Logger, slog.Default())
 	return &Client{transport: transport, host: host, token: strings.TrimSpace(config.Token), logger: logger, now: now}, nil
@@ -110,31 +110,31 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any,
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer response.Body.Close()
-	received, err := io.ReadAll(io.LimitReader(response.Body, responseLimit))
+	received, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	if response.StatusCode/100 == 2 && (reply == nil || json.Unmarshal(received, reply) == nil) {
 		return nil
 	}
-	refusal := &Error{Status: response.StatusCode}
-	if json.Unmarshal(received, refusal) != nil || refusal.Message == "" {
-		refusal.Message = "unexpected response: connect to `quorate agent`, because `quorate run` and `quorate exec` do not serve the lease API"
+	agentErr := &Error{Status: response.StatusCode}
+	if json.Unmarshal(received, agentErr) != nil || agentErr.Message == "" {
+		agentErr.Message = "unexpected response: connect to `quorate agent`, because `quorate run` and `quorate exec` do not serve the lease API"
 	}
-	return refusal
+	return agentErr
 }
 
 // release deletes a lease at the agent. Retrying is safe, because lease IDs are unique.
-func (c *Client) release(id string, endsHold bool) error {
+func (c *Client) release(id string, skipHold bool) error {
 	path := leasePath(id)
-	if endsHold {
+	if skipHold {
 		path += "?hold=false"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	for try := 1; ; try++ {
 		err := c.call(ctx, http.MethodDelete, path, nil, nil)
-		if !isLost(err) || try == releaseTries || ctx.Err() != nil {
+		if !isOutcomeUnknown(err) || try == maxReleaseAttempts || ctx.Err() != nil {
 			return err
 		}
 		c.transport.CloseIdleConnections()

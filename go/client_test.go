@@ -73,9 +73,9 @@ func TestARefusalSaysWhoHoldsTheName(t *testing.T) {
 	lease := held(t)(clientOf(t, shared).Lock(ctx, name))
 	other := clientOf(t, voters.StartAgent(t, "other"))
 	_, err := other.TryLock(ctx, name)
-	var refusal *quorate.Error
-	if !errors.Is(err, quorate.ErrLocked) || !errors.As(err, &refusal) || refusal.Holder == nil ||
-		*refusal.Holder != (quorate.Holder{Identity: "shared", Term: lease.Term()}) {
+	var agentErr *quorate.Error
+	if !errors.Is(err, quorate.ErrLocked) || !errors.As(err, &agentErr) || agentErr.Holder == nil ||
+		*agentErr.Holder != (quorate.Holder{Identity: "shared", Term: lease.Term()}) {
 		t.Fatalf("%#v", err)
 	}
 	// On a busy machine the deadline may come before the refusal.
@@ -137,12 +137,12 @@ func TestTheTokenIsSent(t *testing.T) {
 	file := filepath.Join(testbed.Folder(t), "token")
 	testbed.Check(t, os.WriteFile(file, []byte("a-token-for-this-test\n"), 0o600))
 	agent := voters.StartAgent(t, "guarded", "QUORATE_HTTP_RESIGN_TOKEN_FILE="+file)
-	var refusal *quorate.Error
+	var agentErr *quorate.Error
 	for _, token := range []string{"", "a-token-for-this-test\n"} {
 		client := connect(t, quorate.Config{Address: agent.Address, Token: token})
 		client.SetHost("agent.example")
 		_, err := client.Lock(ctx, name)
-		if isRefused := errors.As(err, &refusal) && refusal.Code == "forbidden"; isRefused != (token == "") || !isRefused && err != nil {
+		if isRefused := errors.As(err, &agentErr) && agentErr.Code == "forbidden"; isRefused != (token == "") || !isRefused && err != nil {
 			t.Errorf("with %q: %v", token, err)
 		}
 	}

@@ -12,7 +12,7 @@ func (i instant) add(d time.Duration) instant     { return i + instant(d) }
 func (i instant) sub(other instant) time.Duration { return time.Duration(i - other) }
 
 // validity is the time left on a lease, as the agent reports it. It counts from when the agent received the request.
-type promise struct {
+type validity struct {
 	StopInMs int64  `json:"stopInMs"`
 	EndsInMs int64  `json:"endsInMs"`
 	Reason   string `json:"reason"`
@@ -25,23 +25,23 @@ type deadlines struct {
 	// Why the work must stop. Never reset.
 	stopped error
 	// Whether the lease has ended. Never reset.
-	over bool
+	hasEnded bool
 }
 
 var errNotRenewed = fmt.Errorf("%w: the lease was not renewed in time", ErrStopped)
 
 // newDeadlines counts the validity from before the request was sent, and subtracts 1% for clock drift.
-func promised(sent instant, p promise) deadlines {
+func newDeadlines(sent instant, p validity) deadlines {
 	const shortenedMs = 990 * time.Microsecond
 	d := deadlines{end: sent.add(time.Duration(p.EndsInMs) * shortenedMs)}
 	d.stop = min(d.end, sent.add(time.Duration(p.StopInMs)*shortenedMs))
 	if p.Reason != "" {
-		d.halt(fmt.Errorf("%w: %s", ErrStopped, p.Reason))
+		d.markStopped(fmt.Errorf("%w: %s", ErrStopped, p.Reason))
 	}
 	return d
 }
 
-func (d *deadlines) halt(cause error) {
+func (d *deadlines) markStopped(cause error) {
 	if d.stopped == nil {
 		d.stopped = cause
 	}
@@ -49,17 +49,17 @@ func (d *deadlines) halt(cause error) {
 
 func (d *deadlines) advance(now instant) {
 	if now >= d.stop {
-		d.halt(errNotRenewed)
+		d.markStopped(errNotRenewed)
 	}
-	d.over = d.over || now >= d.end
+	d.hasEnded = d.hasEnded || now >= d.end
 }
 
 // renew applies a renewal that arrived at now. A deadline that has already passed stays in effect.
 func (d *deadlines) renew(now instant, next deadlines) {
-	d.halt(next.stopped)
+	d.markStopped(next.stopped)
 	d.advance(now)
 	// If only the client has stopped the work, the agent would keep extending the hard deadline indefinitely.
-	if !d.over && (d.stopped == nil || next.stopped != nil) {
+	if !d.hasEnded && (d.stopped == nil || next.stopped != nil) {
 		d.stop, d.end = max(d.stop, next.stop), max(d.end, next.end)
 	}
 }

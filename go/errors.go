@@ -50,10 +50,10 @@ func (e *Error) Is(target error) bool {
 }
 
 // httpStatus returns the status of an error response, or 0 for any other error.
-func status(err error) int {
-	var refusal *Error
-	if errors.As(err, &refusal) {
-		return refusal.Status
+func httpStatus(err error) int {
+	var agentErr *Error
+	if errors.As(err, &agentErr) {
+		return agentErr.Status
 	}
 	return 0
 }

@@ -44,7 +44,7 @@ func (c *Client) Holders(ctx context.Context, name string, options ...Option) ([
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, fmt.Errorf("quorate: querying the holder of %q: %w", name, ctx.Err())
-	case status(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
+	case httpStatus(err) == http.StatusNotFound, err == nil && len(reply.Holders) == 0:
 		return nil, fmt.Errorf("quorate: the server does not support GET /holder: check that it is a `quorate agent`, and upgrade it: %w", errors.ErrUnsupported)
 	case err != nil:
 		return nil, err

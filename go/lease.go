@@ -14,7 +14,7 @@ const (
 	maxSleep = 50 * time.Millisecond
 	// The delay after a failed keep-alive. It also precedes the first one, so that a short lock costs only two
 	// requests.
-	keepPause = 20 * time.Millisecond
+	keepAliveDelay = 20 * time.Millisecond
 )
 
 // A Lease is a lock or a leadership that this process holds. It is renewed in the background until [Lease.Release].
@@ -24,27 +24,27 @@ type Lease struct {
 	granted grant
 
 	// Cancelled when the work must stop.
-	working  context.Context
+	workCtx  context.Context
 	stopWork context.CancelCauseFunc
 	// Cancelled to stop sending keep-alives.
-	keeping     context.Context
-	stopKeeping context.CancelFunc
+	renewCtx     context.Context
+	stopRenewing context.CancelFunc
 	// Closed at the hard deadline, or on release.
 	ended chan struct{}
 
 	release  func() error
-	endsHold atomic.Bool
+	skipHold atomic.Bool
 
 	mutex     sync.Mutex
 	deadlines deadlines
 	// Nil without ExitAtEnd, and after the release.
-	exit *exit
+	watchdog *watchdog
 }
 
 func newLease(ctx context.Context, client *Client, granted grant) *Lease {
 	l := &Lease{client: client, granted: granted, ended: make(chan struct{})}
-	l.working, l.stopWork = context.WithCancelCause(context.WithoutCancel(ctx))
-	l.keeping, l.stopKeeping = context.WithCancel(context.Background())
+	l.workCtx, l.stopWork = context.WithCancelCause(context.WithoutCancel(ctx))
+	l.renewCtx, l.stopRenewing = context.WithCancel(context.Background())
 	l.release = sync.OnceValue(l.delete)
 	return l
 }
@@ -66,7 +66,7 @@ func (l *Lease) String() string { return fmt.Sprintf("%s (term %d)", l.Name(), l
 //
 // The context carries the lease, for [Term], and the values of the context that was used to acquire it. It reports no
 // deadline, because each renewal extends the soft deadline.
-func (l *Lease) Context() context.Context { return leaseContext{l.working, l} }
+func (l *Lease) Context() context.Context { return leaseContext{l.workCtx, l} }
 
 // Ended returns a channel that is closed at the hard deadline, when the work must have stopped, or by [Lease.Release].
 func (l *Lease) Ended() <-chan struct{} { return l.ended }
@@ -84,37 +84,37 @@ func (l *Lease) Release() error { return l.release() }
 // ReleaseNow is like [Lease.Release], but ignores [HoldAtLeast]. Use it if the work has failed, so that another host
 // can retry.
 func (l *Lease) ReleaseNow() error {
-	l.endsHold.Store(true)
+	l.skipHold.Store(true)
 	return l.release()
 }
 
 func (l *Lease) delete() error {
 	l.end()
-	return l.client.release(l.granted.ID, l.endsHold.Load())
+	return l.client.release(l.granted.ID, l.skipHold.Load())
 }
 
 // end is the part of the release that happens in this process.
 func (l *Lease) end() {
 	l.mutex.Lock()
-	l.exit.disarm()
-	l.exit = nil
+	l.watchdog.disarm()
+	l.watchdog = nil
 	l.mutex.Unlock()
 	l.update(func(d *deadlines, now instant) {
 		d.advance(now)
-		d.halt(ErrReleased)
-		d.over = true
+		d.markStopped(ErrReleased)
+		d.hasEnded = true
 	})
 }
 
 // start starts the lease's timers and renewals. It returns an error if the work must not start.
-func (l *Lease) begin(ctx context.Context, sent instant, exitAtEnd bool) error {
-	first := promised(sent, l.granted.promise)
+func (l *Lease) start(ctx context.Context, sent instant, exitAtEnd bool) error {
+	first := newDeadlines(sent, l.granted.validity)
 	// After a long wait, the 1% drift margin may exceed the remaining validity. So renew first.
 	if now := l.client.now(); first.stop.sub(now) < 10*now.sub(sent) {
 		ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 		defer cancel()
 		var err error
-		if first, err = l.keep(ctx, 0); err != nil {
+		if first, err = l.keepAlive(ctx, 0); err != nil {
 			return fmt.Errorf("%w: %w", ErrStopped, err)
 		}
 	}
@@ -124,7 +124,7 @@ func (l *Lease) begin(ctx context.Context, sent instant, exitAtEnd bool) error {
 	}
 	if exitAtEnd {
 		var err error
-		if l.exit, err = newExit(l.String(), first.end); err != nil {
+		if l.watchdog, err = newWatchdog(l.String(), first.end); err != nil {
 			return err
 		}
 	}
@@ -140,19 +140,19 @@ func (l *Lease) update(change func(d *deadlines, now instant)) deadlines {
 	d, now := &l.deadlines, l.client.now()
 	before := *d
 	// Check before the change, so that a late renewal cannot prevent the exit.
-	l.exit.check(now, d.end)
+	l.watchdog.check(now, d.end)
 	if change != nil {
 		change(d, now)
 	}
 	d.advance(now)
 	if d.end != before.end {
-		l.exit.move(d.end)
+		l.watchdog.reset(d.end)
 	}
 	if d.stopped != nil {
 		l.stopWork(d.stopped)
 	}
-	if d.over && !before.over {
-		l.stopKeeping()
+	if d.hasEnded && !before.hasEnded {
+		l.stopRenewing()
 		close(l.ended)
 	}
 	return *d
@@ -160,10 +160,10 @@ func (l *Lease) update(change func(d *deadlines, now instant)) deadlines {
 
 // watch enforces the deadlines. It never blocks on the agent.
 func (l *Lease) watch() {
-	for d := l.update(nil); !d.over; d = l.update(nil) {
+	for d := l.update(nil); !d.hasEnded; d = l.update(nil) {
 		now := l.client.now()
 		left := d.next().sub(now)
-		if early := d.end.sub(now) - exitEarly; early > 0 {
+		if early := d.end.sub(now) - exitMargin; early > 0 {
 			left = min(left, early)
 		}
 		time.Sleep(min(left, maxSleep))
@@ -172,30 +172,32 @@ func (l *Lease) watch() {
 
 // renew long-polls the agent with keep-alives. The agent responds when the lease changes.
 func (l *Lease) renew() {
-	for pause := keepPause; sleep(l.keeping, pause); {
+	for pause := keepAliveDelay; sleep(l.renewCtx, pause); {
 		d := l.update(nil)
 		// Leave time for a retry in case this keep-alive is lost.
-		left := max(d.next().sub(l.client.now()), keepPause)
-		ctx, cancel := context.WithTimeout(l.keeping, left*3/4)
-		next, err := l.keep(ctx, left/2)
+		left := max(d.next().sub(l.client.now()), keepAliveDelay)
+		ctx, cancel := context.WithTimeout(l.renewCtx, left*3/4)
+		next, err := l.keepAlive(ctx, left/2)
 		cancel()
 		switch {
 		case err == nil:
 			l.update(func(d *deadlines, now instant) { d.renew(now, next) })
 			pause = 0
-		case status(err) == http.StatusGone:
+		case httpStatus(err) == http.StatusGone:
 			// The work must stop, but the hard deadline stays valid.
-			l.update(func(d *deadlines, _ instant) { d.halt(fmt.Errorf("%w: the agent has no such lease", ErrStopped)) })
+			l.update(func(d *deadlines, _ instant) {
+				d.markStopped(fmt.Errorf("%w: the agent has no such lease", ErrStopped))
+			})
 			return
 		default:
-			pause = keepPause
+			pause = keepAliveDelay
 		}
 	}
 }
 
-func (l *Lease) keep(ctx context.Context, wait time.Duration) (deadlines, error) {
-	var p promise
+func (l *Lease) keepAlive(ctx context.Context, wait time.Duration) (deadlines, error) {
+	var p validity
 	sent := l.client.now()
 	err := l.client.call(ctx, http.MethodPost, leasePath(l.granted.ID)+"/keep", map[string]int64{"waitMs": wait.Milliseconds()}, &p)
-	return promised(sent, p), err
+	return newDeadlines(sent, p), err
 }

@@ -84,7 +84,7 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 	if options.Logger.GetSink() == nil {
 		options.Logger = log.Log
 	}
-	m := &elected{
+	m := &electedManager{
 		name:   options.LeaderElectionID,
 		logger: options.Logger.WithName("quorate").WithValues("election", options.LeaderElectionID),
 		grace:  ptr.Deref(options.GracefulShutdownTimeout, defaultGrace),
@@ -101,14 +101,14 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 	}
 	m.running, m.stop = context.WithCancelCause(context.Background())
 	m.base, m.cancelRunnables = context.WithCancel(context.Background())
-	if m.Manager, err = manager.New(config, m.adapt(options)); err != nil {
+	if m.Manager, err = manager.New(config, m.overrideOptions(options)); err != nil {
 		return nil, err
 	}
-	if err := m.Add(onStop(func() { m.stop(errAsked) })); err != nil {
+	if err := m.Add(onStop(func() { m.stop(errStopRequested) })); err != nil {
 		return nil, err
 	}
 	if s.alsoHoldLease && !hasNoAgent {
-		if m.old, err = newOldLease(config, m.Manager, options); err != nil {
+		if m.kubeLease, err = newKubeLease(config, m.Manager, options); err != nil {
 			return nil, fmt.Errorf("quorate: AlsoHoldLease: %w", err)
 		}
 	}
@@ -116,7 +116,7 @@ func NewManager(config *rest.Config, options manager.Options, more ...Option) (m
 }
 
 // electedManager wraps a controller-runtime manager, and holds the lease until that manager has stopped.
-type elected struct {
+type electedManager struct {
 	manager.Manager
 	name   string
 	logger logr.Logger
@@ -124,7 +124,7 @@ type elected struct {
 	// Nil with QUORATE_NO_AGENT.
 	client *quorate.Client
 	// Nil without AlsoHoldLease.
-	old *oldLease
+	kubeLease *kubeLease
 
 	// Cancelled, with a cause, when the manager must stop.
 	running context.Context
@@ -141,23 +141,23 @@ type elected struct {
 
 // overrideOptions disables the timeouts of the manager and of client-go, so that only this package decides when to
 // stop.
-func (m *elected) adapt(options manager.Options) manager.Options {
+func (m *electedManager) overrideOptions(options manager.Options) manager.Options {
 	options.LeaderElection = m.client != nil
-	options.LeaderElectionResourceLockInterface = &gate{name: m.name, open: m.campaign}
+	options.LeaderElectionResourceLockInterface = &startupLock{name: m.name, campaign: m.campaign}
 	options.LeaderElectionReleaseOnCancel = false
 	// If client-go timed out, the manager would return without waiting for its runnables.
 	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = ptr.To(2*never), ptr.To(never), ptr.To(time.Hour)
 	// Without a timeout, the inner Start returns only after all runnables have returned.
 	options.GracefulShutdownTimeout = ptr.To(time.Duration(-1))
 	options.Controller.EnableWarmup = cmp.Or(options.Controller.EnableWarmup, ptr.To(true))
-	theirs := options.BaseContext
-	if theirs == nil {
-		theirs = context.Background
+	userBaseContext := options.BaseContext
+	if userBaseContext == nil {
+		userBaseContext = context.Background
 	}
 	options.BaseContext = func() context.Context {
-		ctx, cancel := context.WithCancel(theirs())
+		ctx, cancel := context.WithCancel(userBaseContext())
 		context.AfterFunc(m.base, cancel)
-		return withLease{ctx, &m.leading}
+		return leaseContext{ctx, &m.leading}
 	}
 	return options
 }
@@ -174,12 +174,12 @@ func (f onStop) Start(ctx context.Context) error {
 }
 
 // leaseContext is created before the election, and carries the lease once the election is won.
-type withLease struct {
+type leaseContext struct {
 	context.Context
 	lease *atomic.Pointer[quorate.Lease]
 }
 
-func (c withLease) Value(k any) any {
+func (c leaseContext) Value(k any) any {
 	if k == (key.Lease{}) {
 		return c.lease.Load()
 	}
@@ -187,22 +187,22 @@ func (c withLease) Value(k any) any {
 }
 
 // campaign waits for the election, and reports whether the work may start. If not, the manager is stopping.
-func (m *elected) campaign() bool {
-	lease, err := m.win()
+func (m *electedManager) campaign() bool {
+	lease, err := m.acquireLease()
 	if err != nil {
 		m.stop(err)
 		return false
 	}
 	m.lease.Store(lease)
 	context.AfterFunc(lease.Context(), func() { m.abort(context.Cause(lease.Context())) })
-	if m.old != nil && !m.old.acquire(m.running, m.abort) {
+	if m.kubeLease != nil && !m.kubeLease.acquire(m.running, m.abort) {
 		return false
 	}
 	m.leading.Store(lease)
 	return lease.Err() == nil && m.running.Err() == nil
 }
 
-func (m *elected) win() (*quorate.Lease, error) {
+func (m *electedManager) acquireLease() (*quorate.Lease, error) {
 	if m.client == nil {
 		m.logger.Info("WARNING: running without an agent and without an election, because " + noAgentVariable +
 			" is set; nothing keeps another replica from working at the same time")
@@ -218,7 +218,7 @@ func (m *elected) win() (*quorate.Lease, error) {
 
 // abort stops the manager, and cancels all runnables at once. By itself, the manager would cancel the controllers only
 // after the runnables that need no election have ended.
-func (m *elected) abort(cause error) {
+func (m *electedManager) abort(cause error) {
 	if m.running.Err() == nil {
 		m.logger.Info("stopping the manager", "cause", cause.Error())
 	}
@@ -227,15 +227,15 @@ func (m *elected) abort(cause error) {
 }
 
 // errStopRequested is the cause if the caller of Start, or the inner manager, requested the stop.
-var errAsked = errors.New("asked to stop")
+var errStopRequested = errors.New("asked to stop")
 
 // Start returns nil after ctx has ended and the runnables have stopped, and an error that matches
 // [quorate.ErrStopped] if the leadership ended first.
-func (m *elected) Start(ctx context.Context) error {
+func (m *electedManager) Start(ctx context.Context) error {
 	if m.isStarted.Swap(true) {
 		return errors.New("manager already started")
 	}
-	defer context.AfterFunc(ctx, func() { m.stop(errAsked) })()
+	defer context.AfterFunc(ctx, func() { m.stop(errStopRequested) })()
 	if m.client == nil {
 		// Bypass client-go, which would log that it has acquired a lease.
 		m.campaign()
@@ -249,21 +249,21 @@ func (m *elected) Start(ctx context.Context) error {
 	var err error
 	select {
 	case err = <-returned:
-		m.stop(errAsked)
+		m.stop(errStopRequested)
 	case <-m.running.Done():
 		cancel()
 		select {
 		case err = <-returned:
 		case <-after(m.grace):
 			return fmt.Errorf("quorate: runnables did not stop within %s; the lease is held until the process exits", m.grace)
-		case <-m.old.expires():
-			return errOldLeaseLost
+		case <-m.kubeLease.expires():
+			return errKubeLeaseLost
 		}
 	}
 	m.release()
 	// Runnables that were aborted may have returned the error of their context.
 	cause := context.Cause(m.running)
-	if cause == errAsked || err != nil && !errors.Is(err, context.Canceled) {
+	if cause == errStopRequested || err != nil && !errors.Is(err, context.Canceled) {
 		return err
 	}
 	// In a pod, the agent may get its SIGTERM just before this process.
@@ -282,13 +282,13 @@ func after(duration time.Duration) <-chan time.Time {
 }
 
 // release releases both leases. Call it only after all runnables have returned.
-func (m *elected) release() {
+func (m *electedManager) release() {
 	lease := m.lease.Load()
 	if lease == nil {
 		return
 	}
 	// Release the Kubernetes Lease first, so that the next leader finds it free.
-	if err := m.old.release(); err != nil {
+	if err := m.kubeLease.release(); err != nil {
 		m.logger.Error(err, "cannot release the Kubernetes Lease; it will expire")
 	}
 	if err := lease.Release(); err != nil {

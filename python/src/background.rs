@@ -14,25 +14,25 @@ use crate::lease::Lease;
 use crate::runtime::Service;
 
 /// The retry interval while a lost leadership is still held, as by a running `verify`.
-const STILL_HELD: Duration = Duration::from_millis(20);
+const STILL_HELD_RETRY: Duration = Duration::from_millis(20);
 
 /// The retry interval while the voters' data does not match this candidate's configuration. The candidate has
 /// already logged the mismatch.
-const INERT: Duration = Duration::from_millis(200);
+const INERT_RETRY: Duration = Duration::from_millis(200);
 
 /// A task that campaigns again after each lost leadership, until the task is stopped or dropped.
 #[derive(Clone)]
 pub struct Background {
-    lease: Present,
+    lease: CurrentLease,
     task: Arc<AbortOnDropHandle<()>>,
     ended: CancellationToken,
 }
 
 /// The current leadership of the background campaign, if any.
 #[derive(Clone, Default)]
-struct Present(Arc<Mutex<Option<Lease>>>);
+struct CurrentLease(Arc<Mutex<Option<Lease>>>);
 
-impl Present {
+impl CurrentLease {
     fn get(&self) -> MutexGuard<'_, Option<Lease>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -40,13 +40,13 @@ impl Present {
 
 impl Background {
     pub fn start(candidate: Candidate, service: &'static Service) -> Self {
-        let lease = Present::default();
+        let lease = CurrentLease::default();
         let ended = CancellationToken::new();
-        let leads = lease.clone();
+        let current = lease.clone();
         let ends = ended.clone().drop_guard();
         let task = service.runtime.spawn(async move {
             let _ends = ends;
-            if let Err(error) = lead(&candidate, &leads, service).await {
+            if let Err(error) = lead(&candidate, &current, service).await {
                 error!(target: "quorate", %error, "this process does not take part in the election any more");
             }
         });
@@ -60,7 +60,7 @@ impl Background {
 
     /// Returns a new handle to the current leadership, if any.
     pub fn lease(&self) -> Option<Lease> {
-        self.lease.get().as_ref().map(Lease::again)
+        self.lease.get().as_ref().map(Lease::clone_handle)
     }
 
     /// Stops campaigning, and releases the leadership. Call this only after the work has stopped.
@@ -74,7 +74,7 @@ impl Background {
     }
 }
 
-async fn lead(candidate: &Candidate, present: &Present, service: &'static Service) -> Result<(), Error> {
+async fn lead(candidate: &Candidate, current: &CurrentLease, service: &'static Service) -> Result<(), Error> {
     loop {
         let won = tokio::select! {
             biased;
@@ -83,19 +83,19 @@ async fn lead(candidate: &Candidate, present: &Present, service: &'static Servic
         };
         let leadership = match won.map_err(|refused| refused.error) {
             Err(Error::StillHeld { .. }) => {
-                sleep(STILL_HELD).await;
+                sleep(STILL_HELD_RETRY).await;
                 continue;
             }
             Err(Error::OtherVoters { .. } | Error::OtherFormat { .. } | Error::OtherTrustServers { .. }) => {
-                sleep(INERT).await;
+                sleep(INERT_RETRY).await;
                 continue;
             }
             won => won?,
         };
-        *present.get() = Some(Lease::for_election(leadership.clone(), service));
+        *current.get() = Some(Lease::for_election(leadership.clone(), service));
         leadership.wait().await;
         // The program has not reported that its work has stopped, so do not release the lease early.
-        let lease = present.get().take();
+        let lease = current.get().take();
         if let Some(lease) = lease {
             lease.abandon();
         }

@@ -43,16 +43,16 @@ impl LeaseBlock {
     ) -> PyResult<()> {
         let native = slf.getattr("_native")?;
         // A child of a fork may leave a block that its parent entered. The child has nothing to release.
-        if !native.call_method0("is_ours")?.is_truthy()? {
+        if !native.call_method0("is_in_owner_process")?.is_truthy()? {
             return Ok(());
         }
         let is_lost = native.call_method0("is_lost")?.is_truthy()?;
         let releasing = native.call_method1("leave", (error,))?;
-        slf.call_method1("_left", (releasing, is_lost && kind.is_none())).map(drop)
+        slf.call_method1("_finish_exit", (releasing, is_lost && kind.is_none())).map(drop)
     }
 }
 
-/// The base class of Python's locks. Its list `_inside` has the `with` blocks that have not ended.
+/// The base class of Python's locks. Its list `_open_blocks` has the `with` blocks that have not ended.
 #[pyclass(frozen, subclass)]
 pub struct LockBlock;
 
@@ -66,8 +66,8 @@ impl LockBlock {
 
     /// Acquire the lock, and return its lease, which is released when the block exits.
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
-        let block = slf.call_method0("_take")?;
-        inside(slf)?.append(&block)?;
+        let block = slf.call_method0("_enter_block")?;
+        open_blocks(slf)?.append(&block)?;
         block.get_item(LEASE)
     }
 
@@ -77,7 +77,7 @@ impl LockBlock {
         error: &Bound<'_, PyAny>,
         traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
-        let lease = match leave(&inside(slf)?)? {
+        let lease = match leave(&open_blocks(slf)?)? {
             Some(lease) => lease,
             // Running Python code adds no risk here: `__exit__` was called by a Python function, which a
             // signal could have interrupted as well.
@@ -132,25 +132,25 @@ impl CandidateBlock {
             return Ok(());
         }
         let stopping = slf.getattr("_native")?.call_method0("stop")?;
-        slf.call_method1("_left", (stopping,)).map(drop)
+        slf.call_method1("_finish_exit", (stopping,)).map(drop)
     }
 }
 
-fn inside<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {
-    Ok(lock.getattr("_inside")?.cast_into()?)
+fn open_blocks<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {
+    Ok(lock.getattr("_open_blocks")?.cast_into()?)
 }
 
 /// Removes the innermost block that a `with` statement of the calling function has entered, and returns its lease.
 ///
 /// A function is identified by the address of its frame, which stays the same if a generator goes on in
 /// another thread.
-fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Option<Bound<'py, PyAny>>> {
+fn leave<'py>(open_blocks: &Bound<'py, PyList>) -> PyResult<Option<Bound<'py, PyAny>>> {
     // An error means that no Python function is the caller.
-    let Ok(frame) = inside.py().import("sys")?.call_method0("_getframe") else { return Ok(None) };
-    let owner = (frame.as_ptr().addr(), true).into_pyobject(inside.py())?;
-    for (place, block) in inside.iter().enumerate().rev() {
+    let Ok(frame) = open_blocks.py().import("sys")?.call_method0("_getframe") else { return Ok(None) };
+    let owner = (frame.as_ptr().addr(), true).into_pyobject(open_blocks.py())?;
+    for (index, block) in open_blocks.iter().enumerate().rev() {
         if block.get_item(OWNER)?.eq(&owner)? {
-            inside.del_item(place)?;
+            open_blocks.del_item(index)?;
             return block.get_item(LEASE).map(Some);
         }
     }

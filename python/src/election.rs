@@ -22,7 +22,7 @@ use crate::settings::Settings;
 use crate::voters::Voters;
 
 /// How much longer than its limit a campaign may take, so that it ends by itself and says why it failed.
-const LATE: Duration = Duration::from_millis(100);
+const TIMEOUT_MARGIN: Duration = Duration::from_millis(100);
 
 /// A leader's identity, address and term, as passed to Python.
 type Leader = (Option<String>, Option<String>, u64);
@@ -85,7 +85,7 @@ impl Candidate {
 
     /// The error for a campaign that timed out because another thread was using this candidate for the whole
     /// wait.
-    fn in_vain(&self, waited: Duration) -> Error {
+    fn timeout_error(&self, waited: Duration) -> Error {
         let lock = self.observer.status().election;
         match self.observer.leader() {
             Some(leader) => Error::Locked { lock, holder: Some(Box::new(leader)) },
@@ -105,15 +105,15 @@ impl Election {
         // An `atexit` handler may use the election after this package has ended the candidate. Start a new
         // candidate then.
         if runtime::is_closed()
-            && self.candidate.made().is_some_and(|made| made.ending.token().is_cancelled())
+            && self.candidate.existing().is_some_and(|old| old.ending.token().is_cancelled())
         {
             self.candidate.take();
         }
         let start = || {
-            let builder = self.settings.describe(quorate::Election::builder(&self.name));
+            let builder = self.settings.configure(quorate::Election::builder(&self.name));
             Ok(Candidate::new(service.within_runtime(|| builder.start(&voters))?, service))
         };
-        self.candidate.get(start).map_err(|error: Error| errors::raised(py, error))
+        self.candidate.get(start).map_err(|error: Error| errors::to_exception(py, error))
     }
 }
 
@@ -130,21 +130,21 @@ impl Election {
             let won = match wait {
                 None => candidate.campaign(None).await,
                 Some(limit) => {
-                    let longest = if limit.is_zero() { longest_try } else { limit } + LATE;
+                    let longest = if limit.is_zero() { longest_try } else { limit } + TIMEOUT_MARGIN;
                     let ended = timeout(longest, candidate.campaign(wait)).await;
-                    ended.unwrap_or_else(|_| Err(candidate.in_vain(limit).into()))
+                    ended.unwrap_or_else(|_| Err(candidate.timeout_error(limit).into()))
                 }
             };
             won.map(|leadership| Lease::for_election(leadership, service))
         };
-        Pending::begin(campaign, Lease::show)
+        Pending::begin(campaign, Lease::convert_result)
     }
 
     /// Starts to campaign in the background, for work that runs elsewhere in the program.
     fn start(&self, py: Python<'_>) -> PyResult<()> {
         let candidate = self.candidate(py)?;
         let service = Service::current()?;
-        if self.background.made().is_some_and(|background| background.has_ended()) {
+        if self.background.existing().is_some_and(|background| background.has_ended()) {
             self.background.take();
         }
         self.background.get(|| Ok(Background::start(candidate, service))).map(drop)
@@ -152,7 +152,7 @@ impl Election {
 
     /// The leadership of the background campaign, as long as its work may continue.
     fn leadership(&self) -> Option<Lease> {
-        self.background.made()?.lease().filter(Lease::may_work)
+        self.background.existing()?.lease().filter(Lease::may_work)
     }
 
     /// Ends the background campaign, and releases its leadership. Call this only after the work has stopped.
@@ -163,12 +163,12 @@ impl Election {
 
     /// Who leads, as far as this candidate has seen.
     fn leader(&self, py: Python<'_>) -> PyResult<Option<Leader>> {
-        Ok(self.candidate(py)?.observer.leader().map(shown))
+        Ok(self.candidate(py)?.observer.leader().map(leader_tuple))
     }
 
     /// A snapshot of the candidate's view of the election and the voters, as JSON.
     fn status(&self, py: Python<'_>) -> PyResult<String> {
-        json(serde_json::to_string(&self.candidate(py)?.observer.status()))
+        map_json_error(serde_json::to_string(&self.candidate(py)?.observer.status()))
     }
 
     /// Subscribes to the election's events: first the present state, then every change.
@@ -178,11 +178,11 @@ impl Election {
 }
 
 /// Converts a leader into the tuple that Python receives.
-pub fn shown(leader: quorate::Leader) -> Leader {
+pub fn leader_tuple(leader: quorate::Leader) -> Leader {
     (leader.identity, leader.address, leader.term)
 }
 
 /// Turns an error of JSON serialisation, which only a bug can cause, into a Python exception.
-pub fn json<T>(converted: serde_json::Result<T>) -> PyResult<T> {
+pub fn map_json_error<T>(converted: serde_json::Result<T>) -> PyResult<T> {
     converted.map_err(|error| PyRuntimeError::new_err(error.to_string()))
 }

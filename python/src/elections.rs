@@ -14,12 +14,12 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, warn};
 
-use crate::election::{json, shown};
+use crate::election::{leader_tuple, map_json_error};
 use crate::errors;
 use crate::events::Events;
 use crate::home::ProcessLocal;
 use crate::lease::Lease;
-use crate::pending::{Pending, within};
+use crate::pending::{Pending, with_timeout};
 use crate::runtime::Service;
 use crate::settings::Settings;
 use crate::voters::Voters;
@@ -84,14 +84,14 @@ impl Elections {
         let service = Service::current()?;
         let balance = if is_balanced { Balance::Share } else { Balance::None };
         let builder = quorate::Elections::builder(names).name(name).weight(weight).balance(balance);
-        let builder = builder.each(|each| settings.describe(each));
+        let builder = builder.each(|each| settings.configure(each));
         let started = service.within_runtime(|| builder.start(&voters));
-        let set = started.map_err(|error| errors::raised(py, error))?;
+        let set = started.map_err(|error| errors::to_exception(py, error))?;
         let (requests, queue) = mpsc::unbounded_channel();
         let inbox = watch::Sender::default();
         let stopping = service.candidate_token();
         let ended = CancellationToken::new();
-        let task = take_part(set, queue, inbox.clone(), stopping.clone(), service);
+        let task = run_set(set, queue, inbox.clone(), stopping.clone(), service);
         let ends = ended.clone().drop_guard();
         service.spawn_candidate(async move {
             let _ends = ends;
@@ -108,31 +108,31 @@ impl Elections {
     /// Waits for the next leadership: a `Lease`, or `None` once the set is stopped or after `wait`
     /// milliseconds.
     fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
-        let next = within(wait, take(self.running(py)?.inbox.clone()));
+        let next = with_timeout(wait, take(self.running(py)?.inbox.clone()));
         Pending::begin(next, |py, taken| match taken.unwrap_or(Ok(None)) {
-            Ok(Some(lease)) => Lease::show(py, Ok(lease)),
+            Ok(Some(lease)) => Lease::convert_result(py, Ok(lease)),
             Ok(None) => Ok(py.None()),
-            Err(cause) => Err(errors::raised(py, Error::Ended { cause })),
+            Err(cause) => Err(errors::to_exception(py, Error::Ended { cause })),
         })
     }
 
     /// Replaces the names of the set's elections, unless the set is stopped.
     fn set_names(&self, py: Python<'_>, names: Vec<String>) -> PyResult<Pending> {
         Pending::begin(self.request(py, |set| set.set_names(names))?, |py, outcome| {
-            outcome.transpose().map(|_| py.None()).map_err(|error| errors::raised(py, error))
+            outcome.transpose().map(|_| py.None()).map_err(|error| errors::to_exception(py, error))
         })
     }
 
     /// Who leads one of the elections, or `None`.
     fn leader(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
         let leader = self.request(py, move |set| set.observer(&election)?.leader())?;
-        Pending::begin(leader, |py, leader| leader.flatten().map(shown).into_py_any(py))
+        Pending::begin(leader, |py, leader| leader.flatten().map(leader_tuple).into_py_any(py))
     }
 
     /// The status of one of the elections as JSON, which may be `null`.
     fn status(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
         let status = self.request(py, move |set| Some(set.observer(&election)?.status()))?;
-        Pending::begin(status, |py, status| json(serde_json::to_string(&status))?.into_py_any(py))
+        Pending::begin(status, |py, status| map_json_error(serde_json::to_string(&status))?.into_py_any(py))
     }
 
     /// Subscribes to the set's events. The result is an `Events`, or `None` once the set is stopped.
@@ -175,7 +175,7 @@ async fn take(inbox: watch::Sender<Inbox>) -> Result<Option<Lease>, String> {
     }
 }
 
-async fn take_part(
+async fn run_set(
     mut set: quorate::Elections,
     mut requests: mpsc::UnboundedReceiver<Request>,
     inbox: watch::Sender<Inbox>,

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use quorate::{Error, Leader, NotAcquired};
 
 /// Converts an error of the library into the matching Python exception.
-pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
+pub fn to_exception(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
     let NotAcquired { error, retry_in, .. } = error.into();
     let retry_in = retry_in.as_ref().map(Duration::as_secs_f64);
     match error {
@@ -17,12 +17,12 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
             exception(py, "OtherVotersError", (error.to_string(),))
         }
         Error::Locked { lock, holder } => {
-            let (identity, term, renewed_ago) = who(holder.map(|holder| *holder));
+            let (identity, term, renewed_ago) = holder_fields(holder.map(|holder| *holder));
             exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in))
         }
         Error::AllLocked { lock, holders } => {
             let limit = holders.len();
-            let (identity, term, renewed_ago) = who(holders.into_iter().flatten().next());
+            let (identity, term, renewed_ago) = holder_fields(holders.into_iter().flatten().next());
             exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in, limit))
         }
         Error::VotersMissing { lock, missing } | Error::HolderUnknown { lock, missing } => {
@@ -41,7 +41,7 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
 }
 
 /// The holder's identity and term, and the seconds since its last renewal.
-fn who(holder: Option<Leader>) -> (Option<String>, Option<u64>, Option<f64>) {
+fn holder_fields(holder: Option<Leader>) -> (Option<String>, Option<u64>, Option<f64>) {
     let Some(Leader { identity, term, renewed_ago, .. }) = holder else { return (None, None, None) };
     (identity, Some(term), renewed_ago.as_ref().map(Duration::as_secs_f64))
 }
@@ -64,6 +64,6 @@ pub fn cancelled(py: Python<'_>) -> PyErr {
 }
 
 fn exception<'py>(py: Python<'py>, class: &str, arguments: impl PyCallArgs<'py>) -> PyErr {
-    let made = py.import("quorate.errors").and_then(|errors| errors.getattr(class)?.call1(arguments));
-    made.map_or_else(|error| error, PyErr::from_value)
+    let built = py.import("quorate.errors").and_then(|errors| errors.getattr(class)?.call1(arguments));
+    built.map_or_else(|error| error, PyErr::from_value)
 }

@@ -6,10 +6,10 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use tokio::sync::Mutex;
 
-use crate::election::{json, shown};
+use crate::election::{leader_tuple, map_json_error};
 use crate::errors;
 use crate::home::ProcessLocal;
-use crate::pending::{Pending, within};
+use crate::pending::{Pending, with_timeout};
 
 /// One reader's stream of events, usable only in the process that subscribed.
 #[pyclass(frozen)]
@@ -29,12 +29,12 @@ impl Events {
     /// or after `wait` milliseconds.
     fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let events = Arc::clone(self.events.get().ok_or_else(|| errors::forked(py))?);
-        let next = within(wait, async move { events.lock().await.next().await });
+        let next = with_timeout(wait, async move { events.lock().await.next().await });
         Pending::begin(next, |py, event| {
             let Some(event) = event.flatten() else { return Ok(py.None()) };
             let quorate::Event { election, kind, term, reason, leader, missed, .. } = event;
-            let kind = json(serde_json::to_value(kind))?;
-            (election, kind.as_str(), term, reason, leader.map(shown), missed).into_py_any(py)
+            let kind = map_json_error(serde_json::to_value(kind))?;
+            (election, kind.as_str(), term, reason, leader.map(leader_tuple), missed).into_py_any(py)
         })
     }
 }

@@ -37,7 +37,7 @@ impl MinHold {
 
 impl Hold {
     #[expect(clippy::disallowed_methods, reason = "only when to release; no validity rests on it")]
-    pub fn lasts(&self) -> bool {
+    pub fn is_active(&self) -> bool {
         Instant::now() < self.end
     }
 

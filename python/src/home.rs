@@ -67,7 +67,7 @@ impl<T: Clone> PerProcess<T> {
     }
 
     /// The value, if this process has made it.
-    pub fn made(&self) -> Option<T> {
+    pub fn existing(&self) -> Option<T> {
         let current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
         current.as_ref().and_then(ProcessLocal::get).cloned()
     }

@@ -18,7 +18,7 @@ use crate::hold::{Hold, MinHold};
 use crate::home::ProcessLocal;
 use crate::leaderships::Leaderships;
 use crate::logs::Record;
-use crate::pending::{Pending, within};
+use crate::pending::{Pending, with_timeout};
 use crate::runtime::Service;
 
 /// The lease of one term. The lease is released by `release`, or in the background when the last reference is
@@ -29,7 +29,7 @@ use crate::runtime::Service;
 pub struct Lease {
     shared: ProcessLocal<Arc<Shared>>,
     /// Whether this handle was returned to Python as the result of an acquisition.
-    is_shown: bool,
+    is_user_handle: bool,
     /// Whether the program's work may go on without a reference to the lease, as after
     /// `if voters.lock(name).acquire():`.
     needs_release: AtomicBool,
@@ -115,9 +115,9 @@ impl Shared {
 
     /// Releases the lease in the background, even if the returned future is dropped. That future does not
     /// wait for a `hold_at_least` that runs in the background.
-    fn release(&self, is_at_once: bool) -> impl Future<Output = ()> + use<> {
+    fn release(&self, skip_hold: bool) -> impl Future<Output = ()> + use<> {
         let releasing = self.take().and_then(|mut held| {
-            held.hold = held.hold.filter(|hold| !is_at_once && hold.lasts());
+            held.hold = held.hold.filter(|hold| !skip_hold && hold.is_active());
             if held.hold.is_some_and(|hold| hold.is_in_background()) {
                 self.service.holds.spawn(held.release(), self.service.runtime.handle());
                 return None;
@@ -134,7 +134,7 @@ impl Shared {
 }
 
 impl Lease {
-    pub fn of_locks(locks: Vec<Lock>, min_hold: MinHold, service: &'static Service) -> Self {
+    pub fn for_locks(locks: Vec<Lock>, min_hold: MinHold, service: &'static Service) -> Self {
         let leaderships = Leaderships(locks.iter().map(Lock::leadership).collect());
         Self::new(Held { leaderships, locks, hold: Some(min_hold.begin()), timer: None }, service)
     }
@@ -153,13 +153,13 @@ impl Lease {
         let shared = Arc::new(Shared { held: Mutex::new(Some(held)), service });
         service.leases().insert(Arc::as_ptr(&shared).addr(), Arc::downgrade(&shared));
         let shared = ProcessLocal::new(shared);
-        Self { shared, is_shown: false, needs_release: false.into(), name, term, terms, slot }
+        Self { shared, is_user_handle: false, needs_release: false.into(), name, term, terms, slot }
     }
 
     /// Passes the result of an attempt to Python.
-    pub fn show(py: Python<'_>, attempt: Result<Self, NotAcquired>) -> PyResult<Py<PyAny>> {
-        let mut lease = attempt.map_err(|error| errors::raised(py, error))?;
-        lease.is_shown = true;
+    pub fn convert_result(py: Python<'_>, attempt: Result<Self, NotAcquired>) -> PyResult<Py<PyAny>> {
+        let mut lease = attempt.map_err(|error| errors::to_exception(py, error))?;
+        lease.is_user_handle = true;
         lease.into_py_any(py)
     }
 
@@ -187,13 +187,13 @@ impl Lease {
 #[pymethods]
 impl Lease {
     /// Returns another handle to this lease. The lease is released when no handle is left.
-    pub fn again(&self) -> Self {
+    pub fn clone_handle(&self) -> Self {
         let shared = self.shared.clone();
         let name = self.name.clone();
         let terms = self.terms.clone();
         Self {
             shared,
-            is_shown: false,
+            is_user_handle: false,
             needs_release: false.into(),
             name,
             term: self.term,
@@ -208,12 +208,12 @@ impl Lease {
     }
 
     /// Whether this process has obtained the lease, released or not: false in a child of a fork.
-    pub fn is_ours(&self) -> bool {
+    pub fn is_in_owner_process(&self) -> bool {
         self.shared.get().is_some()
     }
 
     /// Whether the lease was neither released nor abandoned.
-    fn is_kept(&self) -> bool {
+    fn is_unreleased(&self) -> bool {
         self.read_leaderships(|_| true)
     }
 
@@ -230,7 +230,7 @@ impl Lease {
     /// Why the work must stop; `None` if the work may go on, or the lease has been released.
     fn stop_reason(&self) -> Option<&'static str> {
         let _inside = self.shared.get()?.service.runtime.enter();
-        self.read_leaderships(Leaderships::stop_reason).map(word)
+        self.read_leaderships(Leaderships::stop_reason).map(reason_name)
     }
 
     /// Logs a warning without waiting for Python's log handlers, which may take longer than the work has to
@@ -266,8 +266,8 @@ impl Lease {
         let deadline =
             leadership.clone().map(|held| Deadline::new(held, shared.service.runtime.handle().clone()));
         let wait = async move {
-            let Some(leadership) = leadership else { return Some(word(EndReason::Resigned)) };
-            within(limit, leadership.wait()).await.map(word)
+            let Some(leadership) = leadership else { return Some(reason_name(EndReason::Resigned)) };
+            with_timeout(limit, leadership.wait()).await.map(reason_name)
         };
         Pending::begin_until(deadline, wait, |py, reason| reason.into_py_any(py))
     }
@@ -302,7 +302,7 @@ impl Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        if !self.is_shown {
+        if !self.is_user_handle {
             return;
         }
         let Some(shared) = self.shared.get() else { return };
@@ -346,7 +346,7 @@ fn has_failed(error: &Bound<'_, PyAny>) -> PyResult<bool> {
 }
 
 /// The name of an end reason in the Python API.
-pub fn word(reason: EndReason) -> &'static str {
+pub fn reason_name(reason: EndReason) -> &'static str {
     match reason {
         EndReason::Resigned => "released",
         EndReason::Lapsed => "lapsed",

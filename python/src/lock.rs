@@ -48,7 +48,7 @@ pub enum Request {
 }
 
 /// Applies the settings that `LockBuilder` and `LocksBuilder` have in common.
-macro_rules! describe {
+macro_rules! configure {
     ($builder:expr, $settings:expr) => {{
         let LockSettings { wait, hold_at_most, ttl, identity, key_prefix, .. } = $settings;
         let mut lock = $builder.ttl(Duration::from_millis(*ttl)).key_prefix(key_prefix);
@@ -71,13 +71,13 @@ impl LockSettings {
     }
 
     pub fn one(&self, voters: &Voters, name: String) -> LockBuilder {
-        describe!(voters.lock(name), self).limit(self.limit)
+        configure!(voters.lock(name), self).limit(self.limit)
     }
 
     pub fn request(&self, voters: &Voters, names: Vec<String>, caller: Caller) -> Request {
         match <[String; 1]>::try_from(names) {
             Ok([name]) => Request::One(self.one(voters, name).caller(caller)),
-            Err(names) => Request::Several(describe!(voters.lock_all(names), self).caller(caller)),
+            Err(names) => Request::Several(configure!(voters.lock_all(names), self).caller(caller)),
         }
     }
 }

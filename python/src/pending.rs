@@ -10,14 +10,14 @@ use tokio::task::AbortHandle;
 use crate::deadline::Deadline;
 use crate::errors;
 use crate::home::ProcessLocal;
-use crate::lease::word;
+use crate::lease::reason_name;
 use crate::runtime::{self, Queue, Service};
 
 /// How long the main thread waits before it handles signals. Nobody notices such a delay after a Ctrl-C.
-const SIGNALS: Duration = Duration::from_millis(50);
+const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Converts a result to a Python value.
-type Answer = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
+type Response = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
 
 /// Python's handle to an asynchronous operation that is running, has ended, or was cancelled.
 #[pyclass(frozen)]
@@ -28,7 +28,7 @@ pub struct Pending {
 #[derive(Default)]
 struct Slot {
     is_over: bool,
-    response: Option<Answer>,
+    response: Option<Response>,
     callback: Option<Py<PyAny>>,
     /// The lease deadline at which the waiting thread ends the operation. Dropped when the operation ends.
     deadline: Option<Deadline>,
@@ -42,12 +42,12 @@ struct Outcome {
 }
 
 impl Pending {
-    /// Starts an operation. `show` converts its result to a Python value.
+    /// Starts an operation. `convert` converts its result to a Python value.
     pub fn begin<T: Send + 'static>(
         operation: impl Future<Output = T> + Send + 'static,
-        show: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
+        convert: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
     ) -> PyResult<Self> {
-        Self::begin_until(None, operation, show)
+        Self::begin_until(None, operation, convert)
     }
 
     /// Starts an operation like `begin`, but the waiting thread ends the operation at `deadline`. The result
@@ -55,17 +55,17 @@ impl Pending {
     pub fn begin_until<T: Send + 'static>(
         deadline: Option<Deadline>,
         operation: impl Future<Output = T> + Send + 'static,
-        show: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
+        convert: fn(Python<'_>, T) -> PyResult<Py<PyAny>>,
     ) -> PyResult<Self> {
         let service = Service::current()?;
         let queue = service.queue.clone();
         let has_deadline = deadline.is_some();
         let slot = Mutex::new(Slot { deadline, ..Slot::default() });
         let outcome = Arc::new(Outcome { slot, has_deadline, ended: Condvar::new(), queue });
-        let end = End(Arc::clone(&outcome));
+        let end = EndGuard(Arc::clone(&outcome));
         let task = service.runtime.spawn(async move {
             let value = operation.await;
-            end.0.end(Some(Box::new(move |py| show(py, value))));
+            end.0.end(Some(Box::new(move |py| convert(py, value))));
         });
         Ok(Self { home: ProcessLocal::new((outcome, task.abort_handle())) })
     }
@@ -80,7 +80,7 @@ impl Pending {
         let wait = || {
             let is_over = outcome.wait(is_main_thread);
             if !is_main_thread {
-                runtime::stay_away_from_the_end();
+                runtime::park_if_closed();
             }
             is_over
         };
@@ -145,7 +145,7 @@ impl Outcome {
         }
         let checked = self.slot().deadline.as_mut().map_or(Ok(Duration::ZERO), Deadline::check);
         if let Err(reason) = checked {
-            self.end(Some(Box::new(move |py| word(reason).into_py_any(py))));
+            self.end(Some(Box::new(move |py| reason_name(reason).into_py_any(py))));
         }
         Some(checked.unwrap_or_default())
     }
@@ -153,7 +153,8 @@ impl Outcome {
     /// Waits, and returns whether the operation has ended.
     fn wait(&self, is_main_thread: bool) -> bool {
         let is_running = |slot: &mut Slot| !slot.is_over;
-        let timeout = self.check_deadline().into_iter().chain(is_main_thread.then_some(SIGNALS)).min();
+        let timeout =
+            self.check_deadline().into_iter().chain(is_main_thread.then_some(SIGNAL_POLL_INTERVAL)).min();
         let slot = self.slot();
         if let Some(timeout) = timeout {
             let waited = self.ended.wait_timeout_while(slot, timeout, is_running);
@@ -163,7 +164,7 @@ impl Outcome {
     }
 
     /// Ends the operation. Only the first call counts.
-    fn end(&self, response: Option<Answer>) {
+    fn end(&self, response: Option<Response>) {
         let mut slot = self.slot();
         if slot.is_over {
             return;
@@ -181,7 +182,7 @@ impl Outcome {
 }
 
 /// Awaits `operation`, or returns `None` after `limit` milliseconds.
-pub async fn within<T>(limit: Option<u64>, operation: impl Future<Output = T>) -> Option<T> {
+pub async fn with_timeout<T>(limit: Option<u64>, operation: impl Future<Output = T>) -> Option<T> {
     match limit {
         None => Some(operation.await),
         Some(limit) => tokio::time::timeout(Duration::from_millis(limit), operation).await.ok(),
@@ -189,9 +190,9 @@ pub async fn within<T>(limit: Option<u64>, operation: impl Future<Output = T>) -
 }
 
 /// A guard that marks an operation as ended if its task is aborted or panics.
-struct End(Arc<Outcome>);
+struct EndGuard(Arc<Outcome>);
 
-impl Drop for End {
+impl Drop for EndGuard {
     fn drop(&mut self) {
         self.0.end(None);
     }

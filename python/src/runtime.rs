@@ -25,10 +25,10 @@ use crate::lease::Shared;
 use crate::logs::{self, Record};
 
 /// How long a fork waits for the current step of the runtime's thread: microseconds, unless the machine is busy.
-const MAX_STEP: Duration = Duration::from_secs(1);
+const FORK_PAUSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long interpreter shutdown waits for leases to be released, and for each drain of the queues to Python.
 /// The time is longer than a voter takes to respond.
-const LAST_RELEASES: Duration = Duration::from_secs(1);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long interpreter shutdown waits for candidates to write their last notes to the voters, which the
 /// library limits to 200 ms. The timeout is reached only if a daemon thread keeps a leadership.
 const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(500);
@@ -86,7 +86,7 @@ impl Queue {
 
     /// Waits for a limited time until Python has handled all queued callbacks and log records.
     fn drain(&self) {
-        for _ in 0..LAST_RELEASES.as_millis() {
+        for _ in 0..RELEASE_TIMEOUT.as_millis() {
             if self.waiting.load(Ordering::SeqCst) == 0 {
                 break;
             }
@@ -103,7 +103,7 @@ impl Service {
 
     /// The service of this process, or `None` if it has not been started.
     pub fn started() -> Option<&'static Self> {
-        CURRENT.made()
+        CURRENT.existing()
     }
 
     fn start() -> Result<Self, io::Error> {
@@ -142,7 +142,7 @@ impl Service {
     fn wait_for_threads(&self) {
         let attaching = self.attaching.lock().unwrap_or_else(PoisonError::into_inner);
         // An error means that the threads are attached, or that the wait timed out on a busy machine.
-        let _ = attaching.recv_timeout(MAX_STEP);
+        let _ = attaching.recv_timeout(FORK_PAUSE_TIMEOUT);
     }
 
     /// Calls a function that needs the runtime.
@@ -195,7 +195,7 @@ fn serve<T: Send + 'static>(
     mut inbox: Receiver<T>,
     waiting: Arc<AtomicUsize>,
     attaches: Sender<Infallible>,
-    carry_out: fn(Python<'_>, T) -> PyResult<()>,
+    handle: fn(Python<'_>, T) -> PyResult<()>,
 ) -> io::Result<()> {
     let serve = move || {
         // Fails if the interpreter has ended.
@@ -205,7 +205,7 @@ fn serve<T: Send + 'static>(
                 let event;
                 (event, inbox) = py.detach(|| (next(&inbox, &waiting), inbox));
                 let Some(event) = event else { break };
-                carry_out(py, event).unwrap_or_else(|error| error.write_unraisable(py, None));
+                handle(py, event).unwrap_or_else(|error| error.write_unraisable(py, None));
                 waiting.fetch_sub(1, Ordering::SeqCst);
             }
         });
@@ -232,7 +232,7 @@ pub fn is_closed() -> bool {
 
 thread_local! {
     /// Dropped after this thread has forked, which lets the runtime's thread continue.
-    static HELD: Cell<Option<Sender<()>>> = const { Cell::new(None) };
+    static FORK_PAUSE: Cell<Option<Sender<()>>> = const { Cell::new(None) };
 }
 
 /// Python calls this before a fork. The function waits until no thread attaches to Python, and pauses the
@@ -240,32 +240,32 @@ thread_local! {
 /// would wait for indefinitely.
 #[pyfunction]
 pub fn before_fork(py: Python<'_>) {
-    let Some(service) = CURRENT.made() else { return };
+    let Some(service) = CURRENT.existing() else { return };
     let (holds, is_held) = channel();
-    let (go_on, may_go_on) = channel();
+    let (resume, resume_signal) = channel();
     service.runtime.spawn(async move {
         // An error means that the fork has not waited, or is over.
         let _ = holds.send(());
-        let _ = may_go_on.recv();
+        let _ = resume_signal.recv();
     });
     py.detach(move || {
         service.wait_for_threads();
-        let _ = is_held.recv_timeout(MAX_STEP);
+        let _ = is_held.recv_timeout(FORK_PAUSE_TIMEOUT);
     });
-    HELD.set(Some(go_on));
+    FORK_PAUSE.set(Some(resume));
 }
 
 /// Resumes the runtime's thread. Python calls this in the parent after a fork.
 #[pyfunction]
 pub fn after_fork() {
-    drop(HELD.take());
+    drop(FORK_PAUSE.take());
 }
 
 /// Discards the parent's state. Python calls this in each child of a fork.
 #[pyfunction]
 pub fn forked() {
     // Leak the sender, because the thread that waits on its channel does not exist in the child.
-    mem::forget(HELD.take());
+    mem::forget(FORK_PAUSE.take());
     // The parent may have forked during its shutdown.
     IS_CLOSED.store(false, Ordering::SeqCst);
     home::forked();
@@ -273,7 +273,7 @@ pub fn forked() {
 
 /// Blocks for ever if the interpreter is shutting down. Every thread but the main thread must call this
 /// before it takes the GIL again.
-pub fn stay_away_from_the_end() {
+pub fn park_if_closed() {
     while is_closed() {
         thread::park();
     }
@@ -282,7 +282,7 @@ pub fn stay_away_from_the_end() {
 /// Ends all candidates when the program exits. If `is_work_over`, also begins to release all leases.
 #[pyfunction]
 pub fn end_work(py: Python<'_>, is_work_over: bool) {
-    let Some(service) = CURRENT.made() else { return };
+    let Some(service) = CURRENT.existing() else { return };
     py.detach(|| {
         service.ending.cancel();
         if is_work_over {
@@ -299,7 +299,7 @@ pub fn end_work(py: Python<'_>, is_work_over: bool) {
 /// their logs.
 #[pyfunction]
 pub fn close(py: Python<'_>) {
-    let Some(service) = CURRENT.made() else {
+    let Some(service) = CURRENT.existing() else {
         IS_CLOSED.store(true, Ordering::SeqCst);
         return;
     };
@@ -307,7 +307,8 @@ pub fn close(py: Python<'_>) {
         service.wait_for_threads();
         // A lease that is not released within the limit expires, and so does a candidate's note at the
         // voters.
-        for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES_TIMEOUT)]
+        for (tasks, limit) in
+            [(&service.releases, RELEASE_TIMEOUT), (&service.candidates, LAST_NOTES_TIMEOUT)]
         {
             tasks.close();
             let _ = service.within_runtime(|| service.runtime.block_on(timeout(limit, tasks.wait())));

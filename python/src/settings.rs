@@ -44,7 +44,7 @@ impl Settings {
     }
 
     /// Applies these settings to the builder of a candidate in this process.
-    pub fn describe(&self, builder: ElectionBuilder) -> ElectionBuilder {
+    pub fn configure(&self, builder: ElectionBuilder) -> ElectionBuilder {
         let Self { ttl: _, stop_grace, identity, address, key_prefix, priority, failback_after, metrics } =
             self;
         let mut builder = builder.ttl(self.ttl()).key_prefix(key_prefix).priority(*priority);

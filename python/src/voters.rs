@@ -28,7 +28,7 @@ pub struct Voters {
 
 impl Voters {
     pub fn connected(&self, py: Python<'_>) -> PyResult<quorate::Voters> {
-        self.connected.get(|| self.builder.clone().build()).map_err(|error| errors::raised(py, error))
+        self.connected.get(|| self.builder.clone().build()).map_err(|error| errors::to_exception(py, error))
     }
 }
 
@@ -95,16 +95,16 @@ impl Voters {
         let take = async move {
             let locks = request.take(only_if_free).await;
             let untaken = if locks.is_ok() { pace.map(|pace| pace.won()) } else { None };
-            (locks.map(|locks| Lease::of_locks(locks, min_hold, service)), untaken)
+            (locks.map(|locks| Lease::for_locks(locks, min_hold, service)), untaken)
         };
-        Pending::begin(take, |py, (lease, _untaken)| Lease::show(py, lease))
+        Pending::begin(take, |py, (lease, _untaken)| Lease::convert_result(py, lease))
     }
 
     /// Starts a query of whether the lock is held. The result is a bool.
     fn is_locked(&self, py: Python<'_>, name: String, settings: LockSettings) -> PyResult<Pending> {
         let lock = settings.one(&self.connected(py)?, name);
         Pending::begin(async move { lock.is_locked().await }, |py, is_locked| {
-            is_locked.map_err(|error| errors::raised(py, error))?.into_py_any(py)
+            is_locked.map_err(|error| errors::to_exception(py, error))?.into_py_any(py)
         })
     }
 
@@ -120,7 +120,7 @@ impl Voters {
                 Ok(holders) => holders.into_iter().enumerate().filter_map(fields).collect(),
                 // The holder is another kind of Redis lock, which has no identity or term.
                 Err(Error::Locked { .. }) => vec![(None, None, &name, 0)],
-                Err(error) => return Err(errors::raised(py, error)),
+                Err(error) => return Err(errors::to_exception(py, error)),
             }
             .into_py_any(py)
         })
@@ -148,24 +148,24 @@ impl Voters {
     fn check_lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<()> {
         let request = settings.without_wait().request(&self.connected(py)?, names, Caller::Prompt);
         let refused = request.take(true).now_or_never().and_then(Result::err);
-        wrong_setting(py, refused.map(|refused| refused.error))
+        raise_if_invalid(py, refused.map(|refused| refused.error))
     }
 
     /// Raises the exception for an election's invalid name or settings, without a request. For
     /// `quorate.testing`.
     fn check_election(&self, py: Python<'_>, name: String, settings: Settings) -> PyResult<()> {
-        wrong_setting(
+        raise_if_invalid(
             py,
-            settings.describe(quorate::Election::builder(name)).start(&self.connected(py)?).err(),
+            settings.configure(quorate::Election::builder(name)).start(&self.connected(py)?).err(),
         )
     }
 }
 
 /// Raises `error` only if it reports an invalid setting. With valid settings the library fails with
 /// `NoRuntime`, because a Python thread has no tokio runtime.
-fn wrong_setting(py: Python<'_>, error: Option<Error>) -> PyResult<()> {
+fn raise_if_invalid(py: Python<'_>, error: Option<Error>) -> PyResult<()> {
     match error {
-        Some(error @ Error::Setting { .. }) => Err(errors::raised(py, error)),
+        Some(error @ Error::Setting { .. }) => Err(errors::to_exception(py, error)),
         _ => Ok(()),
     }
 }

@@ -247,7 +247,7 @@ def test_a_call_that_would_block_the_loop_of_the_holder_is_refused(one: Servers,
     async def main() -> None:
         task = asyncio.create_task(work())
         await asyncio.sleep(0)
-        while not is_waiting and not lock._tasks:
+        while not is_waiting and not lock._open_async_blocks:
             await asyncio.sleep(0.01)
         with pytest.raises(quorate.DeadlockError, match=r"block the loop for ever.*await lock"), lock:
             pass

@@ -38,7 +38,10 @@ def test_empty_former_voters_count_as_absent(empty: object) -> None:
         ("redis://one", "former_voters must differ from voters"),
         ("redis://:hunter2@two", "give a new server a new name"),
         ({"x": "redis://x", "y": "redis://y"}, "2 are given"),
-        (["redis://x", "redis://y", "redis://z"], "former_voters: expected one server or a dictionary of named servers"),
+        (
+            ["redis://x", "redis://y", "redis://z"],
+            "former_voters: expected one server or a dictionary of named servers",
+        ),
         (7, "former_voters: a server must be a URL"),
     ],
 )

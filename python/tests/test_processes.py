@@ -450,8 +450,8 @@ from quorate import _native
 
 class Block(_native.LockBlock):
     def __init__(self):
-        self._inside = []
-    def _take(self):
+        self._open_blocks = []
+    def _enter_block(self):
         return None, self
 
 sys.setswitchinterval(1e-6)

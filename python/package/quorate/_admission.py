@@ -39,9 +39,9 @@ def is_holder() -> bool:
     if (first := _first_lock.get()) is None:
         return False
     task, lease = first[0], first[1]()
-    return task == id(asyncio.current_task()) and lease is not None and lease._native.is_kept()
+    return task == id(asyncio.current_task()) and lease is not None and lease._native.is_unreleased()
 
 
-def note_first_lock(lease: AsyncLease) -> None:
+def record_first_lock(lease: AsyncLease) -> None:
     """Record the lease of a task that held no lock before."""
     _first_lock.set((id(asyncio.current_task()), weakref.ref(lease)))

@@ -24,14 +24,14 @@ from typing import Any, NamedTuple
 from ._frames import Resumable, resumables_of
 from .errors import NotHeldError
 
-EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
+EXIT_STACK_METHODS = frozenset({"enter_context", "enter_async_context"})
 #: Methods that enter or leave a block for their caller.
-_ENTERING = frozenset({"__enter__", "__aenter__"})
-_LEAVING = frozenset({"__exit__", "__aexit__"})
+_ENTER_METHODS = frozenset({"__enter__", "__aenter__"})
+_EXIT_METHODS = frozenset({"__exit__", "__aexit__"})
 #: The opcodes that start a `with` statement in any Python version, and those that lead up to its `__enter__` call.
-_WITH = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
+_WITH_OPCODES = frozenset({"SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL"})
 _OPERANDS = frozenset({"LOAD_CONST", "LOAD_COMMON_CONSTANT", "PUSH_NULL"})
-_CALLING = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
+_CALL_OPCODES = _OPERANDS | {"CALL", "GET_AWAITABLE", "SEND", "YIELD_FROM", "YIELD_VALUE", "RESUME"}
 
 
 class Owner(NamedTuple):
@@ -50,15 +50,15 @@ class Block(NamedTuple):
     #: The generator or coroutine that entered the block, or else the thread and greenlet.
     runner: Resumable | tuple[int, int]
     #: The call site that entered the block.
-    call: tuple[CodeType, int] | None
+    call_site: tuple[CodeType, int] | None
 
-    def may_end_by_hand(self) -> bool:
-        return (self.owner is None or not self.owner.is_direct) and self.lease._native.is_ours()
+    def may_exit_manually(self) -> bool:
+        return (self.owner is None or not self.owner.is_direct) and self.lease._native.is_in_owner_process()
 
 
 def new_block(lease: object, caller: FrameType | None) -> Block:
     """Create the record of a block. `caller` is the frame that called `__enter__`."""
-    return Block(_entering_owner(caller), lease, _runner(caller), _call(caller))
+    return Block(_entering_owner(caller), lease, _runner(caller), _call_site(caller))
 
 
 class Blocks(list[Block]):
@@ -71,21 +71,21 @@ class Blocks(list[Block]):
     def leave(self, caller: FrameType | None, error: BaseException | None) -> Any:
         """Remove the block that `caller` exits. Return its lease, or `None` if the release must be deferred."""
         while True:
-            block, is_known = self._find(caller)
+            block, is_certain = self._find(caller)
             if _claim(self, block):
                 break
-        if not is_known:
+        if not is_certain:
             self._deferred.append(block)
         ended = list(self._deferred)
-        if ended and not any(other.may_end_by_hand() for other in list(self)):
+        if ended and not any(other.may_exit_manually() for other in list(self)):
             for other in ended:
                 if not _claim(self._deferred, other):
                     continue
                 if other is block:
-                    is_known = True
+                    is_certain = True
                 else:
                     other.lease._leave_soon(error)
-        return block.lease if is_known else None
+        return block.lease if is_certain else None
 
     def _find(self, caller: FrameType | None) -> tuple[Block, bool]:
         """Return the block that `caller` most likely exits, and whether the match is certain."""
@@ -94,14 +94,14 @@ class Blocks(list[Block]):
             for block in blocks:
                 if block.owner == owner:
                     return block, True
-        by_hand = [block for block in blocks if block.may_end_by_hand()]
-        runner, call = _runner(caller), _call(caller)
+        manual = [block for block in blocks if block.may_exit_manually()]
+        runner, call_site = _runner(caller), _call_site(caller)
         # A call site that both enters and exits belongs to a thread pool, so its thread identifies no block.
-        own = [block for block in by_hand or blocks if block.runner == runner and block.call != call]
+        own = [block for block in manual or blocks if block.runner == runner and block.call_site != call_site]
         if len(own) == 1 and not self._deferred:
             return own[0], True
-        if by_hand:
-            return by_hand[0], False
+        if manual:
+            return manual[0], False
         if len(blocks) == 1:
             return blocks[0], True
         raise NotHeldError
@@ -127,10 +127,10 @@ def _entering_owner(caller: FrameType | None) -> Owner | None:
     while frame is not None:
         if _is_with_statement(frame.f_code, frame.f_lasti):
             return Owner(id(frame), frame is caller)
-        if frame.f_code.co_name in EXIT_STACKS and (stack := exit_stack_of(frame)) is not None:
+        if frame.f_code.co_name in EXIT_STACK_METHODS and (stack := exit_stack_of(frame)) is not None:
             # `pop_all` moves the callback list to another stack.
             return Owner(id(stack._exit_callbacks), frame is caller)
-        frame = frame.f_back if frame.f_code.co_name in _ENTERING else None
+        frame = frame.f_back if frame.f_code.co_name in _ENTER_METHODS else None
     return None
 
 
@@ -138,7 +138,7 @@ def _leaving_owners(caller: FrameType | None) -> list[Owner]:
     owners: list[Owner] = []
     frame = caller
     while frame is not None:
-        is_leaving = frame.f_code.co_name in _LEAVING
+        is_leaving = frame.f_code.co_name in _EXIT_METHODS
         if is_leaving and (stack := exit_stack_of(frame)) is not None:
             return [*owners, Owner(id(stack._exit_callbacks), frame is caller)]
         owners.append(Owner(id(frame), frame is caller))
@@ -147,21 +147,21 @@ def _leaving_owners(caller: FrameType | None) -> list[Owner]:
 
 
 @functools.lru_cache(maxsize=1024)
-def _is_with_statement(code: CodeType, running: int) -> bool:
+def _is_with_statement(code: CodeType, offset: int) -> bool:
     """Return whether this offset is the start of a `with` statement. Only then does the frame outlive the block."""
     is_entering = False
     for instruction in dis.get_instructions(code):
         # Before Python 3.11 the offset of an instruction is that of its prefix.
         if instruction.opname == "EXTENDED_ARG":
-            running += 2 * (instruction.offset == running)
-        elif instruction.offset <= running:
-            is_entering = instruction.opname in _WITH or (is_entering and instruction.opname in _CALLING)
+            offset += 2 * (instruction.offset == offset)
+        elif instruction.offset <= offset:
+            is_entering = instruction.opname in _WITH_OPCODES or (is_entering and instruction.opname in _CALL_OPCODES)
         else:
             break
     return is_entering
 
 
-def _call(caller: FrameType | None) -> tuple[CodeType, int] | None:
+def _call_site(caller: FrameType | None) -> tuple[CodeType, int] | None:
     """Identify a call site by its line, because its offset varies as Python specializes the bytecode."""
     return None if caller is None else (caller.f_code, caller.f_lineno)
 

@@ -17,11 +17,11 @@ from importlib import import_module
 from typing import Any
 from urllib.parse import quote
 
-from ._waiting import texts
+from ._waiting import require_strings
 from .errors import SettingError
 
 #: The voter name of a single server. The servers store the list of names, so all programs must use the same name.
-_ONLY = "a"
+_SINGLE_VOTER_NAME = "a"
 #: The arguments of `redis.Redis` from version 2 to 8, except for those that begin with `ssl_`; and `path` of its pools.
 _ARGUMENTS = frozenset(
     """
@@ -33,14 +33,14 @@ _ARGUMENTS = frozenset(
     """.split()  # noqa: SIM905
 )
 #: The authentication options that are copied to the URL, in addition to the `ssl_` options.
-_LOGINS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
+_AUTH_OPTIONS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
 #: Matches the separator between two URLs in Django's LOCATION.
-_NEXT_URL = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
-_BY_NAME = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
-_PRIMARY = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
-_ANNOUNCED = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
+_URL_SEPARATOR = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
+_DICT_EXAMPLE = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
+_REPLICA_HINT = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
+_ANNOUNCE_HINT = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
 #: Clients without a single real server. Maps part of a class name to a description and a remedy.
-_WITHOUT_SERVER = {
+_UNSUPPORTED_CLIENTS = {
     "ShardClient": ("a sharded cache", "give the URL of one of its servers"),
     "Fake": ("fakeredis", "give the URL of a real server, or use quorate.testing.Voters in tests"),
 }
@@ -51,15 +51,17 @@ def urls_by_name(servers: object) -> dict[str, str]:
     if isinstance(servers, (list, tuple)) and len(servers) == 1:
         servers = servers[0]
     if isinstance(servers, (list, tuple, set, frozenset)):
-        remedy = f'give "redis://localhost:6379", or {_BY_NAME}. {_PRIMARY}'
-        raise SettingError(f"expected one server or a dictionary of named servers, not {type(servers).__name__}: {remedy}")
+        remedy = f'give "redis://localhost:6379", or {_DICT_EXAMPLE}. {_REPLICA_HINT}'
+        raise SettingError(
+            f"expected one server or a dictionary of named servers, not {type(servers).__name__}: {remedy}"
+        )
     if not isinstance(servers, Mapping) or _is_one_server(servers):
-        return {_ONLY: url_of(servers)}
+        return {_SINGLE_VOTER_NAME: url_of(servers)}
     if isinstance(default := servers.get("default"), Mapping) and "BACKEND" in default:
         # Otherwise each cache would become a voter, and the servers would store that list.
         raise SettingError('got the whole CACHES setting: pass one entry, such as CACHES["default"]')
     for name in servers:
-        texts(name=name)
+        require_strings(name=name)
     return {name: url_of(server) for name, server in servers.items()}
 
 
@@ -82,9 +84,9 @@ def _is_one_server(settings: Mapping[Any, object]) -> bool:
 def url_of(server: object) -> str:
     """Return the URL for a URL, client, pool, dict of redis-py arguments, Django cache or `CACHES` entry."""
     if isinstance(server, str):
-        texts(url=server)
-        if _NEXT_URL.search(server):
-            raise SettingError(f"a URL lists several servers: give voters as {_BY_NAME}. {_PRIMARY}")
+        require_strings(url=server)
+        if _URL_SEPARATOR.search(server):
+            raise SettingError(f"a URL lists several servers: give voters as {_DICT_EXAMPLE}. {_REPLICA_HINT}")
         return server
     if not isinstance(server, Mapping):
         return _url_of_client(server)
@@ -115,15 +117,15 @@ def _class_names(*things: object) -> list[str]:
     return [kind.__name__ for thing in things for kind in (thing if isinstance(thing, type) else type(thing)).__mro__]
 
 
-def _refuse_without_server(*things: object) -> None:
-    for part, (what, remedy) in _WITHOUT_SERVER.items():
+def _reject_unsupported(*things: object) -> None:
+    for part, (what, remedy) in _UNSUPPORTED_CLIENTS.items():
         if any(part in name for name in _class_names(*things)):
             raise SettingError(f"a client of {what} is not supported: {remedy}")
 
 
 def _pool(server: Any) -> Any:
     """Return the pool of a client or of a cache's primary. Return any other object unchanged."""
-    _refuse_without_server(server)
+    _reject_unsupported(server)
     if hasattr(server, "nodes_manager"):
         return server
     if hasattr(server, "connection_pool"):
@@ -132,7 +134,7 @@ def _pool(server: Any) -> Any:
         # django-redis has a `client`, Django's own backend a `_cache`.
         for inner in (getattr(server, "client", None), getattr(server, "_cache", None), server):
             if inner is not None and hasattr(inner, "get_client"):
-                _refuse_without_server(inner)
+                _reject_unsupported(inner)
                 return _pool(inner.get_client(write=True))
     except SettingError:
         raise
@@ -159,7 +161,7 @@ def _settings_of_server(pool: Any) -> dict[str, Any]:
     if not (isinstance(getattr(pool, "connection_kwargs", None), Mapping) and hasattr(pool, "connection_class")):
         kinds = "a URL, a client or a pool of redis-py or valkey-py, or a cache of Django that uses Redis"
         raise SettingError(f"a server must be {kinds}, not {type(pool).__name__}")
-    _refuse_without_server(pool, pool.connection_class)
+    _reject_unsupported(pool, pool.connection_class)
     settings, name = _settings(pool.connection_kwargs, pool.connection_class), _class_names(pool.connection_class)[0]
     if name not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
         raise SettingError(f"a client with {name} has no host: give the URL of its server instead")
@@ -179,30 +181,30 @@ def _url_of_sentinels(pool: Any) -> str:
     """Return the URL for a `master_for` pool. A `slave_for` pool also resolves to the primary."""
     manager, service = pool.sentinel_manager, pool.service_name
     if getattr(manager, "_force_master_ip", None):
-        raise SettingError(f"a client with force_master_ip is not supported: {_ANNOUNCED} (replica-announce-ip)")
+        raise SettingError(f"a client with force_master_ip is not supported: {_ANNOUNCE_HINT} (replica-announce-ip)")
     sentinels = [_settings_of_server(_pool(client)) for client in list(manager.sentinels)]
     if not sentinels:
         raise SettingError("the client has no Sentinel addresses: list all Sentinels")
-    settings, own = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
-    if len({(_login(one), one["ssl"], *sorted(_options(one).items())) for one in sentinels}) > 1:
+    settings, first = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
+    if len({(_login(sentinel), sentinel["ssl"], *sorted(_options(sentinel).items())) for sentinel in sentinels}) > 1:
         raise SettingError("the client's Sentinels differ in credentials or TLS settings: use the same for all")
     options = _options(settings)
-    for name, value in _options(own).items():
+    for name, value in _options(first).items():
         if options.setdefault(name, value) != value:
             remedy = "use the same value for both. The ssl_ca_certs file may contain several certificate authorities"
             raise SettingError(f"the client has a different {name} for the Sentinels than for the servers: {remedy}")
-    options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(own)) if text)
-    if own["ssl"] != settings["ssl"]:
-        options["sentinel_tls"] = "true" if own["ssl"] else "false"
-    places = _places((one.get("host"), one.get("port")) for one in sentinels)
-    return _joined("+sentinel", settings, f"{places}/{_encoded(service)}/{_database(settings)}", options)
+    options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(first)) if text)
+    if first["ssl"] != settings["ssl"]:
+        options["sentinel_tls"] = "true" if first["ssl"] else "false"
+    addresses = _host_ports((sentinel.get("host"), sentinel.get("port")) for sentinel in sentinels)
+    return _build_url("+sentinel", settings, f"{addresses}/{_encoded(service)}/{_database(settings)}", options)
 
 
 def _url_of_cluster(client: Any) -> str:
     """Return the URL for a cluster client. Its startup nodes are the witnesses: discovered nodes vary by process."""
     manager = client.nodes_manager
     if getattr(manager, "address_remap", None):
-        raise SettingError(f"a client with address_remap is not supported: {_ANNOUNCED} (cluster-announce-ip)")
+        raise SettingError(f"a client with address_remap is not supported: {_ANNOUNCE_HINT} (cluster-announce-ip)")
     nodes = getattr(client, "startup_nodes", None)
     if not nodes:
         remedy = 'give them as "redis+cluster://n1:6379,n2:6379,n3:6379", or use redis-py 7 or later'
@@ -211,7 +213,7 @@ def _url_of_cluster(client: Any) -> str:
     arguments = {name: value for name, value in manager.connection_kwargs.items() if not name.endswith("_connect_func")}
     arguments["redis_connect_func"] = getattr(client, "user_on_connect_func", None)
     settings = _settings(arguments, arguments["connection_class"]) if "connection_class" in arguments else arguments
-    return _joined("+cluster", settings, _places((node.host, node.port) for node in nodes), _options(settings))
+    return _build_url("+cluster", settings, _host_ports((node.host, node.port) for node in nodes), _options(settings))
 
 
 def _checks_hostname_by_default(connection: object) -> bool:
@@ -228,11 +230,11 @@ def _url(settings: dict[str, Any]) -> str:
     if path := settings.get("unix_socket_path") or settings.get("path"):
         query = _query({"db": database, **options})
         return f"unix://{_credentials(settings)}{_encoded(os.path.abspath(path), '/')}{query}"
-    place = _place(settings.get("host", "localhost"), settings.get("port", 6379))
-    return _joined("", settings, f"{place}/{database}", options)
+    address = _host_port(settings.get("host", "localhost"), settings.get("port", 6379))
+    return _build_url("", settings, f"{address}/{database}", options)
 
 
-def _joined(kind: str, settings: dict[str, Any], address: str, options: dict[str, str]) -> str:
+def _build_url(kind: str, settings: dict[str, Any], address: str, options: dict[str, str]) -> str:
     return f"redis{'s' if settings.get('ssl') else ''}{kind}://{_credentials(settings)}{address}{_query(options)}"
 
 
@@ -244,7 +246,7 @@ def _database(settings: dict[str, Any]) -> str:
     return _encoded(settings.get("db") or 0)
 
 
-def _fixed_provider(settings: dict[str, Any]) -> Any:
+def _static_provider(settings: dict[str, Any]) -> Any:
     """The `credential_provider`, if it only holds a user and a password."""
     provider = settings.get("credential_provider")
     return provider if type(provider).__name__ == "UsernamePasswordCredentialProvider" else None
@@ -252,7 +254,7 @@ def _fixed_provider(settings: dict[str, Any]) -> Any:
 
 def _login(settings: dict[str, Any]) -> tuple[str, str]:
     """Return the percent-encoded username and password."""
-    login = vars(provider) if (provider := _fixed_provider(settings)) else settings
+    login = vars(provider) if (provider := _static_provider(settings)) else settings
     return _encoded(login.get("username") or ""), _encoded(login.get("password") or "")
 
 
@@ -264,13 +266,15 @@ def _credentials(settings: dict[str, Any]) -> str:
 def _options(settings: dict[str, Any]) -> dict[str, str]:
     """Return the percent-encoded TLS and authentication options. As in redis-py, TLS options need `ssl`."""
     is_tls = settings.get("ssl")
-    options = {name: value for name, value in settings.items() if name in _LOGINS or (is_tls and name[:4] == "ssl_")}
-    if _fixed_provider(settings):
+    options = {
+        name: value for name, value in settings.items() if name in _AUTH_OPTIONS or (is_tls and name[:4] == "ssl_")
+    }
+    if _static_provider(settings):
         del options["credential_provider"]
     # None also disables verification. The default has several spellings, which must compare equal.
-    asked = options.pop("ssl_cert_reqs", "required") or "none"
-    if _encoded(asked) not in ("required", "2"):
-        options["ssl_cert_reqs"] = asked
+    cert_reqs = options.pop("ssl_cert_reqs", "required") or "none"
+    if _encoded(cert_reqs) not in ("required", "2"):
+        options["ssl_cert_reqs"] = cert_reqs
     return {
         quote(name): _encoded(value)
         for name, value in options.items()
@@ -278,12 +282,12 @@ def _options(settings: dict[str, Any]) -> dict[str, str]:
     }
 
 
-def _places(addresses: Iterable[tuple[object, object]]) -> str:
+def _host_ports(addresses: Iterable[tuple[object, object]]) -> str:
     """Join the addresses in sorted order, because a client moves the node that responded to the front."""
-    return ",".join(sorted({_place(host, port) for host, port in addresses}))
+    return ",".join(sorted({_host_port(host, port) for host, port in addresses}))
 
 
-def _place(host: object, port: object) -> str:
+def _host_port(host: object, port: object) -> str:
     if not (host and port):
         # The usual cause is an unset environment variable.
         raise SettingError(f"the {'port' if host else 'host'} of a server is empty: give it a value")

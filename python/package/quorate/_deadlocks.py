@@ -24,26 +24,26 @@ from contextlib import contextmanager
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, NamedTuple
 
-from ._blocks import EXIT_STACKS, exit_stack_of
+from ._blocks import EXIT_STACK_METHODS, exit_stack_of
 from .errors import DeadlockError
 
 if TYPE_CHECKING:
     from ._lease import _AnyLease
 
 #: Functions that enter a block for their caller, and return while the block is open.
-_ENTERING = frozenset({"_take", "__enter__", "__aenter__"})
+_ENTER_METHODS = frozenset({"_enter_block", "__enter__", "__aenter__"})
 _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 #: How many bytes a call's offset may shift when Python specializes the bytecode.
-_SAME_CALL = 4
+_CALL_OFFSET_TOLERANCE = 4
 #: The instructions between a call and an `await` of its result, or of a call that takes it as an argument.
-_PASSING_ON = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
+_ARGUMENT_OPCODES = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
 #: Functions that take an awaitable. Other functions may take a lease as an ordinary argument.
-_TAKING_AWAITABLES = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
+_AWAITABLE_WRAPPERS = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
 #: How many unused names a thread may track before it prunes them.
-_PRUNE_AT_LEAST = 64
+_MIN_PRUNE_SIZE = 64
 
 
-class Wanted(NamedTuple):
+class LeaseRequest(NamedTuple):
     """The names that a lock or a candidate requests, and its identity."""
 
     #: The servers and the key prefix.
@@ -54,7 +54,7 @@ class Wanted(NamedTuple):
     identity: str | None
 
 
-class _Place(NamedTuple):
+class _CallSite(NamedTuple):
     """A frame and its instruction offset at the time a block was entered."""
 
     frame: int
@@ -75,53 +75,53 @@ class _Hold:
         # The `ExitStack` that owns the block, and the address of its callback list, which `pop_all` moves.
         self.exit_stack: tuple[weakref.ref[object], int] | None = None
         # The generators that contain the block, followed by the function that called them.
-        self.places: list[_Place] = []
+        self.call_sites: list[_CallSite] = []
         while frame is not None:
             code = frame.f_code
-            if code.co_name in EXIT_STACKS:
+            if code.co_name in EXIT_STACK_METHODS:
                 if (stack := exit_stack_of(frame)) is not None:
                     self.exit_stack = weakref.ref(stack), id(stack._exit_callbacks)
-            elif code.co_name not in _ENTERING:
-                self.places.append(_Place(id(frame), code, frame.f_lasti))
+            elif code.co_name not in _ENTER_METHODS:
+                self.call_sites.append(_CallSite(id(frame), code, frame.f_lasti))
                 if not code.co_flags & _GENERATORS:
                     break
             frame = frame.f_back
 
-    def lasts(self) -> bool:
+    def is_active(self) -> bool:
         """Return False if the lease is released, only waits for its threads, or belongs to the parent process."""
         lease = self.lease()
-        return lease is not None and lease._native.is_kept() and not lease._is_ending
+        return lease is not None and lease._native.is_unreleased() and not lease._is_ending
 
     def holder(self) -> tuple[str, int]:
         return socket.gethostname() if self.identity is None else self.identity, self.term
 
-    def is_around_caller(self, loop: asyncio.AbstractEventLoop | None) -> bool:
+    def encloses_caller(self, loop: asyncio.AbstractEventLoop | None) -> bool:
         """Whether the running code is inside of the lease's block."""
         task = None if loop is None else asyncio.current_task(loop)
-        if not self.places or (self.task is not None and self.task() is not task):
+        if not self.call_sites or (self.task is not None and self.task() is not task):
             return False
         stack = None if self.exit_stack is None else self.exit_stack[0]()
         if self.exit_stack is not None and id(getattr(stack, "_exit_callbacks", None)) != self.exit_stack[1]:
             return False
-        is_entered_anew = False
+        is_reentered = False
         frame: FrameType | None = sys._getframe()
         while frame is not None:
-            if stack is not None and frame.f_code.co_name in EXIT_STACKS and frame.f_locals.get("self") is stack:
+            if stack is not None and frame.f_code.co_name in EXIT_STACK_METHODS and frame.f_locals.get("self") is stack:
                 return True
-            for place in self.places:
-                if frame.f_code is not place.code:
+            for site in self.call_sites:
+                if frame.f_code is not site.code:
                     continue
-                if abs(frame.f_lasti - place.instruction) <= _SAME_CALL:
+                if abs(frame.f_lasti - site.instruction) <= _CALL_OFFSET_TOLERANCE:
                     # The same call site runs again, so it is a loop that enters blocks on behalf of other code.
-                    is_entered_anew = True
-                elif id(frame) == place.frame:
+                    is_reentered = True
+                elif id(frame) == site.frame:
                     return True
             frame = frame.f_back
         # A task serves one request, so an injected block belongs to that task.
-        return self.task is not None and not is_entered_anew
+        return self.task is not None and not is_reentered
 
 
-class _Uses:
+class _NameUsage:
     """The holders and waiters of one name in one thread. Leases and waiting tasks keep this object alive."""
 
     def __init__(self) -> None:
@@ -130,7 +130,7 @@ class _Uses:
         self.waiting: dict[int, int] = {}
 
 
-class _ByName(threading.local):
+class _UsageByName(threading.local):
     """The holders and waiters of each name in this thread.
 
     A `WeakValueDictionary` would run Python code when a lease is collected, and a
@@ -138,42 +138,42 @@ class _ByName(threading.local):
     """
 
     def __init__(self) -> None:
-        self._references: dict[Hashable, weakref.ref[_Uses]] = {}
-        self._prune_at = _PRUNE_AT_LEAST
+        self._references: dict[Hashable, weakref.ref[_NameUsage]] = {}
+        self._prune_at = _MIN_PRUNE_SIZE
 
-    def get(self, key: Hashable) -> _Uses | None:
+    def get(self, key: Hashable) -> _NameUsage | None:
         reference = self._references.get(key)
         return None if reference is None else reference()
 
-    def of(self, key: Hashable) -> _Uses:
+    def get_or_create(self, key: Hashable) -> _NameUsage:
         if (uses := self.get(key)) is None:
             if len(self._references) >= self._prune_at:
-                self._references = {other: one for other, one in self._references.items() if one() is not None}
-                self._prune_at = _PRUNE_AT_LEAST + 2 * len(self._references)
-            uses = _Uses()
+                self._references = {other: ref for other, ref in self._references.items() if ref() is not None}
+                self._prune_at = _MIN_PRUNE_SIZE + 2 * len(self._references)
+            uses = _NameUsage()
             self._references[key] = weakref.ref(uses)
         return uses
 
 
-_by_name = _ByName()
+_by_name = _UsageByName()
 
 
-def _uses(wanted: Wanted) -> list[_Uses]:
-    return [_by_name.of((wanted.scope, name)) for name in wanted.names]
+def _uses(request: LeaseRequest) -> list[_NameUsage]:
+    return [_by_name.get_or_create((request.scope, name)) for name in request.names]
 
 
-def note_hold(lease: _AnyLease, wanted: Wanted, entering: FrameType | None) -> object:
+def record_hold(lease: _AnyLease, request: LeaseRequest, entering: FrameType | None) -> object:
     """Record a new lease, or the start of its block. The lease must keep a reference to the result."""
-    hold, all_uses = _Hold(lease, wanted.identity, entering), _uses(wanted)
+    hold, all_uses = _Hold(lease, request.identity, entering), _uses(request)
     for uses in all_uses:
-        uses.holds = [*(other for other in uses.holds if other.lease() is not lease and other.lasts()), hold]
+        uses.holds = [*(other for other in uses.holds if other.lease() is not lease and other.is_active()), hold]
     return all_uses
 
 
 @contextmanager
-def task_waits(wanted: Wanted) -> Iterator[None]:
+def track_waiting_task(request: LeaseRequest) -> Iterator[None]:
     """Record that a task of the running event loop waits for the names."""
-    loop, all_uses = id(asyncio.get_running_loop()), _uses(wanted)
+    loop, all_uses = id(asyncio.get_running_loop()), _uses(request)
     for uses in all_uses:
         uses.waiting[loop] = uses.waiting.get(loop, 0) + 1
     try:
@@ -184,20 +184,20 @@ def task_waits(wanted: Wanted) -> Iterator[None]:
                 uses.waiting[loop] = count
 
 
-def refuse_endless_wait(wanted: Wanted, stops_event_loop: bool) -> None:
-    """Raise `DeadlockError` if a wait could never end. `stops_event_loop` means a blocking wait without a timeout."""
-    for name in wanted.names:
-        if (uses := _by_name.get((wanted.scope, name))) is None:
+def check_deadlock(request: LeaseRequest, blocks_event_loop: bool) -> None:
+    """Raise `DeadlockError` if a wait could never end. `blocks_event_loop` means a blocking wait without a timeout."""
+    for name in request.names:
+        if (uses := _by_name.get((request.scope, name))) is None:
             continue
         loop = asyncio._get_running_loop()
-        holds = [hold for hold in uses.holds if hold.slot < wanted.limit and hold.lasts()]
-        own = [hold for hold in holds if hold.is_around_caller(loop)]
-        if len(own) >= wanted.limit:
+        holds = [hold for hold in uses.holds if hold.slot < request.limit and hold.is_active()]
+        own = [hold for hold in holds if hold.encloses_caller(loop)]
+        if len(own) >= request.limit:
             raise DeadlockError(name, *own[-1].holder())
-        if stops_event_loop and loop is not None:
-            of_loop = [hold for hold in holds if hold.loop is not None and hold.loop() is loop]
-            if len(of_loop) + uses.waiting.get(id(loop), 0) >= wanted.limit:
-                holder, term = of_loop[-1].holder() if of_loop else (None, None)
+        if blocks_event_loop and loop is not None:
+            loop_holds = [hold for hold in holds if hold.loop is not None and hold.loop() is loop]
+            if len(loop_holds) + uses.waiting.get(id(loop), 0) >= request.limit:
+                holder, term = loop_holds[-1].holder() if loop_holds else (None, None)
                 raise DeadlockError(name, holder, term, blocks_event_loop=True)
 
 
@@ -217,7 +217,7 @@ def _is_awaited_at(code: CodeType, call: int) -> bool:
     later = [instruction.opname for instruction in dis.get_instructions(code) if instruction.offset > call]
     is_at_precall = dis.opname[code.co_code[call]] == "PRECALL"
     for name in later[is_at_precall:]:
-        if not name.startswith(_PASSING_ON):
-            return name == "GET_AWAITABLE" and not (is_argument and _TAKING_AWAITABLES.isdisjoint(code.co_names))
+        if not name.startswith(_ARGUMENT_OPCODES):
+            return name == "GET_AWAITABLE" and not (is_argument and _AWAITABLE_WRAPPERS.isdisjoint(code.co_names))
         is_argument |= name.startswith("CALL")
     return False

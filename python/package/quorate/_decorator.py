@@ -12,7 +12,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._lease import AsyncLease, Lease
-from ._names import Name, text_of, texts_of
+from ._names import Name, normalize_name, normalize_names
 from .errors import NotHeldError, SettingError
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 #: A function that computes lock names from the arguments of a call.
-Naming = Callable[..., Iterable[Name]]
+NameFunction = Callable[..., Iterable[Name]]
 
 _LEASE: ContextVar[Lease | AsyncLease] = ContextVar("quorate.lease")
 
@@ -46,36 +46,38 @@ def current_lease() -> Lease | AsyncLease:
         ) from None
 
 
-def decorate(function: Function, names: tuple[str, ...] | Naming, lock_on: Callable[[list[str]], Lock]) -> Function:
+def decorate(
+    function: Function, names: tuple[str, ...] | NameFunction, make_lock: Callable[[list[str]], Lock]
+) -> Function:
     """Wrap `function` in a lock. `names` holds name templates, or is a function that computes the names."""
-    _refuse_unfit(function)
-    naming = names if callable(names) else _Templates(names, function)
+    _check_decoratable(function)
+    make_names = names if callable(names) else _Templates(names, function)
 
     if inspect.iscoroutinefunction(function):
 
         @functools.wraps(function)
         async def locked_coroutine(*arguments: Any, **named: Any) -> Any:
-            async with lock_on(texts_of(naming(*arguments, **named))) as lease:
-                former = _LEASE.set(lease)
+            async with make_lock(normalize_names(make_names(*arguments, **named))) as lease:
+                token = _LEASE.set(lease)
                 try:
                     return await function(*arguments, **named)
                 finally:
-                    _reset(former)
+                    _reset(token)
 
         return cast(Function, locked_coroutine)
 
     @functools.wraps(function)
     def locked_function(*arguments: Any, **named: Any) -> Any:
-        with lock_on(texts_of(naming(*arguments, **named))) as lease:
-            former = _LEASE.set(lease)
+        with make_lock(normalize_names(make_names(*arguments, **named))) as lease:
+            token = _LEASE.set(lease)
             try:
                 result = function(*arguments, **named)
             finally:
-                _reset(former)
+                _reset(token)
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError(
-                f"{_called(function)} has returned a coroutine, which would run without the lock: "
+                f"{_function_name(function)} has returned a coroutine, which would run without the lock: "
                 "put the lock directly above the `async def`"
             )
         return result
@@ -83,23 +85,23 @@ def decorate(function: Function, names: tuple[str, ...] | Naming, lock_on: Calla
     return cast(Function, locked_function)
 
 
-def _reset(former: Any) -> None:
+def _reset(token: Any) -> None:
     # When an event loop ends, Python closes its unfinished coroutines in an arbitrary context.
     with contextlib.suppress(ValueError):
-        _LEASE.reset(former)
+        _LEASE.reset(token)
 
 
-def _called(function: object) -> str:
+def _function_name(function: object) -> str:
     return str(getattr(function, "__qualname__", type(function).__name__))
 
 
-def _refuse_unfit(function: object) -> None:
+def _check_decoratable(function: object) -> None:
     if isinstance(function, (type, staticmethod, classmethod)) or not callable(function):
         raise TypeError(f"a lock decorates a function, not {type(function).__name__}: put it directly above the `def`")
     for layer in function, inspect.unwrap(function):
         if inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer):
             raise TypeError(
-                f"{_called(function)} is a generator, which runs only after its call has returned: "
+                f"{_function_name(function)} is a generator, which runs only after its call has returned: "
                 "use `with` inside of it, or around the loop that reads it"
             )
 
@@ -114,7 +116,7 @@ class _Templates(string.Formatter):
         except ValueError as error:
             remedy = "write {{ and }} for braces that belong to the name"
             raise SettingError(
-                f"the name of the lock of {_called(function)} is not a template ({error}): {remedy}"
+                f"the name of the lock of {_function_name(function)} is not a template ({error}): {remedy}"
             ) from None
         self._signature = inspect.signature(function) if fields else None
         parameters = self._signature.parameters if self._signature else {}
@@ -122,7 +124,7 @@ class _Templates(string.Formatter):
             if re.split(r"[.\[]", field)[0] not in parameters:
                 remedy = f"use one of these: {', '.join(parameters)}" if parameters else "remove the field"
                 raise SettingError(
-                    f"{{{field}}} in the lock's name is not a parameter of {_called(function)}: {remedy}"
+                    f"{{{field}}} in the lock's name is not a parameter of {_function_name(function)}: {remedy}"
                 )
 
     def __call__(self, /, *arguments: Any, **named: Any) -> list[str]:
@@ -147,5 +149,5 @@ class _Templates(string.Formatter):
         if isinstance(value, bytes) or (
             isinstance(value, (str, int)) and not isinstance(value, bool) and not format_spec
         ):
-            value = text_of(value)
+            value = normalize_name(value)
         return format(value, format_spec)

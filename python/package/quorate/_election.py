@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from . import _deadlocks, _ending, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
-from ._waiting import LOGGER, Duration, finish, finish_async, limit
+from ._waiting import LOGGER, Duration, await_result, block_on, optional_milliseconds
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -36,12 +36,12 @@ class Election(_native.CandidateBlock):
     working
     """
 
-    def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
-        self._native, self._wanted = native, wanted
+    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest) -> None:
+        self._native, self._request = native, request
         # The latest result of `campaign`, and a native handle to release it after the program has dropped it.
-        self._last: tuple[weakref.ref[Lease], _native.Lease] | None = None
+        self._last_lease: tuple[weakref.ref[Lease], _native.Lease] | None = None
         # The PID that called `start`, or that of a forked child that has already logged its warning.
-        self._started_in: int | None = None
+        self._started_pid: int | None = None
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if election:` would otherwise do the work on every host."""
@@ -62,17 +62,17 @@ class Election(_native.CandidateBlock):
             StillHeldError: The previous leadership has not been released.
         """
         lease = self._campaign(wait)
-        self._last = weakref.ref(lease), lease._native.again()
+        self._last_lease = weakref.ref(lease), lease._native.clone_handle()
         lease._native.set_needs_release(True)
         return lease
 
     def _campaign(self, wait: Duration | None = None) -> Lease:
-        limit_ms = limit("wait", wait)
-        if self._last is not None:
-            returned, native = self._last
-            if returned() is None and native.is_kept():
-                finish(native.release())
-        return Lease(finish(self._native.campaign(limit_ms)), self._wanted)
+        limit_ms = optional_milliseconds("wait", wait)
+        if self._last_lease is not None:
+            returned, native = self._last_lease
+            if returned() is None and native.is_unreleased():
+                block_on(native.release())
+        return Lease(block_on(self._native.campaign(limit_ms)), self._request)
 
     def __iter__(self) -> Iterator[Lease]:
         """Campaign repeatedly. Yield each leadership, and release it when its iteration ends."""
@@ -80,7 +80,7 @@ class Election(_native.CandidateBlock):
             lease = self._campaign()
             try:
                 # For deadlock detection, the loop body counts as the lease's `with` block.
-                lease._note_hold(sys._getframe())
+                lease._record_hold(sys._getframe())
                 yield lease
                 # Raises `ForkedError` in a forked child that continues its parent's loop.
                 lease.release()
@@ -89,7 +89,7 @@ class Election(_native.CandidateBlock):
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
         """Campaign repeatedly, like `__iter__`, and yield each leadership as an `AsyncLease`."""
-        return _AsyncLeaderships(self._native, self._wanted)
+        return _AsyncLeaderships(self._native, self._request)
 
     def leader(self) -> Leader | None:
         """Return the leader as last seen by this process, or `None`.
@@ -128,48 +128,48 @@ class Election(_native.CandidateBlock):
         >>> leadership = election.leadership       # before each operation; None on a standby
         >>> election.stop()                        # when the work has stopped
         """
-        _green.expect_logs()
+        _green.register_log_hub()
         self._native.start()
-        _ending.expect_stop(self)
-        self._started_in = os.getpid()
+        _ending.register_election(self)
+        self._started_pid = os.getpid()
         return self
 
     @property
     def leadership(self) -> Lease | None:
         """The leadership won after `start()`, or `None` if this process may not work right now."""
         native = self._native.leadership()
-        if native is None and self._started_in not in (None, os.getpid()):
-            self._started_in = os.getpid()
+        if native is None and self._started_pid not in (None, os.getpid()):
+            self._started_pid = os.getpid()
             LOGGER.warning(
                 "the election %r was started before a fork, so this child (pid %d) takes no part and never leads: "
                 "call start() after the fork, such as in gunicorn's post_fork or Celery's worker_process_init",
-                self._wanted.names[0],
+                self._request.names[0],
                 os.getpid(),
             )
-        return None if native is None else Lease(native, self._wanted)
+        return None if native is None else Lease(native, self._request)
 
     def stop(self) -> None:
         """Stop the background campaign, and release its leadership. Stop your work first."""
-        self._left(self._native.stop())
+        self._finish_exit(self._native.stop())
 
-    def _left(self, stopping: Pending[None] | None) -> None:
+    def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
-        self._started_in = None
+        self._started_pid = None
         if stopping is not None:
-            finish(stopping)
+            block_on(stopping)
 
 
 class _AsyncLeaderships(AsyncIterator[AsyncLease]):
     """The iterator behind `async for`. An async generator would be finalized late, delaying the release."""
 
-    def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
-        self._native, self._wanted = native, wanted
+    def __init__(self, native: _native.Election, request: _deadlocks.LeaseRequest) -> None:
+        self._native, self._request = native, request
         self._lease: AsyncLease | None = None
 
     async def __anext__(self) -> AsyncLease:
         if self._lease is not None:
             await self._lease.release()
-        self._lease = AsyncLease(await finish_async(self._native.campaign(None)), self._wanted)
+        self._lease = AsyncLease(await await_result(self._native.campaign(None)), self._request)
         return self._lease
 
     def __del__(self) -> None:

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from . import _deadlocks, _green, _native
 from ._lease import AsyncLease, Lease
-from ._names import Name, text_of, texts_of
+from ._names import Name, normalize_name, normalize_names
 from ._observing import Events, Leader
-from ._waiting import Duration, finish, finish_async, limit, this_task
+from ._waiting import Duration, await_result, block_on, current_task_or_none, optional_milliseconds
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -37,9 +37,9 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     ...         break
     """
 
-    def __init__(self, native: _native.Elections, wanted: _deadlocks.Wanted) -> None:
-        _green.expect_logs()
-        self._native, self._wanted = native, wanted
+    def __init__(self, native: _native.Elections, request: _deadlocks.LeaseRequest) -> None:
+        _green.register_log_hub()
+        self._native, self._request = native, request
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if elections:` would otherwise do the work on every host."""
@@ -57,8 +57,12 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         Returns:
             The leadership, or `None` if the timeout expired or the set is stopped.
         """
-        native = finish(self._native.next(limit("wait", wait)))
-        return None if native is None else Lease(_until_released(native), self._wanted._replace(names=(native.name,)))
+        native = block_on(self._native.next(optional_milliseconds("wait", wait)))
+        return (
+            None
+            if native is None
+            else Lease(_keep_until_released(native), self._request._replace(names=(native.name,)))
+        )
 
     def __next__(self) -> Lease:
         """Block until the next leadership. The iteration ends when the set is stopped."""
@@ -68,9 +72,9 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
     async def __anext__(self) -> AsyncLease:
         """Wait for the next leadership. The iteration ends when the set is stopped."""
-        if (native := await finish_async(self._native.next(None))) is None:
+        if (native := await await_result(self._native.next(None))) is None:
             raise StopAsyncIteration
-        return AsyncLease(_until_released(native), self._wanted._replace(names=(native.name,)))
+        return AsyncLease(_keep_until_released(native), self._request._replace(names=(native.name,)))
 
     def set_names(self, names: Iterable[Name]) -> None:
         """Replace the names of the elections in the set.
@@ -81,11 +85,11 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         Raises:
             SettingError: A name is invalid. The set is unchanged.
         """
-        finish(self._native.set_names(texts_of(names)))
+        block_on(self._native.set_names(normalize_names(names)))
 
     def leader(self, name: Name) -> Leader | None:
         """Return the leader of the named election as last seen by this process, or `None`."""
-        leader = finish(self._native.leader(text_of(name)))
+        leader = block_on(self._native.leader(normalize_name(name)))
         return None if leader is None else Leader(*leader)
 
     def status(self, name: Name) -> dict[str, Any] | None:
@@ -94,7 +98,7 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         The result is `None` if this process does not take part in that election, or has not joined
         it yet.
         """
-        status: dict[str, Any] | None = json.loads(finish(self._native.status(text_of(name))))
+        status: dict[str, Any] | None = json.loads(block_on(self._native.status(normalize_name(name))))
         return status
 
     def events(self) -> Events:
@@ -102,7 +106,7 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
 
         The iterator ends when the set is stopped.
         """
-        return Events(finish(self._native.events()), self)
+        return Events(block_on(self._native.events()), self)
 
     def stop(self) -> None:
         """Hand over all elections. Any thread may call this.
@@ -111,16 +115,16 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         has released all leaderships, or after one TTL. Leaderships that it has not released by then
         stay held.
         """
-        self._left(self._native.stop())
+        self._finish_exit(self._native.stop())
 
     def __enter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
         return self
 
-    def _left(self, stopping: Pending[None] | None) -> None:
+    def _finish_exit(self, stopping: Pending[None] | None) -> None:
         """Wait for the stop that `stop` or the native `__exit__` has started."""
         if stopping is not None:
-            finish(stopping)
+            block_on(stopping)
 
     async def __aenter__(self) -> Elections:
         """Return the set, which is stopped when the block exits."""
@@ -129,11 +133,11 @@ class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     async def __aexit__(self, *error: object) -> None:
         """Stop the set, like `stop`, without blocking the event loop."""
         stopping = self._native.stop()
-        if stopping is not None and this_task() is not None:
-            await finish_async(stopping)
+        if stopping is not None and current_task_or_none() is not None:
+            await await_result(stopping)
 
 
-def _until_released(native: _native.Lease) -> _native.Lease:
+def _keep_until_released(native: _native.Lease) -> _native.Lease:
     """Keep the lease held until it is released explicitly, because the work may not keep a reference to it."""
     native.set_needs_release(True)
     return native

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 #: The elections that have campaigned in the background, by `id`.
 _started: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
 
-#: The process that has last called `expect_holds`.
-_expecting: int | None = None
+#: The process that has last called `register_hold_finalizer`.
+_finalizer_pid: int | None = None
 
 
 @atexit.register
-def _end() -> None:
+def _at_exit() -> None:
     # A dummy thread was not started by Python. The native module's callback thread is one.
     threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
     try:
@@ -35,10 +35,10 @@ def _end() -> None:
         _wait_for_holds()
     finally:
         _native.close()
-        _green.write_last_logs()
+        _green.flush_logs()
 
 
-def expect_stop(election: Election) -> None:
+def register_election(election: Election) -> None:
     """Register a started election for the warning at exit. In-memory elections block no other process."""
     if isinstance(election._native, _native.Election):
         _started[id(election)] = election
@@ -52,7 +52,7 @@ def _warn_of_leaderships(daemons: list[str]) -> None:
                 "the program ends without releasing %r, because daemon threads may still do its work (%s), so the next "
                 "leader waits for up to a ttl: stop the work and then call the election's stop(), such as in "
                 "gunicorn's worker_exit or with atexit",
-                election._wanted.names[0],
+                election._request.names[0],
                 ", ".join(daemons),
             )
 
@@ -69,12 +69,12 @@ def _wait_for_holds() -> None:
         LOGGER.warning("the program ends before hold_at_least has passed: its locks expire within their ttl")
 
 
-def expect_holds() -> None:
+def register_hold_finalizer() -> None:
     """Make a `multiprocessing` child wait for `hold_at_least` at exit. It may skip `atexit`, but runs finalizers."""
-    global _expecting
-    if _expecting == os.getpid():
+    global _finalizer_pid
+    if _finalizer_pid == os.getpid():
         return
-    _expecting = os.getpid()
+    _finalizer_pid = os.getpid()
     parent_process = getattr(sys.modules.get("multiprocessing"), "parent_process", None)
     if parent_process is not None and parent_process() is not None:
         sys.modules["multiprocessing.util"].Finalize(None, _wait_for_holds, exitpriority=0)

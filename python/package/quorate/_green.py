@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _LOG_QUEUE_CAPACITY = 1000
 
 
-def way_to_wait() -> Callable[[Pending[Any]], None] | None:
+def cooperative_waiter() -> Callable[[Pending[Any]], None] | None:
     """Return a cooperative wait function, or `None` if this thread has no hub or the caller is the hub itself."""
     if "greenlet" not in sys.modules:
         return None
@@ -33,7 +33,7 @@ def way_to_wait() -> Callable[[Pending[Any]], None] | None:
             _logs.call_in_hub = partial(hub.loop.run_callback_threadsafe, sys.modules["gevent"].spawn)
         return None if _is_running(hub) else partial(_wait_in_gevent, hub)
     if (hub := _hub_of_eventlet()) is not None:
-        inbox = _Inbox.of(hub)
+        inbox = _CallbackQueue.for_hub(hub)
         if _logs.needs_hub():
             _logs.call_in_hub = inbox.call
         return None if _is_running(hub.greenlet) else inbox.wait
@@ -45,8 +45,8 @@ def _is_running(greenlet: object) -> bool:
 
 
 def _has_green_threads(patcher: str, is_patched: str) -> bool:
-    ask = getattr(sys.modules.get(patcher), is_patched, None)
-    return ask is not None and bool(ask("threading") or ask("thread"))
+    check = getattr(sys.modules.get(patcher), is_patched, None)
+    return check is not None and bool(check("threading") or check("thread"))
 
 
 _has_threads_of_gevent = partial(_has_green_threads, "gevent.monkey", "is_module_patched")
@@ -101,14 +101,14 @@ def _wait_in_gevent(hub: Any, pending: Pending[Any]) -> None:
         watcher.close()
 
 
-class _Inbox:
+class _CallbackQueue:
     """A thread-safe callback queue for an eventlet hub, which lacks one. One pipe serves all greenlets.
 
     It uses `posix`, because eventlet patches the functions of `os`.
     """
 
     def __init__(self, hub: Any) -> None:
-        self._process = os.getpid()
+        self._pid = os.getpid()
         self._calls: deque[Callable[[], object]] = deque()
         self._reader, self._writer = posix.pipe()
         for end in self._reader, self._writer:
@@ -117,10 +117,10 @@ class _Inbox:
         sys.modules["eventlet"].spawn_n(self._serve)
 
     @staticmethod
-    def of(hub: Any) -> _Inbox:
-        inbox: _Inbox | None = getattr(hub, "quorate_inbox", None)
-        if inbox is None or inbox._process != os.getpid():
-            hub.quorate_inbox = inbox = _Inbox(hub)
+    def for_hub(hub: Any) -> _CallbackQueue:
+        inbox: _CallbackQueue | None = getattr(hub, "quorate_inbox", None)
+        if inbox is None or inbox._pid != os.getpid():
+            hub.quorate_inbox = inbox = _CallbackQueue(hub)
         return inbox
 
     def call(self, callback: Callable[[], object]) -> None:
@@ -140,7 +140,7 @@ class _Inbox:
         while True:
             eventlet.hubs.trampoline(self._reader, read=True)
             # A forked child inherits this greenlet, and must not consume its parent's wake-ups.
-            if self._process != os.getpid():
+            if self._pid != os.getpid():
                 return
             with contextlib.suppress(BlockingIOError):
                 posix.read(self._reader, 4096)
@@ -158,17 +158,17 @@ def _is_main_thread() -> bool:
     return threading.get_native_id() == os.getpid()
 
 
-class _Logs:
+class _LogForwarder:
     """Forwards logs to the main thread's hub, because the patched locks of log handlers work in one thread only."""
 
     def __init__(self) -> None:
-        self.process = os.getpid()
+        self.pid = os.getpid()
         self.call_in_hub: Callable[[Callable[[], None]], object] | None = None
         self._lines: deque[tuple[int, str]] = deque(maxlen=_LOG_QUEUE_CAPACITY)
 
     def needs_hub(self) -> bool:
         """Return whether the caller's hub should be registered to write the logs."""
-        if self.process != os.getpid():
+        if self.pid != os.getpid():
             # Servers such as uWSGI fork without running Python's fork hooks.
             self.__init__()  # type: ignore[misc]
         if self.call_in_hub is not None:
@@ -176,7 +176,7 @@ class _Logs:
         return (_has_threads_of_gevent() or _has_threads_of_eventlet()) and _is_main_thread()
 
     def add(self, level: int, message: str) -> None:
-        if self.call_in_hub is None or self.process != os.getpid():
+        if self.call_in_hub is None or self.pid != os.getpid():
             logging.getLogger("quorate").log(level, "%s", message)
             return
         self._lines.append((level, message))
@@ -184,21 +184,21 @@ class _Logs:
             self.call_in_hub(self.write)
 
     def write(self) -> None:
-        while self._lines and self.process == os.getpid():
+        while self._lines and self.pid == os.getpid():
             level, message = self._lines.popleft()
             logging.getLogger("quorate").log(level, "%s", message)
 
 
-_logs = _Logs()
+_logs = _LogForwarder()
 #: Called by a thread of the native module.
 log = _logs.add
 #: Flushes the queue at exit, when the hub no longer runs.
-write_last_logs = _logs.write
+flush_logs = _logs.write
 
 
-def expect_logs() -> None:
+def register_log_hub() -> None:
     """Register the hub that writes logs. Call this if the native module may log before the first wait."""
-    way_to_wait()
+    cooperative_waiter()
 
 
 def _forked() -> None:

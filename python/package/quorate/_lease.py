@@ -13,9 +13,18 @@ from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
 from . import _deadlocks, _native
-from ._names import Name, text_of
-from ._threads import Threads
-from ._waiting import LOGGER, Duration, T, Watch, finish, finish_async, limit, this_task
+from ._names import Name, normalize_name
+from ._threads import ThreadCalls
+from ._waiting import (
+    LOGGER,
+    CompletionWatch,
+    Duration,
+    T,
+    await_result,
+    block_on,
+    current_task_or_none,
+    optional_milliseconds,
+)
 from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
@@ -26,7 +35,7 @@ if TYPE_CHECKING:
     P = ParamSpec("P")
 
 #: The maximum number of times a task is cancelled, and the minimum interval in seconds.
-_MAX_CUTS, _AGAIN = 100, 0.01
+_MAX_CANCELS, _MIN_CANCEL_INTERVAL = 100, 0.01
 
 _STOP_REASONS = {
     "lapsed": "the lease was not renewed in time; check the voters, and whether this process was stopped",
@@ -35,7 +44,9 @@ _STOP_REASONS = {
     "held-too-long": "hold_at_most has passed",
 }
 
-AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
+AWAIT_ACQUIRE_MESSAGE = (
+    "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
+)
 
 
 class _Terms(Mapping[Name, int]):
@@ -46,7 +57,7 @@ class _Terms(Mapping[Name, int]):
 
     def __getitem__(self, name: Name) -> int:
         try:
-            return self._terms[text_of(name)]
+            return self._terms[normalize_name(name)]
         except (KeyError, SettingError):
             raise KeyError(name) from None
 
@@ -67,13 +78,13 @@ class _AnyLease:
     _is_ending = False
     _has_warned_of_stop = False
 
-    def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
+    def __init__(self, native: _native.Lease, request: _deadlocks.LeaseRequest, is_lock: bool = False) -> None:
         self._native = native
-        self._wanted = wanted
+        self._request = request
         # The block of a lost lock raises an error. The block of a lost leadership does not.
         self._is_lock = is_lock
         self._has_block = False
-        self._warned_in: int | None = None
+        self._warned_pid: int | None = None
 
     @property
     def name(self) -> str:
@@ -93,7 +104,7 @@ class _AnyLease:
         Raises:
             TypeError: The lease covers several names. Use `terms` instead.
         """
-        if len(self._wanted.names) > 1:
+        if len(self._request.names) > 1:
             raise TypeError("a lease on several names has one term per name: use `lease.terms[name]`")
         return self._native.term
 
@@ -124,8 +135,8 @@ class _AnyLease:
         if self._native.may_work():
             return True
         self._warn_of_stop()
-        if not self._native.is_ours() and self._warned_in != os.getpid():
-            self._warned_in = os.getpid()
+        if not self._native.is_in_owner_process() and self._warned_pid != os.getpid():
+            self._warned_pid = os.getpid()
             LOGGER.warning(
                 "the lease of %r belongs to the parent process, so it is always false in this child of a fork "
                 "(pid %d): take the lock or campaign after the fork, or pass on its term",
@@ -145,7 +156,7 @@ class _AnyLease:
             f"and may be incomplete: {_STOP_REASONS.get(reason, reason)}"
         )
 
-    def _verified(self, is_confirmed: bool) -> bool:
+    def _warn_if_unconfirmed(self, is_confirmed: bool) -> bool:
         if not is_confirmed and self._native.may_work():
             self._native.warn(
                 f"no majority of the voters has confirmed the lease of {self.name!r}: work may be left undone"
@@ -161,22 +172,22 @@ class _AnyLease:
         return self._native.remaining()
 
     def _begin_block(self) -> None:
-        if not self._native.is_ours():
+        if not self._native.is_in_owner_process():
             raise ForkedError
-        if self._has_block or not self._native.is_kept():
+        if self._has_block or not self._native.is_unreleased():
             raise NotHeldError("this lease has been released, or is already in a `with` block: acquire a new one")
         self._has_block = True
         # The work ends with the block, even if the event loop is closed while the block is open.
         self._native.set_needs_release(False)
-        self._note_hold(sys._getframe(1))
+        self._record_hold(sys._getframe(1))
 
     def _leave_soon(self, error: BaseException | None) -> None:
         """End the lease's block without waiting for the release."""
-        if self._native.is_ours():
+        if self._native.is_in_owner_process():
             self._native.leave(error)
 
-    def _note_hold(self, entering: FrameType | None = None) -> None:
-        self._noted = _deadlocks.note_hold(self, self._wanted, entering)
+    def _record_hold(self, entering: FrameType | None = None) -> None:
+        self._hold_record = _deadlocks.record_hold(self, self._request, entering)
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a lease cannot be pickled or copied: pass its term instead")
@@ -203,9 +214,9 @@ class Lease(_AnyLease, _native.LeaseBlock):
 
         def __await__(self) -> NoReturn:
             """Reject an `await lock.acquire()` that `acquire` did not detect, and release the lock."""
-            if self._is_lock and self._native.is_kept() and not self._has_block:
+            if self._is_lock and self._native.is_unreleased() and not self._has_block:
                 self.release()
-            raise TypeError(AWAIT_THE_LOCK)
+            raise TypeError(AWAIT_ACQUIRE_MESSAGE)
 
     def verify(self) -> bool:
         """Return whether a majority of the voters confirms the lease after this call has started.
@@ -214,7 +225,7 @@ class Lease(_AnyLease, _native.LeaseBlock):
         the lease during the operation, and finish within `remaining()`. Only your own release can
         shorten that time.
         """
-        return self._verified(finish(self._native.verify()))
+        return self._warn_if_unconfirmed(block_on(self._native.verify()))
 
     def wait(self, timeout: Duration | None = None) -> str | None:
         """Block until the work must stop, and return the reason.
@@ -231,7 +242,7 @@ class Lease(_AnyLease, _native.LeaseBlock):
             "suspended": The machine was suspended, or its clock stopped.
             "held-too-long": `hold_at_most` has passed.
         """
-        reason = finish(self._native.wait(limit("timeout", timeout)))
+        reason = block_on(self._native.wait(optional_milliseconds("timeout", timeout)))
         self._warn_of_stop()
         return reason
 
@@ -240,16 +251,16 @@ class Lease(_AnyLease, _native.LeaseBlock):
 
         Stop your work first. Further calls do nothing.
         """
-        finish(self._native.release())
+        block_on(self._native.release())
 
     def __enter__(self) -> Lease:
         """Return the lease, which is released when the block exits. A lease can be entered only once."""
         self._begin_block()
         return self
 
-    def _left(self, releasing: Pending[None], is_lost: bool) -> None:
+    def _finish_exit(self, releasing: Pending[None], is_lost: bool) -> None:
         """Wait for the release that the native `__exit__` has started, and raise if a lock was lost."""
-        finish(releasing)
+        block_on(releasing)
         if is_lost and self._is_lock:
             raise LeaseLostError(self.name, self._native.term)
 
@@ -262,12 +273,12 @@ class AsyncLease(_AnyLease):
     """
 
     _task: asyncio.Task[object] | None = None
-    _cuts = 0
-    _others = 0
+    _own_cancels = 0
+    _prior_cancels = 0
 
-    def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
-        super().__init__(native, wanted, is_lock)
-        self._threads = Threads()
+    def __init__(self, native: _native.Lease, request: _deadlocks.LeaseRequest, is_lock: bool = False) -> None:
+        super().__init__(native, request, is_lock)
+        self._threads = ThreadCalls()
 
     async def to_thread(self, function: Callable[P, T], /, *arguments: P.args, **named: P.kwargs) -> T:
         """Run `function` like `asyncio.to_thread`, and do not release the lease until it returns.
@@ -291,9 +302,9 @@ class AsyncLease(_AnyLease):
         """
         if inspect.iscoroutinefunction(function):
             raise TypeError("to_thread() is for blocking functions, and would not run a coroutine: await it directly")
-        if not self._native.is_ours():
+        if not self._native.is_in_owner_process():
             raise ForkedError
-        if self._is_ending or not self._native.is_kept():
+        if self._is_ending or not self._native.is_unreleased():
             raise NotHeldError("this lease has been released: call to_thread() before its block or loop iteration ends")
 
         # The closure keeps the lease alive, so garbage collection cannot release it while the thread runs.
@@ -306,19 +317,19 @@ class AsyncLease(_AnyLease):
 
     async def verify(self) -> bool:
         """Return whether a majority of the voters confirms the lease. See `Lease.verify`."""
-        return self._verified(await finish_async(self._native.verify()))
+        return self._warn_if_unconfirmed(await await_result(self._native.verify()))
 
     async def wait(self, timeout: Duration | None = None) -> str | None:
         """Wait until the work must stop, and return the reason. See `Lease.wait`."""
-        reason = await finish_async(self._native.wait(limit("timeout", timeout)))
+        reason = await await_result(self._native.wait(optional_milliseconds("timeout", timeout)))
         self._warn_of_stop()
         return reason
 
     async def release(self) -> None:
         """Wait for all `to_thread` calls to return, then release the lease. See `Lease.release`."""
-        if self._native.is_ours():
+        if self._native.is_in_owner_process():
             await self._wait_for_threads(self._release_soon)
-        await finish_async(self._native.release())
+        await await_result(self._native.release())
 
     async def _wait_for_threads(self, if_cancelled: Callable[[], None]) -> None:
         self._is_ending = True
@@ -337,7 +348,7 @@ class AsyncLease(_AnyLease):
 
     def _after_threads(self, release: Callable[[], object]) -> None:
         self._is_ending = True
-        if self._native.is_ours():
+        if self._native.is_in_owner_process():
             self._threads.then(release)
 
     async def __aenter__(self) -> AsyncLease:
@@ -345,30 +356,30 @@ class AsyncLease(_AnyLease):
         self._begin_block()
         self._task = task = asyncio.current_task()
         if sys.version_info >= (3, 11) and task is not None:
-            self._others = task.cancelling()
+            self._prior_cancels = task.cancelling()
         # The native module keeps the callback. A strong reference would keep the lease held if the event loop ended
         # inside the block.
-        this = weakref.ref(self)
+        weak_self = weakref.ref(self)
 
-        def cut() -> None:
-            if (lease := this()) is not None:
+        def cancel_task() -> None:
+            if (lease := weak_self()) is not None:
                 lease._cancel()
 
-        self._watch = Watch(self._native.wait(), cut)
+        self._watch = CompletionWatch(self._native.wait(), cancel_task)
         self._watch.start()
         return self
 
     def _cancel(self) -> None:
         # The body may release the lease itself, and then continue.
-        if self._task is None or self._task.done() or not self._native.is_kept():
+        if self._task is None or self._task.done() or not self._native.is_unreleased():
             return
         self._warn_of_stop()
-        self._cuts += 1
+        self._own_cancels += 1
         self._task.cancel()
         # Before Python 3.12, `asyncio.wait_for` can swallow a cancellation, so cancel again later. A task that is
         # already cleaning up gets 90% of the remaining time.
-        if sys.version_info < (3, 12) and self._cuts < _MAX_CUTS:
-            asyncio.get_running_loop().call_later(max(self.remaining() * 0.9, _AGAIN), self._cancel)
+        if sys.version_info < (3, 12) and self._own_cancels < _MAX_CANCELS:
+            asyncio.get_running_loop().call_later(max(self.remaining() * 0.9, _MIN_CANCEL_INTERVAL), self._cancel)
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
@@ -376,25 +387,29 @@ class AsyncLease(_AnyLease):
         """Release the lease. Raise `LeaseLostError` if it is a lock that was lost."""
         task, self._task = self._task, None
         self._watch.cancel()
-        is_cut = self._cuts > 0 and kind is asyncio.CancelledError
+        is_own_cancel = self._own_cancels > 0 and kind is asyncio.CancelledError
         # Since Python 3.11, cancellations are counted. If other code also cancelled the task, propagate the error.
         if sys.version_info >= (3, 11) and task is not None:
-            for _ in range(self._cuts):
+            for _ in range(self._own_cancels):
                 task.uncancel()
-            is_cut = is_cut and task.cancelling() <= self._others
+            is_own_cancel = is_own_cancel and task.cancelling() <= self._prior_cancels
         is_lost = await self._leave(error)
-        if self._is_lock and (is_cut or (is_lost and kind is None)):
+        if self._is_lock and (is_own_cancel or (is_lost and kind is None)):
             raise LeaseLostError(self.name, self._native.term) from error
-        return is_cut
+        return is_own_cancel
 
     async def _leave(self, error: BaseException | None) -> bool:
         """Release the lease at the end of its block. Return whether it had been lost."""
         is_cancelled = isinstance(error, (asyncio.CancelledError, KeyboardInterrupt))
-        if not self._native.is_ours() or this_task() is None or (is_cancelled and self._threads.running()):
+        if (
+            not self._native.is_in_owner_process()
+            or current_task_or_none() is None
+            or (is_cancelled and self._threads.running())
+        ):
             is_lost = self._native.is_lost()
             self._leave_soon(error)
             return is_lost
         await self._wait_for_threads(functools.partial(self._leave_soon, error))
         is_lost = self._native.is_lost()
-        await finish_async(self._native.leave(error))
+        await await_result(self._native.leave(error))
         return is_lost

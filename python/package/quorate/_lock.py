@@ -9,11 +9,11 @@ from types import TracebackType
 from typing import Any, NamedTuple, NoReturn
 
 from . import _admission, _deadlocks, _ending, _native
-from ._acquired import Acquired
+from ._acquired import AcquiredLeases
 from ._blocks import Block, Blocks, new_block
-from ._decorator import Function, Naming, decorate
-from ._lease import AWAIT_THE_LOCK, AsyncLease, Lease
-from ._waiting import T, finish, finish_async
+from ._decorator import Function, NameFunction, decorate
+from ._lease import AWAIT_ACQUIRE_MESSAGE, AsyncLease, Lease
+from ._waiting import T, await_result, block_on
 from .errors import SettingError
 
 
@@ -57,12 +57,16 @@ class Lock(_native.LockBlock):
     """
 
     def __init__(
-        self, voters: _native.Voters, scope: Hashable, names: tuple[str, ...] | Naming, settings: _native.LockSettings
+        self,
+        voters: _native.Voters,
+        scope: Hashable,
+        names: tuple[str, ...] | NameFunction,
+        settings: _native.LockSettings,
     ) -> None:
         self._voters, self._scope, self._names, self._settings = voters, scope, names, settings
         # The `with` blocks, which the native module adds and removes, and the `async with` blocks.
-        self._inside, self._tasks = Blocks(), Blocks()
-        self._acquired = Acquired(settings["limit"])
+        self._open_blocks, self._open_async_blocks = Blocks(), Blocks()
+        self._acquired = AcquiredLeases(settings["limit"])
 
     def __bool__(self) -> NoReturn:
         """Raise `TypeError`, because `if lock:` would otherwise do the work without the lock."""
@@ -81,10 +85,10 @@ class Lock(_native.LockBlock):
         >>> upload("Reports/May.pdf")
         'reports/may.pdf'
         """
-        return decorate(function, self._names, self._on)
+        return decorate(function, self._names, self._with_names)
 
-    def _on(self, names: list[str]) -> Lock:
-        return Lock(self._voters, self._scope, distinct(names), self._settings)
+    def _with_names(self, names: list[str]) -> Lock:
+        return Lock(self._voters, self._scope, unique_names(names), self._settings)
 
     def acquire(self) -> Lease:
         """Block until the lock is acquired, and return its lease. In asyncio, use `await lock`.
@@ -101,13 +105,13 @@ class Lock(_native.LockBlock):
         """
         is_in_loop = asyncio._get_running_loop() is not None
         if is_in_loop and _deadlocks.is_awaited(sys._getframe(1)):
-            raise TypeError(AWAIT_THE_LOCK)
+            raise TypeError(AWAIT_ACQUIRE_MESSAGE)
         lease = self._obtain()
         try:
             self._acquired.add(lease, sys._getframe().f_back)
             lease._native.set_needs_release(True)
             if is_in_loop:
-                lease._note_hold()
+                lease._record_hold()
             return lease
         except BaseException:
             # The caller does not get the lease, so it cannot release it.
@@ -137,7 +141,7 @@ class Lock(_native.LockBlock):
         >>> lock.locked(), lock.holder()
         (False, None)
         """
-        return any(map(finish, self._ask(self._voters.is_locked)))
+        return any(map(block_on, self._query_each(self._voters.is_locked)))
 
     def holder(self) -> Holder | None:
         """Query the voters, and return the lock's holder in any process, or `None`.
@@ -148,11 +152,11 @@ class Lock(_native.LockBlock):
 
     def holders(self) -> list[Holder]:
         """Query the voters, and return all holders of a lock with a `limit` or several names."""
-        return [Holder(*fields) for asking in self._ask(self._voters.holders) for fields in finish(asking)]
+        return [Holder(*fields) for query in self._query_each(self._voters.holders) for fields in block_on(query)]
 
     async def locked_async(self) -> bool:
         """Return whether the lock is held. This is the asyncio version of `locked`."""
-        are_locked = [await finish_async(asking) for asking in self._ask(self._voters.is_locked)]
+        are_locked = [await await_result(query) for query in self._query_each(self._voters.is_locked)]
         return any(are_locked)
 
     async def holder_async(self) -> Holder | None:
@@ -161,39 +165,41 @@ class Lock(_native.LockBlock):
 
     async def holders_async(self) -> list[Holder]:
         """Return all holders of the lock. This is the asyncio version of `holders`."""
-        found = [await finish_async(asking) for asking in self._ask(self._voters.holders)]
+        found = [await await_result(query) for query in self._query_each(self._voters.holders)]
         return [Holder(*fields) for holders in found for fields in holders]
 
-    def _ask(self, ask: Callable[[str, _native.LockSettings], T]) -> list[T]:
+    def _query_each(self, start_query: Callable[[str, _native.LockSettings], T]) -> list[T]:
         """Start one query for each name, concurrently."""
-        return [ask(name, self._settings) for name in self._wanted().names]
+        return [start_query(name, self._settings) for name in self._request().names]
 
-    def _wanted(self) -> _deadlocks.Wanted:
+    def _request(self) -> _deadlocks.LeaseRequest:
         if callable(self._names):
             raise SettingError("a lock with a callable name works as a decorator only: pass a fixed name")
-        return _deadlocks.Wanted(self._scope, self._names, self._settings["limit"], self._settings["identity"])
+        return _deadlocks.LeaseRequest(self._scope, self._names, self._settings["limit"], self._settings["identity"])
 
-    def _begin(self, pace: _native.Pace | None = None, is_holder: bool = False) -> _native.Pending[_native.Lease]:
+    def _start_acquire(
+        self, pace: _native.Pace | None = None, is_holder: bool = False
+    ) -> _native.Pending[_native.Lease]:
         if self._settings["hold_in_background"]:
-            _ending.expect_holds()
-        return self._voters.lock(self._wanted().names, self._settings, pace, is_holder)
+            _ending.register_hold_finalizer()
+        return self._voters.lock(self._request().names, self._settings, pace, is_holder)
 
-    def _check(self, blocks_thread: bool, entered: Blocks | None) -> _deadlocks.Wanted:
+    def _check_deadlock(self, blocks_thread: bool, entered: Blocks | None) -> _deadlocks.LeaseRequest:
         """Raise if waiting would deadlock. A single try cannot, so it is checked only if this object is entered."""
-        wanted, wait = self._wanted(), self._settings["wait"]
+        request, wait = self._request(), self._settings["wait"]
         if entered or (wait != 0 and not self._settings["only_if_free"]):
-            _deadlocks.refuse_endless_wait(wanted, stops_event_loop=blocks_thread and wait is None)
-        return wanted
+            _deadlocks.check_deadlock(request, blocks_event_loop=blocks_thread and wait is None)
+        return request
 
     def _obtain(self, entered: Blocks | None = None) -> Lease:
-        wanted = self._check(True, entered)
+        request = self._check_deadlock(True, entered)
         while True:
             native = None
-            pending = self._begin()
+            pending = self._start_acquire()
             try:
-                native = finish(pending)
+                native = block_on(pending)
                 if native.may_work():
-                    return Lease(native, wanted, is_lock=True)
+                    return Lease(native, request, is_lock=True)
             except BaseException:
                 # For example Ctrl-C. Clean up now, because a stored traceback would keep the request and the lease
                 # alive.
@@ -202,11 +208,11 @@ class Lock(_native.LockBlock):
                     native.release()
                 raise
             # The process was paused after the grant, and has lost the lock. Try again.
-            finish(native.release())
+            block_on(native.release())
 
-    def _take(self) -> Block:
+    def _enter_block(self) -> Block:
         """Acquire the lock, and return the new block. Called by the native `__enter__`."""
-        lease = self._obtain(self._inside)
+        lease = self._obtain(self._open_blocks)
         try:
             return new_block(lease.__enter__(), sys._getframe().f_back)
         except BaseException:
@@ -215,7 +221,7 @@ class Lock(_native.LockBlock):
 
     def _leave(self, error: BaseException | None) -> object:
         """Return the lease to release. Called by the native `__exit__`, unless a `with` statement called that."""
-        return self._inside.leave(sys._getframe().f_back, error)
+        return self._open_blocks.leave(sys._getframe().f_back, error)
 
     def __await__(self) -> Generator[Any, None, AsyncLease]:
         """Acquire the lock in asyncio, and return an `AsyncLease` that the caller must release."""
@@ -224,38 +230,38 @@ class Lock(_native.LockBlock):
     async def _acquire(self) -> AsyncLease:
         lease = await self._obtain_async()
         lease._native.set_needs_release(True)
-        lease._note_hold()
+        lease._record_hold()
         return lease
 
     async def _obtain_async(self, entered: Blocks | None = None) -> AsyncLease:
-        wanted, is_holder = self._check(False, entered), _admission.is_holder()
-        with _deadlocks.task_waits(wanted):
+        request, is_holder = self._check_deadlock(False, entered), _admission.is_holder()
+        with _deadlocks.track_waiting_task(request):
             while True:
-                pending = self._begin(_admission.pace(), is_holder)
-                lease = AsyncLease(await finish_async(pending), wanted, is_lock=True)
+                pending = self._start_acquire(_admission.pace(), is_holder)
+                lease = AsyncLease(await await_result(pending), request, is_lock=True)
                 if lease._native.may_work():
                     break
                 await lease.release()
         if not is_holder:
-            _admission.note_first_lock(lease)
+            _admission.record_first_lock(lease)
         return lease
 
     async def __aenter__(self) -> AsyncLease:
         """Acquire the lock. The current task is cancelled if the work must stop during the block."""
-        lease = await self._obtain_async(self._tasks)
+        lease = await self._obtain_async(self._open_async_blocks)
         await lease.__aenter__()
-        self._tasks.append(new_block(lease, sys._getframe().f_back))
+        self._open_async_blocks.append(new_block(lease, sys._getframe().f_back))
         return lease
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         """Release the block's lease. Raise `LeaseLostError` if it was lost."""
-        if (lease := self._tasks.leave(sys._getframe().f_back, error)) is not None:
+        if (lease := self._open_async_blocks.leave(sys._getframe().f_back, error)) is not None:
             await lease.__aexit__(kind, error, traceback)
 
 
-def distinct(names: list[str]) -> tuple[str, ...]:
+def unique_names(names: list[str]) -> tuple[str, ...]:
     """Remove duplicate names, as in a transfer from an account to itself. Reject an empty list."""
     if not names:
         raise SettingError("names must not be empty: give at least one")

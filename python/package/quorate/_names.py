@@ -8,17 +8,17 @@ from collections.abc import Iterable
 from typing import Union
 from uuid import UUID
 
-from ._waiting import texts
+from ._waiting import require_strings
 from .errors import SettingError
 
 #: The name of a lock or an election. 42, "42" and b"42" are the same name.
 Name = Union[str, int, UUID, bytes]
 
 #: `str.isprintable` varies between Python versions, but all programs must convert a name to the same text.
-_NO_TEXT = re.compile(r"[\x00-\x1f\x7f-\x9f]|^ | $")
+_NEEDS_HEX = re.compile(r"[\x00-\x1f\x7f-\x9f]|^ | $")
 
 
-def text_of(name: object) -> str:
+def normalize_name(name: object) -> str:
     """Return the name as the voters store it. Bytes that are not a line of UTF-8, such as a hash, become hex."""
     if isinstance(name, str):
         # Not `str()`, which gives the name of an enum's member.
@@ -33,7 +33,7 @@ def text_of(name: object) -> str:
         raise SettingError(f"name must be a str, an int, a UUID or bytes, not {type(name).__name__}")
     if text.isascii():
         return text
-    texts(name=text)
+    require_strings(name=text)
     return unicodedata.normalize("NFC", text)
 
 
@@ -42,11 +42,11 @@ def _decoded(name: bytes) -> str:
         text = name.decode()
     except UnicodeDecodeError:
         return name.hex()
-    return name.hex() if _NO_TEXT.search(text) else text
+    return name.hex() if _NEEDS_HEX.search(text) else text
 
 
-def texts_of(names: Iterable[Name]) -> list[str]:
+def normalize_names(names: Iterable[Name]) -> list[str]:
     """Normalize each name. Reject a single string, which would be split into its characters."""
     if isinstance(names, (str, bytes, bytearray)) or not isinstance(names, Iterable):
         raise SettingError(f'names must be a collection, such as ["orders-0", "orders-1"], not {type(names).__name__}')
-    return [text_of(name) for name in names]
+    return [normalize_name(name) for name in names]

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from . import _native
-from ._waiting import Duration, finish, finish_async, limit
+from ._waiting import Duration, await_result, block_on, optional_milliseconds
 
 if TYPE_CHECKING:
     from ._voters import Voters
@@ -77,7 +77,9 @@ class Events(Iterator[Event], AsyncIterator[Event]):
         Returns:
             The event, or `None` if the timeout expired or the stream has ended.
         """
-        return None if self._native is None else _event(finish(self._native.next(limit("wait", wait))))
+        return (
+            None if self._native is None else _event(block_on(self._native.next(optional_milliseconds("wait", wait))))
+        )
 
     def __next__(self) -> Event:
         """Block until the next event, and return it."""
@@ -87,7 +89,7 @@ class Events(Iterator[Event], AsyncIterator[Event]):
 
     async def __anext__(self) -> Event:
         """Wait for the next event, and return it."""
-        if self._native is None or (event := _event(await finish_async(self._native.next(None)))) is None:
+        if self._native is None or (event := _event(await await_result(self._native.next(None)))) is None:
             raise StopAsyncIteration
         return event
 

@@ -11,7 +11,7 @@ from typing import Any
 from ._waiting import T
 
 
-class Threads:
+class ThreadCalls:
     """The `to_thread` calls of one lease. Use it only from the event loop's thread."""
 
     def __init__(self) -> None:

@@ -9,14 +9,14 @@ from typing import Any, Literal, Union
 
 from . import _native
 from ._clients import former_urls_by_name, urls_by_name
-from ._deadlocks import Wanted
-from ._decorator import Naming
+from ._deadlocks import LeaseRequest
+from ._decorator import NameFunction
 from ._election import Election
 from ._elections import Elections
-from ._lock import Lock, distinct
-from ._names import Name, text_of, texts_of
+from ._lock import Lock, unique_names
+from ._names import Name, normalize_name, normalize_names
 from ._observing import Metrics
-from ._waiting import Duration, limit, milliseconds, optional_texts, texts
+from ._waiting import Duration, milliseconds, optional_milliseconds, require_optional_strings, require_strings
 from .errors import SettingError
 
 Path = Union[str, "PathLike[str]"]
@@ -74,7 +74,7 @@ class Voters:
             SettingError: An argument is invalid.
         """
         self._servers, self._former = urls_by_name(servers), former_urls_by_name(former_voters)
-        optional_texts(username=username, password=password, server_name=server_name)
+        require_optional_strings(username=username, password=password, server_name=server_name)
         if trust_servers not in ("none", "data", "all"):
             raise SettingError(f'trust_servers = {trust_servers!r} must be "none", "data" or "all"')
         if password is not None and password_file is not None:
@@ -143,7 +143,7 @@ class Voters:
         ...     charge("invoice 42", token=lease.term)
         charged invoice 42
         """
-        names = (lambda *arguments, **named: [name(*arguments, **named)]) if callable(name) else (text_of(name),)
+        names = (lambda *arguments, **named: [name(*arguments, **named)]) if callable(name) else (normalize_name(name),)
         settings = _lock_settings(
             wait, only_if_free, hold_at_least, hold_in_background, hold_at_most, limit, ttl, identity, key_prefix
         )
@@ -175,9 +175,9 @@ class Voters:
         settings = _lock_settings(
             wait, only_if_free, hold_at_least, hold_in_background, hold_at_most, 1, ttl, identity, key_prefix
         )
-        return self._lock(names if callable(names) else distinct(texts_of(names)), settings)
+        return self._lock(names if callable(names) else unique_names(normalize_names(names)), settings)
 
-    def _lock(self, names: tuple[str, ...] | Naming, settings: _native.LockSettings) -> Lock:
+    def _lock(self, names: tuple[str, ...] | NameFunction, settings: _native.LockSettings) -> Lock:
         return Lock(self._native, self._scope(settings["key_prefix"]), names, settings)
 
     def _scope(self, key_prefix: str) -> Hashable:
@@ -217,8 +217,10 @@ class Voters:
             metrics: The `Metrics` that report this election.
         """
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
-        text = text_of(name)
-        return Election(self._native.election(text, settings), Wanted(self._scope(key_prefix), (text,), 1, identity))
+        text = normalize_name(name)
+        return Election(
+            self._native.election(text, settings), LeaseRequest(self._scope(key_prefix), (text,), 1, identity)
+        )
 
     def elections(
         self,
@@ -249,13 +251,13 @@ class Voters:
                 come, first served.
             name: The label under which the set appears in metrics.
         """
-        texts(name=name)
+        require_strings(name=name)
         if balance not in ("share", "none"):
             raise SettingError(f'balance = {balance!r} must be "share" or "none"')
-        weight = _number("weight", weight, _native.WEIGHT)
+        weight = _int_in_range("weight", weight, _native.WEIGHT)
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
-        native = self._native.elections(texts_of(names), name, weight, balance == "share", settings)
-        return Elections(native, Wanted(self._scope(key_prefix), (), 1, identity))
+        native = self._native.elections(normalize_names(names), name, weight, balance == "share", settings)
+        return Elections(native, LeaseRequest(self._scope(key_prefix), (), 1, identity))
 
     def __repr__(self) -> str:
         former = f"; formerly {', '.join(self._former)}" if self._former else ""
@@ -277,18 +279,18 @@ def _lock_settings(
     key_prefix: str,
 ) -> _native.LockSettings:
     """Validate the settings of a lock, and convert them for the native module."""
-    texts(key_prefix=key_prefix)
-    optional_texts(identity=identity)
-    least, most = milliseconds("hold_at_least", hold_at_least), limit("hold_at_most", hold_at_most)
-    if most is not None and least > most:
+    require_strings(key_prefix=key_prefix)
+    require_optional_strings(identity=identity)
+    minimum, maximum = milliseconds("hold_at_least", hold_at_least), optional_milliseconds("hold_at_most", hold_at_most)
+    if maximum is not None and minimum > maximum:
         raise SettingError(f"hold_at_least = {hold_at_least!r} is above hold_at_most = {hold_at_most!r}: lower it")
     return {
-        "wait": limit("wait", wait),
+        "wait": optional_milliseconds("wait", wait),
         "only_if_free": bool(only_if_free),
-        "hold_at_least": least,
+        "hold_at_least": minimum,
         "hold_in_background": bool(hold_in_background),
-        "hold_at_most": most,
-        "limit": _number("limit", holders, _native.LOCK_LIMIT),
+        "hold_at_most": maximum,
+        "limit": _int_in_range("limit", holders, _native.LOCK_LIMIT),
         "ttl": milliseconds("ttl", ttl),
         "identity": identity,
         "key_prefix": key_prefix,
@@ -306,8 +308,8 @@ def _settings(
     metrics: Metrics | None,
 ) -> _native.Settings:
     """Validate the settings that elections and sets share, and convert them for the native module."""
-    texts(key_prefix=key_prefix)
-    optional_texts(identity=identity, address=address)
+    require_strings(key_prefix=key_prefix)
+    require_optional_strings(identity=identity, address=address)
     if metrics is not None and not isinstance(metrics, Metrics):
         raise SettingError(f"metrics must be a quorate.Metrics, not {type(metrics).__name__}")
     return {
@@ -316,14 +318,14 @@ def _settings(
         "identity": identity,
         "address": address,
         "key_prefix": key_prefix,
-        "priority": _number("priority", priority, _native.PRIORITY),
-        "failback_after": limit("failback_after", failback_after),
+        "priority": _int_in_range("priority", priority, _native.PRIORITY),
+        "failback_after": optional_milliseconds("failback_after", failback_after),
         "metrics": None if metrics is None else metrics._native,
     }
 
 
-def _number(setting: str, number: int, allowed: tuple[int, int]) -> int:
-    least, most = allowed
-    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= most:
-        raise SettingError(f"{setting} = {number!r} must be a whole number from {least} to {most}")
+def _int_in_range(setting: str, number: int, allowed: tuple[int, int]) -> int:
+    minimum, maximum = allowed
+    if isinstance(number, bool) or not isinstance(number, int) or not minimum <= number <= maximum:
+        raise SettingError(f"{setting} = {number!r} must be a whole number from {minimum} to {maximum}")
     return number

@@ -39,12 +39,12 @@ def milliseconds(setting: str, duration: Duration) -> int:
     return math.ceil(round(seconds * 1000, 3))
 
 
-def limit(setting: str, duration: Duration | None) -> int | None:
+def optional_milliseconds(setting: str, duration: Duration | None) -> int | None:
     """Like `milliseconds`, but return `None` for `None` and for infinity."""
     return None if duration is None or duration == math.inf else milliseconds(setting, duration)
 
 
-def texts(**settings: object) -> None:
+def require_strings(**settings: object) -> None:
     """Raise `SettingError` unless each value is a valid str. The message omits the value, which may be a password."""
     for setting, given in settings.items():
         if not isinstance(given, str):
@@ -53,15 +53,15 @@ def texts(**settings: object) -> None:
             raise SettingError(f"{setting} contains a lone surrogate: decode it with the right encoding")
 
 
-def optional_texts(**settings: object) -> None:
+def require_optional_strings(**settings: object) -> None:
     """Like `require_strings`, but also accept `None`."""
-    texts(**{setting: given for setting, given in settings.items() if given is not None})
+    require_strings(**{setting: given for setting, given in settings.items() if given is not None})
 
 
-def finish(pending: Pending[T]) -> T:
+def block_on(pending: Pending[T]) -> T:
     """Block this thread or greenlet until the operation ends, and return its result."""
     try:
-        if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
+        if (wait := _green.cooperative_waiter()) is not None and not _native.is_closed():
             wait(pending)
             return pending.result()
         return pending.wait(threading.current_thread() is threading.main_thread())
@@ -70,10 +70,10 @@ def finish(pending: Pending[T]) -> T:
         pending.cancel()
 
 
-async def finish_async(pending: Pending[T]) -> T:
+async def await_result(pending: Pending[T]) -> T:
     """Await the operation's result. Cancelling the task cancels the operation."""
     ended = asyncio.Event()
-    watch = Watch(pending, ended.set)
+    watch = CompletionWatch(pending, ended.set)
     try:
         watch.start()
         await ended.wait()
@@ -82,7 +82,7 @@ async def finish_async(pending: Pending[T]) -> T:
         watch.cancel()
 
 
-def this_task() -> asyncio.Task[object] | None:
+def current_task_or_none() -> asyncio.Task[object] | None:
     """Return the current task, or `None`, as when Python closes a coroutine after its event loop has ended."""
     try:
         return asyncio.current_task()
@@ -90,7 +90,7 @@ def this_task() -> asyncio.Task[object] | None:
         return None
 
 
-class Watch:
+class CompletionWatch:
     """Calls back once in the running event loop, when an operation has ended.
 
     A timer of that loop checks the operation's deadline, because the threads of the native module may be behind.

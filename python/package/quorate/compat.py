@@ -15,7 +15,7 @@ from urllib.parse import unquote
 from . import _native
 from ._clients import url_of
 from ._voters import Voters
-from ._waiting import LOGGER, finish
+from ._waiting import LOGGER, block_on
 from .errors import (
     NotAcquiredError,
     OtherVotersError,
@@ -33,11 +33,11 @@ CannotObtainLock = MultipleRedlockException = QuorateError
 
 #: Matches Quorate's lease key. A program that uses it as the resource already shares its lock with Quorate.
 _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
-_NAMES = "abcdefghi"
+_VOTER_NAMES = "abcdefghi"
 #: Part of a voter's error message if other programs know that server by another name.
 _OTHER_VOTERS = "its data belongs to another configuration"
 #: Matches URL options that would disable certificate verification.
-_WITHOUT_CHECK = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
+_INSECURE_TLS_OPTIONS = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
 #: Matches everything in a URL except its address and path.
 _AROUND_ADDRESS = re.compile(r"^[^/]*//([^/?#]*@)?|[?#].*")
 
@@ -107,7 +107,7 @@ class Redlock:
         shared = _LEASE_KEY.fullmatch(text)
         name = unquote(shared.group(1)) if shared else text
         try:
-            lease = self._take(name, ttl / 1000)
+            lease = self._acquire(name, ttl / 1000)
         except (VotersStartedError, OverloadedError):
             # Returning False would imply that another process does the work.
             raise
@@ -118,7 +118,7 @@ class Redlock:
                 LOGGER.warning("%s", error)
             return False
         for key, former in list(self._leases.items()):
-            if not former.is_kept():
+            if not former.is_unreleased():
                 self._leases.pop(key, None)
         key = self._id + os.urandom(8).hex().encode()
         self._leases[key] = lease
@@ -127,9 +127,9 @@ class Redlock:
         lease.release_after(ttl)
         return Lock(validity, text, key)
 
-    def _take(self, name: str, ttl: float) -> _native.Lease:
+    def _acquire(self, name: str, ttl: float) -> _native.Lease:
         def attempt(wait: float, only_if_free: bool) -> _native.Lease:
-            return finish(self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)._begin())
+            return block_on(self._voters.lock(name, wait=wait, only_if_free=only_if_free, ttl=ttl)._start_acquire())
 
         try:
             return attempt(self.retry_count * self.retry_delay, False)
@@ -150,22 +150,22 @@ class Redlock:
             raise SettingError("another Redlock object has taken this lock: unlock it with that one")
         lease = self._leases.pop(lock.key, None)
         if lease is not None:
-            finish(lease.release())
+            block_on(lease.release())
 
 
-def _checked_url(connection: object) -> str:
+def _secure_url(connection: object) -> str:
     """Return the server's URL, dropping client arguments that would disable certificate verification."""
     url = url_of(connection)
-    return url if isinstance(connection, (str, bytes)) else _WITHOUT_CHECK.sub("", url).rstrip("?&")
+    return url if isinstance(connection, (str, bytes)) else _INSECURE_TLS_OPTIONS.sub("", url).rstrip("?&")
 
 
 def _voters(connections: object) -> Voters:
     if isinstance(connections, (str, bytes, Mapping)) or not isinstance(connections, Iterable):
-        return Voters(_checked_url(connections))
+        return Voters(_secure_url(connections))
     # Sort by address: redlock-py ignores the order, but each server must always get the same voter name.
-    urls = sorted(map(_checked_url, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
+    urls = sorted(map(_secure_url, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
     if len(urls) == 1:
         return Voters(urls[0])
-    if len(urls) > len(_NAMES):
+    if len(urls) > len(_VOTER_NAMES):
         raise SettingError(f"{len(urls)} servers are too many: give 1, 3, 5, 7 or 9")
-    return Voters(dict(zip(_NAMES, urls)))
+    return Voters(dict(zip(_VOTER_NAMES, urls)))

@@ -160,7 +160,7 @@ class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its te
         else:
             text = (
                 f"{_quoted(name)} is held by {holder} (term {term}), and this thread or task waits for it inside "
-                "its own `with` block. Locks are not re-entrant: release it before acquiring it again, or reuse the lease"
+                "its own `with` block. Locks are not re-entrant: release it before acquiring it, or reuse the lease"
             )
         OSError.__init__(self, text)
         self.name, self.holder, self.term, self.blocks_event_loop = name, holder, term, blocks_event_loop

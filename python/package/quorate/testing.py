@@ -16,7 +16,7 @@ from typing import Literal, NoReturn, cast
 
 from . import _native, _voters
 from ._memory.voters import MemoryVoters
-from ._names import Name, text_of
+from ._names import Name, normalize_name
 from .errors import SettingError
 
 __all__ = ["Voters"]
@@ -57,7 +57,7 @@ class Voters(_voters.Voters):
         """
         if reason not in ("lapsed", "lost", "suspended"):
             raise SettingError(f'reason = {reason!r} must be "lapsed", "lost" or "suspended"')
-        self._memory.state.lose(text_of(name), slot, reason)
+        self._memory.state.lose(normalize_name(name), slot, reason)
 
     def __repr__(self) -> str:
         return "<Voters in memory>"

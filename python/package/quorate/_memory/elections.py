@@ -23,7 +23,7 @@ class Election:
         self.lease: Lease | None = None
         self._background: Pending[Lease] | None = None
 
-    def win(self) -> Lease:
+    def try_acquire(self) -> Lease:
         """Take the lease, or return `NOT_YET` if the name is held. Call this inside `State.change`."""
         lease: Lease = NOT_YET
         if self.key not in self._state.holders:
@@ -33,28 +33,28 @@ class Election:
 
     def has_lease(self) -> bool:
         """Return whether this candidate has an unreleased leadership, even a lost one."""
-        return self.lease is not None and self.lease.is_kept()
+        return self.lease is not None and self.lease.is_unreleased()
 
     def campaign(self, wait: int | None) -> Pending[Lease]:
         if self.lease is not None and self.has_lease():
             raise StillHeldError(self.lease.term)
 
-        def give_up() -> Lease:
+        def on_timeout() -> Lease:
             if (leader := self.leader()) is not None:
                 raise TakenError(self.key.name, leader[0], leader[2])
-            return self.win()
+            return self.try_acquire()
 
-        return Pending(self._state, self.win, wait, give_up)
+        return Pending(self._state, self.try_acquire, wait, on_timeout)
 
     def start(self) -> None:
         with self._state.change():
             if self._background is None:
-                self._background = Pending(self._state, self.win)
+                self._background = Pending(self._state, self.try_acquire)
                 self._state.observers.append(self._campaign_again)
 
     def _campaign_again(self, lease: Lease) -> None:
         if lease.owner is self and lease.reason is not None:
-            self._background = Pending(self._state, self.win)
+            self._background = Pending(self._state, self.try_acquire)
 
     def leadership(self) -> Lease | None:
         return self.lease if self._background and self.lease and self.lease.may_work() else None
@@ -123,21 +123,21 @@ class Elections:
         def attempt() -> Lease | None:
             if self._is_stopped:
                 return None
-            won = (election.win() for election in self._elections.values() if not election.has_lease())
+            won = (election.try_acquire() for election in self._elections.values() if not election.has_lease())
             return next((lease for lease in won if lease is not NOT_YET), NOT_YET)
 
         return Pending(self._state, attempt, wait)
 
     def set_names(self, names: list[str]) -> Pending[None]:
         with self._state.change():
-            wanted = {name: self._elections.get(name) or self._make(name) for name in sorted(names)}
+            desired = {name: self._elections.get(name) or self._make(name) for name in sorted(names)}
             for name, election in self._elections.items():
-                if name not in wanted and election.lease is not None:
+                if name not in desired and election.lease is not None:
                     election.lease.stop_work("released")
             # Update the dict in place, because event readers share it.
             self._elections.clear()
             if not self._is_stopped:
-                self._elections.update(wanted)
+                self._elections.update(desired)
         return self._state.done(None)
 
     def leader(self, name: str) -> Pending[LeaderFields | None]:
@@ -170,9 +170,9 @@ class Events:
         self._state, self._elections, self._has_ended = state, elections, has_ended
         with state.change():
             self._events = deque(election.event(state.holders.get(election.key)) for election in elections.values())
-            state.observers.append(self._note)
+            state.observers.append(self._record_event)
 
-    def _note(self, lease: Lease) -> None:
+    def _record_event(self, lease: Lease) -> None:
         self._events.extend(
             election.event(lease) for election in self._elections.values() if election.key in lease.keys
         )

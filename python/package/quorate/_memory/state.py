@@ -64,7 +64,7 @@ class State:
             finally:
                 self._depth -= 1
 
-    def later(self, milliseconds: int, change: Callable[[], object]) -> threading.Timer:
+    def call_later(self, milliseconds: int, change: Callable[[], object]) -> threading.Timer:
         """Apply `change` after a delay, unless the returned timer is cancelled."""
 
         def make() -> None:
@@ -93,7 +93,7 @@ class State:
 class Pending(Generic[T]):
     """A pending operation.
 
-    `attempt` returns the result or `NOT_YET`. After `limit` milliseconds, `give_up` returns the
+    `attempt` returns the result or `NOT_YET`. After `limit` milliseconds, `on_timeout` returns the
     result or raises.
     """
 
@@ -102,7 +102,7 @@ class Pending(Generic[T]):
         state: State,
         attempt: Callable[[], T],
         limit: int | None = None,
-        give_up: Callable[[], Any] = lambda: None,
+        on_timeout: Callable[[], Any] = lambda: None,
     ) -> None:
         self._state, self._attempt = state, attempt
         self._ended = threading.Event()
@@ -113,14 +113,14 @@ class Pending(Generic[T]):
             state.waiting.append(self)
         with state.change():
             if limit == 0:
-                self._end_by(give_up)
+                self._try_complete(on_timeout)
             elif limit is not None and not self._ended.is_set():
-                self._timer = state.later(limit, lambda: self._end_by(give_up))
+                self._timer = state.call_later(limit, lambda: self._try_complete(on_timeout))
 
     def attempt(self) -> None:
-        self._end_by(self._attempt)
+        self._try_complete(self._attempt)
 
-    def _end_by(self, step: Callable[[], Any]) -> None:
+    def _try_complete(self, step: Callable[[], Any]) -> None:
         if self._ended.is_set():
             return
         try:
@@ -162,7 +162,7 @@ class Pending(Generic[T]):
     def cancel(self) -> None:
         with self._state.change():
             self._callback = None
-            self._end_by(lambda: QuorateError("the operation was cancelled"))
+            self._try_complete(lambda: QuorateError("the operation was cancelled"))
             if self._outcome and isinstance(self._outcome[0], Lease):
                 self._outcome.pop().release()
 
@@ -185,25 +185,25 @@ class Lease:
         self.leader: LeaderFields = (socket.gethostname() if identity is None else identity, address, self.term)
         #: Why the work must stop.
         self.reason: str | None = None
-        self._is_kept = self._is_held = True
-        self._begun = time.monotonic()
-        self._at_least = 0
+        self._is_unreleased = self._is_held = True
+        self._acquired_at = time.monotonic()
+        self._hold_at_least = 0
         self._is_in_background = False
         self._until = float("inf")
         self._timers: list[threading.Timer] = []
         with state.change():
             state.holders.update(dict.fromkeys(keys, self))
-            self._report()
+            self._notify_observers()
 
     def hold(self, at_least: int, is_in_background: bool, at_most: int | None) -> None:
-        self._at_least = at_least
+        self._hold_at_least = at_least
         self._is_in_background = is_in_background
         if at_most is not None:
             # The work gets as long to stop as with a real lock.
             end = at_most + self._ttl * 35 // 100
-            self._until = self._begun + end / 1000
-            self._timers.append(self._state.later(at_most, lambda: self.stop_work("held-too-long")))
-            self._timers.append(self._state.later(end, lambda: self.end("held-too-long")))
+            self._until = self._acquired_at + end / 1000
+            self._timers.append(self._state.call_later(at_most, lambda: self.stop_work("held-too-long")))
+            self._timers.append(self._state.call_later(end, lambda: self.end("held-too-long")))
 
     def stop_work(self, reason: str) -> None:
         self.reason = self.reason or reason
@@ -218,38 +218,38 @@ class Lease:
                     del self._state.holders[key]
                 for timer in self._timers:
                     timer.cancel()
-                self._report()
+                self._notify_observers()
 
-    def _report(self) -> None:
+    def _notify_observers(self) -> None:
         for observer in list(self._state.observers):
             observer(self)
 
-    def again(self) -> Lease:
+    def clone_handle(self) -> Lease:
         return self
 
     def set_needs_release(self, needs_release: bool) -> None:
         """Do nothing, because garbage collection never releases an in-memory lease."""
 
-    def is_ours(self) -> bool:
+    def is_in_owner_process(self) -> bool:
         return True
 
-    def is_kept(self) -> bool:
-        return self._is_kept
+    def is_unreleased(self) -> bool:
+        return self._is_unreleased
 
     def is_lost(self) -> bool:
-        return self._is_kept and not self.remaining()
+        return self._is_unreleased and not self.remaining()
 
     def may_work(self) -> bool:
-        return self._is_kept and self.reason is None
+        return self._is_unreleased and self.reason is None
 
     def stop_reason(self) -> str | None:
-        return self.reason if self._is_kept else None
+        return self.reason if self._is_unreleased else None
 
     def warn(self, message: str) -> None:
         LOGGER.warning("%s", message)
 
     def remaining(self) -> float:
-        if not (self._is_kept and self._is_held):
+        if not (self._is_unreleased and self._is_held):
             return 0.0
         return max(0.0, min(self._ttl / 1000, self._until - time.monotonic()))
 
@@ -257,29 +257,29 @@ class Lease:
         return self._state.done(self.remaining() > 0)
 
     def wait(self, limit: int | None = None) -> Pending[str | None]:
-        return Pending(self._state, lambda: (self.reason or NOT_YET) if self._is_kept else "released", limit)
+        return Pending(self._state, lambda: (self.reason or NOT_YET) if self._is_unreleased else "released", limit)
 
     def release(self) -> Pending[None]:
         with self._state.change():
             # Otherwise the lease is already released, or is being kept for `hold_at_least`.
-            if self._is_kept:
+            if self._is_unreleased:
                 self._free()
         return self._state.done(None)
 
     def _free(self) -> None:
-        self._is_kept = False
+        self._is_unreleased = False
         self.end("released")
 
     def leave(self, error: BaseException | None) -> Pending[None]:
-        if not self._is_kept:
+        if not self._is_unreleased:
             return self._state.done(None)
         has_failed = error is not None and not (isinstance(error, SystemExit) and error.code in (None, 0))
-        rest = self._at_least - int((time.monotonic() - self._begun) * 1000)
+        rest = self._hold_at_least - int((time.monotonic() - self._acquired_at) * 1000)
         if has_failed or rest <= 0 or not self._is_held:
             return self.release()
-        self._is_kept = False
+        self._is_unreleased = False
         self.release_after(rest)
         return Pending(self._state, lambda: NOT_YET if self._is_held and not self._is_in_background else None)
 
     def release_after(self, limit: int) -> None:
-        self._timers.append(self._state.later(limit, self._free))
+        self._timers.append(self._state.call_later(limit, self._free))

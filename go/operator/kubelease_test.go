@@ -35,17 +35,17 @@ func (l *slowLock) Update(context.Context, resourcelock.LeaderElectionRecord) er
 
 func TestTheOldLeaseCountsFromTheSendingOfItsLastWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old, err := newOldLease(nil, nil, manager.Options{LeaderElectionResourceLockInterface: &slowLock{}})
+		kubeLease, err := newKubeLease(nil, nil, manager.Options{LeaderElectionResourceLockInterface: &slowLock{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var stopped time.Duration
 		written := time.Now()
-		old.acquire(t.Context(), func(error) { stopped = time.Since(written) })
-		<-old.expires()
+		kubeLease.acquire(t.Context(), func(error) { stopped = time.Since(written) })
+		<-kubeLease.expires()
 		if ended := time.Since(written); stopped != 10*time.Second || ended >= 15*time.Second {
 			t.Errorf("stopped after %s, ended after %s", stopped, ended)
 		}
-		_ = old.release()
+		_ = kubeLease.release()
 	})
 }

@@ -10,30 +10,30 @@ import (
 // startupLock is the resource lock passed to client-go. It only decides when the manager starts its controllers: the
 // first Get, for which client-go sets no timeout, blocks until the election is won. Renewal, stop and release happen
 // elsewhere.
-type gate struct {
+type startupLock struct {
 	name string
 	// Blocks until the campaign ends, and reports whether the work may start.
-	open func() bool
+	campaign func() bool
 
-	once   sync.Once
-	isOpen bool
+	once      sync.Once
+	isElected bool
 }
 
 const self = "self"
 
-func (g *gate) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
-	g.once.Do(func() { g.isOpen = g.open() })
+func (g *startupLock) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	g.once.Do(func() { g.isElected = g.campaign() })
 	// Report another holder instead of an error, which client-go would log whenever a standby shuts down.
 	holder := "another"
-	if g.isOpen {
+	if g.isElected {
 		holder = self
 	}
 	record := &resourcelock.LeaderElectionRecord{HolderIdentity: holder, LeaseDurationSeconds: int(never.Seconds())}
 	return record, []byte(holder), nil
 }
 
-func (g *gate) Create(context.Context, resourcelock.LeaderElectionRecord) error { return nil }
-func (g *gate) Update(context.Context, resourcelock.LeaderElectionRecord) error { return nil }
-func (g *gate) RecordEvent(string)                                              {}
-func (g *gate) Identity() string                                                { return self }
-func (g *gate) Describe() string                                                { return "quorate/" + g.name }
+func (g *startupLock) Create(context.Context, resourcelock.LeaderElectionRecord) error { return nil }
+func (g *startupLock) Update(context.Context, resourcelock.LeaderElectionRecord) error { return nil }
+func (g *startupLock) RecordEvent(string)                                              {}
+func (g *startupLock) Identity() string                                                { return self }
+func (g *startupLock) Describe() string                                                { return "quorate/" + g.name }

@@ -18,13 +18,13 @@ import (
 )
 
 // Short, because Quorate's lease is released after the Kubernetes Lease, and must not expire meanwhile.
-const oldReleaseTimeout = time.Second
+const kubeReleaseTimeout = time.Second
 
-var errOldLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
+var errKubeLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
 
 // kubeLease is the Kubernetes Lease of AlsoHoldLease. It is acquired after Quorate's lease, so that two replicas cannot
 // deadlock by holding one each. A nil kubeLease does nothing.
-type oldLease struct {
+type kubeLease struct {
 	lock    resourcelock.Interface
 	timed   *timedLock
 	elector *election.LeaderElector
@@ -38,12 +38,12 @@ type oldLease struct {
 	isStarted              bool
 }
 
-func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Options) (*oldLease, error) {
+func newKubeLease(config *rest.Config, mgr manager.Manager, options manager.Options) (*kubeLease, error) {
 	// controller-runtime's defaults.
 	duration := ptr.Deref(options.LeaseDuration, 15*time.Second)
 	deadline := ptr.Deref(options.RenewDeadline, 10*time.Second)
 	retry := ptr.Deref(options.RetryPeriod, 2*time.Second)
-	o := &oldLease{
+	o := &kubeLease{
 		lock: options.LeaderElectionResourceLockInterface,
 		// The last quarter is for the process to exit.
 		stopAfter: deadline, endAfter: duration - (duration-deadline)/4,
@@ -80,7 +80,7 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 }
 
 // acquire waits for the Lease, and returns false if ctx is done first. It calls abort if the Lease is lost later.
-func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
+func (o *kubeLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	o.isStarted = true
 	go func() {
 		defer close(o.stopped)
@@ -97,16 +97,16 @@ func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
 
 // watch enforces the deadlines, counted from when the last renewal was sent. client-go counts from the response, which
 // may be seconds late, while other replicas count from the write.
-func (o *oldLease) watch(abort func(cause error)) {
-	for left := o.timed.left(o.stopAfter); left > 0; left = o.timed.left(o.stopAfter) {
+func (o *kubeLease) watch(abort func(cause error)) {
+	for left := o.timed.remaining(o.stopAfter); left > 0; left = o.timed.remaining(o.stopAfter) {
 		select {
 		case <-time.After(left):
 		case <-o.renewing.Done():
 			return
 		}
 	}
-	abort(errOldLeaseLost)
-	for left := o.timed.left(o.endAfter); left > 0; left = o.timed.left(o.endAfter) {
+	abort(errKubeLeaseLost)
+	for left := o.timed.remaining(o.endAfter); left > 0; left = o.timed.remaining(o.endAfter) {
 		time.Sleep(left)
 	}
 	close(o.expired)
@@ -136,24 +136,24 @@ func (l *timedLock) timed(write func() error) error {
 }
 
 // remaining returns how much of duration is left, counted from the last write. It requires a successful write.
-func (l *timedLock) left(duration time.Duration) time.Duration {
+func (l *timedLock) remaining(duration time.Duration) time.Duration {
 	return duration - time.Since(*l.sent.Load())
 }
 
-func (o *oldLease) expires() <-chan struct{} {
+func (o *kubeLease) expires() <-chan struct{} {
 	if o == nil {
 		return nil
 	}
 	return o.expired
 }
 
-func (o *oldLease) release() error {
+func (o *kubeLease) release() error {
 	if o == nil || !o.isStarted {
 		return nil
 	}
 	o.stopRenewing()
 	<-o.stopped
-	ctx, cancel := context.WithTimeout(context.Background(), oldReleaseTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), kubeReleaseTimeout)
 	defer cancel()
 	record, _, err := o.lock.Get(ctx)
 	if err != nil || record.HolderIdentity != o.lock.Identity() {

@@ -23,12 +23,12 @@ const cleanupTimeout = 100 * time.Millisecond
 // The client chooses the lease's ID, so it can delete the lease without having seen the response. Older agents ignore
 // that ID. So until the agent has accepted an ID, a request is aborted by half-closing its connection: the agent then
 // stops waiting, and a response in flight still arrives.
-type take struct {
+type attempt struct {
 	client *Client
 	name   string
 	id     string
 	// Whether the agent was known to accept ids when the request was sent.
-	hasID bool
+	agentAcceptsID bool
 	// Closes the connection.
 	cancel context.CancelFunc
 
@@ -40,18 +40,18 @@ type take struct {
 	mutex sync.Mutex
 	// Nil until the request has a connection, before which nothing can have been sent.
 	connection net.Conn
-	isGivenUp  bool
+	isAborted  bool
 }
 
 // requestLease sends r, and waits for the response until ctx is done.
-func (c *Client) take(ctx context.Context, r request) (grant, error) {
+func (c *Client) requestLease(ctx context.Context, r request) (grant, error) {
 	if ctx.Err() == nil {
-		t := c.beginTake(ctx, r)
+		t := c.startAttempt(ctx, r)
 		select {
 		case <-t.done:
 		case <-ctx.Done():
 		}
-		if ctx.Err() == nil && !isLost(t.err) {
+		if ctx.Err() == nil && !isOutcomeUnknown(t.err) {
 			return t.granted, t.err
 		}
 		cleanUp(ctx, t.withdraw)
@@ -62,19 +62,19 @@ func (c *Client) take(ctx context.Context, r request) (grant, error) {
 	return grant{}, fmt.Errorf("quorate: waiting for %q: %w", r.Name, ctx.Err())
 }
 
-func (c *Client) beginTake(ctx context.Context, r request) *take {
+func (c *Client) startAttempt(ctx context.Context, r request) *attempt {
 	var id [16]byte
 	rand.Read(id[:])
-	t := &take{client: c, name: r.Name, id: hex.EncodeToString(id[:]), hasID: c.acceptsIDs.Load(), done: make(chan struct{})}
+	t := &attempt{client: c, name: r.Name, id: hex.EncodeToString(id[:]), agentAcceptsID: c.acceptsIDs.Load(), done: make(chan struct{})}
 	ctx, t.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: t.connected})
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: t.onConnected})
 	go func() {
 		defer close(t.done)
 		defer t.cancel()
 		t.err = c.call(ctx, http.MethodPost, "/leases", r, &t.granted, func(request *http.Request) {
 			request.Header.Set("Quorate-Lease-Id", t.id)
 			// The connection may get half-closed, so it must not be reused.
-			request.Close = !t.hasID
+			request.Close = !t.agentAcceptsID
 		})
 		if t.err == nil {
 			c.acceptsIDs.Store(t.granted.ID == t.id)
@@ -84,23 +84,23 @@ func (c *Client) beginTake(ctx context.Context, r request) *take {
 	return t
 }
 
-// connected is called before the request is written.
-func (t *take) connected(info httptrace.GotConnInfo) {
+// onConnected is called before the request is written.
+func (t *attempt) onConnected(info httptrace.GotConnInfo) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	t.connection = info.Conn
-	if t.isGivenUp && !t.hasID {
+	if t.isAborted && !t.agentAcceptsID {
 		t.cancel()
 		_ = info.Conn.Close()
 	}
 }
 
-// giveUp ends the wait, and reports whether the request may have been sent.
-func (t *take) giveUp() bool {
+// abort ends the wait, and reports whether the request may have been sent.
+func (t *attempt) abort() bool {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	t.isGivenUp = true
-	if half, ok := t.connection.(interface{ CloseWrite() error }); ok && !t.hasID {
+	t.isAborted = true
+	if half, ok := t.connection.(interface{ CloseWrite() error }); ok && !t.agentAcceptsID {
 		// CloseWrite fails only if the connection is already closed.
 		_ = half.CloseWrite()
 	} else {
@@ -110,10 +110,10 @@ func (t *take) giveUp() bool {
 }
 
 // withdraw ends the request, and releases the lease if it was granted.
-func (t *take) withdraw() {
+func (t *attempt) withdraw() {
 	defer time.AfterFunc(releaseTimeout, t.cancel).Stop()
-	wasLost := t.isDone() && isLost(t.err)
-	if !t.giveUp() {
+	wasLost := t.isDone() && isOutcomeUnknown(t.err)
+	if !t.abort() {
 		// The request may have got a connection just as it was cancelled.
 		if <-t.done; t.connection == nil {
 			return
@@ -134,13 +134,13 @@ func (t *take) withdraw() {
 	}
 }
 
-func (t *take) warn(cause string, attributes ...any) {
+func (t *attempt) warn(cause string, attributes ...any) {
 	if !t.client.hasWarned.Swap(true) {
 		t.client.logger.With("name", t.name).Warn(cause+"; the name may stay locked for a ttl", attributes...)
 	}
 }
 
-func (t *take) isDone() bool {
+func (t *attempt) isDone() bool {
 	select {
 	case <-t.done:
 		return true
@@ -151,17 +151,17 @@ func (t *take) isDone() bool {
 
 // isOutcomeUnknown reports whether the agent may have executed the request despite err. A proxy that loses the response
 // returns its own 5xx status, without a code.
-func isLost(err error) bool {
-	var refusal *Error
-	if errors.As(err, &refusal) {
-		return refusal.Status >= 500 && refusal.Code == ""
+func isOutcomeUnknown(err error) bool {
+	var agentErr *Error
+	if errors.As(err, &agentErr) {
+		return agentErr.Status >= 500 && agentErr.Code == ""
 	}
 	return errors.Is(err, ErrUnreachable) && !isDialError(err)
 }
 
 func isDialError(err error) bool {
-	var failed *net.OpError
-	return errors.As(err, &failed) && failed.Op == "dial"
+	var opErr *net.OpError
+	return errors.As(err, &opErr) && opErr.Op == "dial"
 }
 
 // cleanUp runs release in a goroutine and waits for it, but for at most cleanupTimeout after ctx is done.
